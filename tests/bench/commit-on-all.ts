@@ -6,7 +6,7 @@ import { type CoreNode, statusName } from "../../host/core/node.js";
 
 const PAYLOAD = 16;
 /** Ticks after which commands that are not applied never will be. */
-const MAX_TURNS = 8;
+const MAX_TICKS = 8;
 
 /** Commits so many commands, `batch` of them before each flush. */
 export function commitOnAll(cluster: InProcessCluster, batch: number, commits: number): void {
@@ -21,7 +21,7 @@ export function commitOnAll(cluster: InProcessCluster, batch: number, commits: n
     }
     const { last } = leader;
     for (let rounds = 0; !isAppliedOn(nodes, last); rounds++) {
-      if (rounds === MAX_TURNS) throw new Error("the commands are not applied on all nodes");
+      if (rounds === MAX_TICKS) throw new Error("the commands are not applied on all nodes");
       cluster.round();
     }
   }

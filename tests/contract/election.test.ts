@@ -28,16 +28,16 @@ describe.each(cores)("elections on $name", ({ make }) => {
     [5, [1, 2, 3, 4, 6, 7]],
     [6, [3, 7]],
     [7, []],
-  ] as const)("figure 7: node %i gets the votes of %j, whose logs are not ahead of its own", (asker, granting) => {
+  ] as const)("figure 7: node %i gets the votes of %j, whose logs are not ahead of its own", (requester, granting) => {
     const w = new Scenario(make(), { nodes: FIGURE_7.map((terms) => ({ terms, term: 7 })) });
-    const log = FIGURE_7[asker - 1] ?? [];
+    const log = FIGURE_7[requester - 1] ?? [];
     w.forgetLeaders();
     for (let id = 1; id <= 7; id++) {
-      if (id === asker) continue;
-      w.inject(encodeVoteRequest(from(asker, id, 8), { lastIndex: log.length, lastTerm: log.at(-1) ?? 0 }));
+      if (id === requester) continue;
+      w.inject(encodeVoteRequest(from(requester, id, 8), { lastIndex: log.length, lastTerm: log.at(-1) ?? 0 }));
     }
     const granted = w.inFlight().filter((line) => line.endsWith("granted"));
-    expect(granted).toEqual(granting.map((id) => `${id} -> ${asker} VOTE t8 granted`));
+    expect(granted).toEqual(granting.map((id) => `${id} -> ${requester} VOTE t8 granted`));
   });
 
   // Paper 5.4.1: the last term decides; the length decides only if the terms are equal.

@@ -30,7 +30,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
   }
 
   /** All nodes rest. */
-  function resting(options: Partial<ScenarioOptions> = {}): Scenario {
+  function quiescent(options: Partial<ScenarioOptions> = {}): Scenario {
     const w = led(options);
     idle(w);
     expect(resters(w)).toEqual(w.world.nodes.map(({ id }) => id));
@@ -68,7 +68,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a quiescent group sends nothing, however long, and elects nobody", () => {
-      const w = resting();
+      const w = quiescent();
       w.live(LONG);
       expect(w.transcript()).toBe("");
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
@@ -86,7 +86,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a single node quiesces too", () => {
-      const w = resting({ nodes: 1 });
+      const w = quiescent({ nodes: 1 });
       w.live(LONG);
       w.commit(1, "x");
       expect(w.applied(1)).toBe("2:x");
@@ -205,7 +205,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
 
   describe("ends with", () => {
     it("a write: it wakes everybody and is committed at once, without any timer", () => {
-      const w = resting();
+      const w = quiescent();
       expect(w.propose(1, "x")).toBe(OK);
       w.deliverAll();
       expect(w.world.nodes.map(({ id }) => w.applied(id))).toEqual(["2:x", "2:x", "2:x"]);
@@ -217,7 +217,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a read on the leader, which takes a round as ever", () => {
-      const w = resting();
+      const w = quiescent();
       const read = w.read(1);
       expect(read).toEqual({ status: OK, state: "waiting" });
       w.deliverAll();
@@ -226,7 +226,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a read on a follower", () => {
-      const w = resting();
+      const w = quiescent();
       const read = w.read(3);
       w.deliverAll();
       expect(read.state).toBe("answered");
@@ -235,7 +235,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a transfer, which is done at once", () => {
-      const w = resting();
+      const w = quiescent();
       expect(w.transfer(1, 3)).toBe(OK);
       w.deliverAll();
       expect(w.node(3).leads).toBe(true);
@@ -244,7 +244,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("nothing that is refused", () => {
-      const w = resting();
+      const w = quiescent();
       expect(w.propose(2, "x")).toBe("NOT_LEADER");
       expect(w.transfer(2, 3)).toBe("NOT_LEADER");
       expect(w.transfer(1, 7)).toBe("UNKNOWN_NODE");
@@ -266,7 +266,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a write or a change of members whose messages are all lost: the timers run, and it is sent again", () => {
-      const w = resting();
+      const w = quiescent();
       w.propose(1, "x");
       w.drop();
       w.live(LONG);
@@ -299,7 +299,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a follower that restarts while the others quiesce finds its leader, and the group quiesces again", () => {
-      const w = resting();
+      const w = quiescent();
       w.crash(3);
       w.restart(3);
       expect(w.isQuiescent(3)).toBe(false);
@@ -324,7 +324,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a leader that dies while quiescent is missed as soon as a host reports that it cannot be reached", () => {
-      const w = resting();
+      const w = quiescent();
       w.crash(1);
       w.live(LONG);
       expect(resters(w)).toEqual([2, 3]);
@@ -336,7 +336,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a leader that dies while quiescent is missed as soon as somebody reads: the read is refused, and the next one answered", () => {
-      const w = resting();
+      const w = quiescent();
       w.crash(1);
       const read = w.read(2);
       expect(read).toEqual({ status: OK, state: "waiting" });
@@ -349,7 +349,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a quiescent node that is asked for its vote wakes, denies it as if it had just heard from the leader, and gives it later", () => {
-      const w = resting();
+      const w = quiescent();
       w.crash(1);
       w.unreachable(2, 1);
       w.world.advanceAll(2 * CAPACITY.electionTimeout);
@@ -362,7 +362,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a leader that was cut off while quiescent is deposed without knowing, and answers no read", () => {
-      const w = resting();
+      const w = quiescent();
       w.isolate(1);
       w.unreachable(2, 1);
       w.live(LONG, 1);
@@ -381,7 +381,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a leader that wakes without a majority steps down an election timeout later, not at once", () => {
-      const w = resting();
+      const w = quiescent();
       w.live(LONG);
       w.isolate(1);
       w.propose(1, "x");
@@ -392,7 +392,7 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("no lease is left after quiescence: the first read takes a round, and may be the one that finds another leader", () => {
-      const w = resting({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
+      const w = quiescent({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
       w.isolate(1);
       w.unreachable(2, 1);
       w.live(LONG, 1);
@@ -407,14 +407,14 @@ describe.each(cores)("quiescence on $name", ({ make }) => {
     });
 
     it("a lease that has not run out is still there when the group has just quiesced", () => {
-      const w = resting({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
+      const w = quiescent({ capacity: { quiesceRounds: ROUNDS, leaseDrift: 200 } });
       expect(w.read(1, ReadKind.LEASE).status).toBe("READY");
       w.deliverAll();
       expect(w.describe(1)).toBe("LEADER t1 commit=1");
     });
 
     it("a write while a follower is cut off wakes the others, commits, and reaches it when it is back", () => {
-      const w = resting();
+      const w = quiescent();
       w.isolate(3);
       w.commit(1, "x");
       expect(w.isQuiescent(3)).toBe(true);

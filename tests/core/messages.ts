@@ -93,7 +93,7 @@ export function kindOf(message: Uint8Array): number {
 }
 
 /** Where each of the entries that an Append carries begins; nothing for other kinds, or where the bytes end too early. */
-export function entryPlaces(message: Uint8Array): number[] {
+export function entryOffsets(message: Uint8Array): number[] {
   const places: number[] = [];
   if (kindOf(message) !== MessageKind.APPEND) return places;
   for (let at: number = MessageFormat.APPEND; at + EntryFrame.HEADER <= message.length; ) {
@@ -107,7 +107,7 @@ export function entryPlaces(message: Uint8Array): number[] {
 export function fieldsOfMessage(message: Uint8Array): Field[] {
   const fields = fieldsOf(Header);
   const body = fieldsOf(BODIES[kindOf(message)] ?? { size: 0 }, MessageFormat.HEADER);
-  const entries = entryPlaces(message).flatMap((at) => fieldsOf(Entry, at));
+  const entries = entryOffsets(message).flatMap((at) => fieldsOf(Entry, at));
   return [...fields, ...body, ...entries].filter(({ offset, bytes }) => offset + bytes <= message.length);
 }
 

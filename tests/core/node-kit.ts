@@ -77,7 +77,7 @@ export class TestNode {
   }
 
   /** The status of an action that must leave the node as it was. */
-  refusal(action: () => number): number {
+  rejection(action: () => number): number {
     const before = this.state;
     const status = action();
     if (Buffer.compare(before, this.state) !== 0) throw new Error(`the node changed, and the status is ${status}`);

@@ -102,23 +102,25 @@ describe("entries that were acknowledged", () => {
 
 describe("a message that a correct node sends", () => {
   it("may deny a pre-vote before the first term", () => {
-    const loyal = new TestNode();
-    loyal.receive(loyal.message(MessageKind.VOTE_REQUEST, { flags: MessageFlag.PRE_VOTE, term: 1 }));
-    const [denial] = loyal.sent();
+    const sticky = new TestNode();
+    sticky.receive(sticky.message(MessageKind.VOTE_REQUEST, { flags: MessageFlag.PRE_VOTE, term: 1 }));
+    const [denial] = sticky.sent();
     if (denial === undefined) throw new Error("there is no answer");
     expect(termOfMessage(denial.message)).toBe(0n);
 
-    const asker = new TestNode({ plan: { id: 2 } });
-    asker.timeOut();
-    expect(asker.receive(denial.message)).toBe(StatusCode.OK);
+    const requester = new TestNode({ plan: { id: 2 } });
+    requester.timeOut();
+    expect(requester.receive(denial.message)).toBe(StatusCode.OK);
   });
 
   it("of term 0 is nothing but such a denial", () => {
     const { PRE_VOTE, GRANTED } = MessageFlag;
-    const asker = new TestNode();
-    asker.timeOut();
+    const requester = new TestNode();
+    requester.timeOut();
     for (const flags of [0, GRANTED, PRE_VOTE | GRANTED]) {
-      expect(asker.receive(asker.message(MessageKind.VOTE_REPLY, { flags, term: 0 }))).toBe(StatusCode.MALFORMED);
+      expect(requester.receive(requester.message(MessageKind.VOTE_REPLY, { flags, term: 0 }))).toBe(
+        StatusCode.MALFORMED,
+      );
     }
   });
 

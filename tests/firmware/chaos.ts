@@ -47,21 +47,21 @@ class ChaosNode implements CoreEffects {
   }
 
   hardState(term: number, vote: number): number {
-    const response = this.chaos.storageAnswer();
+    const response = this.chaos.storageResult();
     if (response !== StorageResult.FAILED) Object.assign(this.disk, { term, vote });
     return response;
   }
   truncate(from: number): number {
     this.disk.truncate(from);
-    return this.chaos.storageAnswer();
+    return this.chaos.storageResult();
   }
   append(first: number, count: number, _term: number, memory: Region, offset: number, length: number): number {
     this.disk.append(first, count, memory.bytes.slice(offset, offset + length));
-    return this.chaos.storageAnswer();
+    return this.chaos.storageResult();
   }
   compact(index: number): number {
     this.disk.compact(index);
-    return this.chaos.storageAnswer();
+    return this.chaos.storageResult();
   }
   read(index: number, count: number, memory: Region, offset: number, capacity: number): number {
     if (this.chaos.random.oneIn(4)) return 0;
@@ -149,7 +149,7 @@ export class Chaos {
     }
   }
 
-  storageAnswer(): number {
+  storageResult(): number {
     if (this.random.oneIn(400)) return StorageResult.FAILED;
     return this.random.oneIn(4) ? StorageResult.TAKEN : StorageResult.DURABLE;
   }

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
 import { boardOf } from "./lone-board.js";
 
-const LIVES = 25;
+const INCARNATIONS = 25;
 /** The longest that an incarnation lasts once the board leads, in ms: some ten writes. */
 const LONGEST_MS = 100;
 /** A bound on hanging, in ms. */
@@ -16,7 +16,7 @@ it.skipIf(whyNoBoards() !== undefined)(
     const { board, leads } = await boardOf();
     let acknowledged = 0;
     let tried = 0;
-    for (let life = 0; life < LIVES; life++) {
+    for (let incarnation = 0; incarnation < INCARNATIONS; incarnation++) {
       await board.start();
       await leads();
       const found = Number(/^value \d+ (\d+)$/.exec(await board.ask("get count"))?.[1] ?? 0);
@@ -30,7 +30,7 @@ it.skipIf(whyNoBoards() !== undefined)(
       }
       await cut;
     }
-    expect(acknowledged).toBeGreaterThan(LIVES);
+    expect(acknowledged).toBeGreaterThan(INCARNATIONS);
   },
   TIMEOUT_MS,
 );

@@ -37,10 +37,10 @@ export const tcpFrames: Target = {
     const [whole, chunked] = [[input], chunksOf(input, random)].map((chunks) => {
       const frames: string[] = [];
       const decoder = new FrameDecoder(MAX_BYTES, (kind, payload) => frames.push(`${kind} ${hex(payload)}`));
-      return { frames, refusal: chunks.map((chunk) => decoder.push(chunk)).at(-1) };
+      return { frames, rejection: chunks.map((chunk) => decoder.push(chunk)).at(-1) };
     });
     deepEqual(chunked, whole);
-    return whole?.refusal === undefined;
+    return whole?.rejection === undefined;
   },
 };
 

@@ -23,7 +23,7 @@ function anchorOf(heading: string): string {
 }
 
 /** Why a link leads nowhere, if it does. */
-function problemOf(page: string, link: string): string | undefined {
+function checkLink(page: string, link: string): string | undefined {
   const [path = "", anchor] = link.split("#");
   const target = path === "" ? page : join(dirname(page), path);
   if (!existsSync(target)) return `${link}: no such file`;
@@ -43,7 +43,7 @@ describe("documents", () => {
   it.each(PAGES)("%s: links lead to files and headings", (page) => {
     const links = [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = ""]) => link);
     const local = links.filter((link) => !/^[a-z]+:/.test(link));
-    expect(local.map((link) => problemOf(page, link)).filter((problem) => problem !== undefined)).toEqual([]);
+    expect(local.map((link) => checkLink(page, link)).filter((problem) => problem !== undefined)).toEqual([]);
   });
 
   it.each(PAGES)("%s: files of this repository are where it says", (page) => {
@@ -53,8 +53,8 @@ describe("documents", () => {
   });
 
   it("a link without a target is found", () => {
-    expect(problemOf("README.md", "docs/no-such-page.md")).toContain("no such file");
-    expect(problemOf("README.md", "docs/internals/testing.md#no-such-heading")).toContain("no such heading");
-    expect(problemOf("README.md", "docs/internals/testing.md#campaigns")).toBeUndefined();
+    expect(checkLink("README.md", "docs/no-such-page.md")).toContain("no such file");
+    expect(checkLink("README.md", "docs/internals/testing.md#no-such-heading")).toContain("no such heading");
+    expect(checkLink("README.md", "docs/internals/testing.md#campaigns")).toBeUndefined();
   });
 });

@@ -19,6 +19,6 @@ export async function untilCollected(isDone: () => boolean): Promise<void> {
     if (attempt === 100) throw new Error(`this is still false after ${attempt} collections: ${isDone}`);
     collectGarbage();
     // Node tells its observers two ticks later.
-    for (let turn = 0; turn < 3; turn++) await new Promise((resolve) => setImmediate(resolve));
+    for (let tick = 0; tick < 3; tick++) await new Promise((resolve) => setImmediate(resolve));
   }
 }

@@ -1,11 +1,11 @@
 /** A node of `npm run bench -- --follower`, in a process of its own. It answers each order with a text, when that is carried out. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Place } from "../store/store-node.js";
+import type { NodeAddresses } from "../store/store-node.js";
 import { TickMonitor, tickText } from "../store/tick-monitor.js";
 
 export type Order =
-  | { readonly kind: "start"; readonly own: Place; readonly members: readonly Place[] }
+  | { readonly kind: "start"; readonly own: NodeAddresses; readonly members: readonly NodeAddresses[] }
   | { readonly kind: "fill"; readonly keys: number }
   /** Waits until the node has all that was written, and tells the number of its keys. */
   | { readonly kind: "catch up" }

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { serverOptions } from "../../../host/cli/process/engine-options.js";
-import { findPlaces, HOST, KEPT_ENTRIES, MIB, MS_PER_S, type Place, print } from "../store/store-node.js";
+import { findAddresses, HOST, KEPT_ENTRIES, MIB, MS_PER_S, type NodeAddresses, print } from "../store/store-node.js";
 import type { Order } from "./follower-node.js";
 
 /** The part of the keys that is written again while the follower is away. */
@@ -24,8 +24,8 @@ class Member {
   #process: ChildProcess | undefined;
 
   constructor(
-    readonly place: Place,
-    private readonly members: readonly Place[],
+    readonly place: NodeAddresses,
+    private readonly members: readonly NodeAddresses[],
   ) {}
 
   async start(): Promise<void> {
@@ -124,7 +124,7 @@ async function measure(leader: Member, follower: Member, witness: Member): Promi
 }
 
 const directory = mkdtempSync(join(tmpdir(), "metalraft-follower-"));
-const places = (await findPlaces(directory, 3)).map((place, i) => ({
+const places = (await findAddresses(directory, 3)).map((place, i) => ({
   ...place,
   priority: i === 0 ? 1 : 0,
   witness: i === 2,

@@ -18,13 +18,13 @@ import type { Way } from "./range-reader.js";
 import {
   answering,
   fill,
-  findPlaces,
+  findAddresses,
   HOST,
   keyOf,
   MS_PER_S,
   makeNode,
   memoryText,
-  type Place,
+  type NodeAddresses,
   PREFIX,
   print,
 } from "./store-node.js";
@@ -60,12 +60,12 @@ const leased = keys * LEASED;
 const turns = new TickMonitor();
 
 async function measure<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-  await endOfTurn();
+  await endOfTick();
   turns.take();
   const begun = performance.now();
   const result = await work();
   const seconds = ((performance.now() - begun) / MS_PER_S).toFixed(1);
-  await endOfTurn();
+  await endOfTick();
   const report = turns.take();
   print(what, `${seconds.padStart(7)} s, ${(report.total / MS_PER_S).toFixed(1)} of CPU   ${tickText(report)}`);
   return result;
@@ -75,7 +75,12 @@ async function measure<Result>(what: string, work: () => Promise<Result>): Promi
  * Starts a client of a range in another process, where it waits. This has to happen while the store is empty: after starting a process,
  * this one has a page fault for each page that it writes again. A server starts no processes.
  */
-async function startClient(program: string, { http }: Place, { end, key }: Range, last: string): Promise<ChildProcess> {
+async function startClient(
+  program: string,
+  { http }: NodeAddresses,
+  { end, key }: Range,
+  last: string,
+): Promise<ChildProcess> {
   const range = [key, end].map((bytes) => String(Buffer.from(bytes)));
   const client = fork(new URL(program, import.meta.url), [`http://${HOST}:${http}`, ...range, last]);
   await once(client, "message");
@@ -96,7 +101,7 @@ async function measureClient(what: string, client: ChildProcess): Promise<void> 
 }
 
 /** Resolves when the watch knows all about the present tick. The collector's pauses are reported a tick later. */
-async function endOfTurn(): Promise<void> {
+async function endOfTick(): Promise<void> {
   await nextTurn();
   await nextTurn();
   await sleep(1);
@@ -116,7 +121,7 @@ async function useLeases(store: StoreService): Promise<void> {
   });
 }
 
-async function fillAndUse(place: Place): Promise<void> {
+async function fillAndUse(place: NodeAddresses): Promise<void> {
   const startReader = (way: Way, range: Range = PREFIX) => startClient("range-reader.js", place, range, way);
   const [reader, transacter] = [await startReader("range"), await startReader("transaction")];
   const deleter = await startReader("deletion", { key: keyOf(leased), end: keyOf(2 * leased) });
@@ -150,7 +155,7 @@ async function fillAndUse(place: Place): Promise<void> {
 }
 
 /** In a process of its own, as after a real stop. */
-async function restart(place: Place): Promise<void> {
+async function restart(place: NodeAddresses): Promise<void> {
   const node = makeNode(place);
   const work = async () => {
     await node.start();
@@ -173,7 +178,7 @@ async function restart(place: Place): Promise<void> {
 if (values.restart === undefined) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-store-"));
   try {
-    const [place] = await findPlaces(directory, 1);
+    const [place] = await findAddresses(directory, 1);
     if (place === undefined) throw new Error("there is no place for the node");
     await fillAndUse(place);
     const given = ["--keys", values.keys, "--leases", values.leases, "--restart", JSON.stringify(place)];
@@ -184,5 +189,5 @@ if (values.restart === undefined) {
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
-} else await restart(JSON.parse(values.restart) as Place);
+} else await restart(JSON.parse(values.restart) as NodeAddresses);
 if (!values.unwatched) turns.stop();

@@ -30,7 +30,7 @@ const CLIENTS = 4;
 /** Clients far away would not all come in the same tick. */
 const clients = new TimeSlicer();
 
-export interface Place {
+export interface NodeAddresses {
   readonly id: number;
   readonly directory: string;
   readonly raft: number;
@@ -40,7 +40,7 @@ export interface Place {
 }
 
 /** Directories and ports for nodes with ids from 1 on. */
-export async function findPlaces(directory: string, count: number): Promise<Place[]> {
+export async function findAddresses(directory: string, count: number): Promise<NodeAddresses[]> {
   const ports = await findFreePorts(HOST, FIRST_PORT, 2 * count);
   return Array.from({ length: count }, (_, i) => {
     const [raft = 0, http = 0] = ports.slice(2 * i);
@@ -48,7 +48,7 @@ export async function findPlaces(directory: string, count: number): Promise<Plac
   });
 }
 
-export function makeNode(own: Place, members: readonly Place[] = [own]): Server {
+export function makeNode(own: NodeAddresses, members: readonly NodeAddresses[] = [own]): Server {
   return new Server({
     id: own.id,
     cluster: 0xbe7cn,

@@ -90,14 +90,14 @@ export function tickText({ collector, cpu, late, longest, stolen, turns }: TickR
   return `longest turn ${longest.toFixed(1)} ms (${parts}), ${late} of ${turns} above ${LIMIT_MS} ms, steal ${stolen} ms`;
 }
 
-interface Turn {
+interface Tick {
   readonly begun: number;
   readonly ended: number;
   readonly cpu: number;
   readonly length: number;
 }
 
-const NO_TURN: Turn = { begun: 0, ended: 0, cpu: 0, length: 0 };
+const NO_TICK: Tick = { begun: 0, ended: 0, cpu: 0, length: 0 };
 
 export class TickMonitor {
   readonly #clock = new ThreadClock();
@@ -107,7 +107,7 @@ export class TickMonitor {
   #waits = this.#clock.waits();
   #taken = this.#times.cpu;
   #stolen = stolenTime();
-  #longest = NO_TURN;
+  #longest = NO_TICK;
   #counts = { turns: 0, late: 0 };
   #pauses: { readonly at: number; readonly duration: number }[] = [];
   readonly #collector = new PerformanceObserver((list) => {
@@ -133,7 +133,7 @@ export class TickMonitor {
       stolen: stolen - this.#stolen,
     };
     this.#stolen = stolen;
-    this.#longest = NO_TURN;
+    this.#longest = NO_TICK;
     this.#counts = { turns: 0, late: 0 };
     this.#pauses = [];
     this.#taken = this.#times.cpu;

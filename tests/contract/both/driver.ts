@@ -1,8 +1,8 @@
 /**
- * The steps of a story, whether time stands still or runs. A story says what is done to a cluster and what must be
+ * The steps of a script, whether time stands still or runs. A script says what is done to a cluster and what must be
  * the result. Which message arrives first, and which timer fires, is up to the world.
  *
- * `ClusterDriver` is what stories see. `Driver` contains what both modes share: it only observes, sends requests, and
+ * `ClusterDriver` is what scripts see. `Driver` contains what both modes share: it only observes, sends requests, and
  * lets the world continue a little. It never measures time: each mode has its own limit for a wait.
  */
 
@@ -10,7 +10,7 @@ import { MemberRole } from "../../../host/core/abi.js";
 import type { MemberInfo } from "../../../host/core/configuration.js";
 import { withLearners } from "../../../host/node/membership/change-plan.js";
 
-/** A node as a story sees it. If the node is down, only `id` and `isUp` have a meaning. */
+/** A node as a script sees it. If the node is down, only `id` and `isUp` have a meaning. */
 export interface NodeView {
   readonly id: number;
   readonly isUp: boolean;
@@ -99,7 +99,7 @@ export interface ClusterDriver {
   /** Repeats a request to the current leader until a condition is met. */
   insist(what: string, ask: (leader: number) => Request, holds: (leader: number) => boolean): Promise<void>;
   /** Why the current leader refuses a request. If it only has to wait, the request is repeated. */
-  refusal(ask: (leader: number) => Request): Promise<string>;
+  rejection(ask: (leader: number) => Request): Promise<string>;
   /** The outcome of an offer; "unknown" once there is a later leader that the node may never hear of. */
   outcome(offer: Offer): Promise<Offer["state"]>;
   /** Lets this many election timeouts pass. */
@@ -247,7 +247,7 @@ export abstract class Driver implements ClusterDriver {
     }
   }
 
-  async refusal(ask: (leader: number) => Request): Promise<string> {
+  async rejection(ask: (leader: number) => Request): Promise<string> {
     for (;;) {
       const request = ask(await this.leader());
       await this.#settled("it is refused", request);

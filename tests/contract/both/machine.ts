@@ -1,4 +1,4 @@
-/** The state machine of all stories: it stores every command, and is wrapped in sessions. */
+/** The state machine of all scripts: it stores every command, and is wrapped in sessions. */
 
 import { type EntryPosition, SESSION_LIMITS, SessionMachine } from "../../../host/index.js";
 import type { SessionResponse } from "../../../host/session/responses.js";
@@ -8,7 +8,7 @@ import { Tape, TEXT_RESULTS } from "../../host/session/session-tape.js";
 
 export type Reply = SessionResponse<string>;
 
-export class StoryMachine extends SessionMachine<string> {
+export class ScriptMachine extends SessionMachine<string> {
   readonly #tape: Tape;
 
   constructor(tape = new Tape()) {
@@ -29,7 +29,7 @@ export function describeResponse(response: Reply): string {
     case "applied":
       return response.replayed ? `${response.result} again` : response.result;
     case "refused":
-      return `refused: ${response.refusal}`;
+      return `refused: ${response.rejection}`;
     default:
       return `${response.session}`;
   }
@@ -37,7 +37,7 @@ export function describeResponse(response: Reply): string {
 
 /** The same machine in a simulated node; it also stores its responses. */
 export class HostedMachine implements SimMachine {
-  inner = new StoryMachine();
+  inner = new ScriptMachine();
   /** Answers since the last start, by index. */
   readonly #responses = new Map<number, { readonly term: number; readonly response: Reply }>();
 
@@ -59,7 +59,7 @@ export class HostedMachine implements SimMachine {
 
   load(state: Uint8Array): void {
     this.#responses.clear();
-    this.inner = new StoryMachine();
+    this.inner = new ScriptMachine();
     if (state.length > 0) this.inner.restore(state);
   }
 }

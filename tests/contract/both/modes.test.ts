@@ -1,5 +1,5 @@
 /**
- * Every scenario of the contract has a story for both modes, or a stated reason for having none; the README lists
+ * Every scenario of the contract has a script for both modes, or a stated reason for having none; the README lists
  * both.
  */
 
@@ -7,10 +7,10 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { classify, NAMED, REASONS, withTables } from "./modes.js";
-import { STORIES } from "./stories/index.js";
+import { SCRIPTS } from "./stories/index.js";
 
 const README = fileURLToPath(new URL("../README.md", import.meta.url));
-const stories = Object.values(STORIES).flat();
+const scripts = Object.values(SCRIPTS).flat();
 const told = classify();
 const titles = told.map(({ scenario }) => scenario.title);
 
@@ -22,13 +22,13 @@ describe.skipIf(process.env["METALRAFT_MODULE"] !== undefined)("the modes of the
   });
 
   it("each script states outcomes of scenarios that there are, and has a title of its own", () => {
-    expect(stories.flatMap(({ states }) => states).filter((title) => !titles.includes(title))).toEqual([]);
-    expect(new Set(stories.map(({ title }) => title)).size).toBe(stories.length);
-    expect(stories.length).toBeGreaterThanOrEqual(40);
+    expect(scripts.flatMap(({ states }) => states).filter((title) => !titles.includes(title))).toEqual([]);
+    expect(new Set(scripts.map(({ title }) => title)).size).toBe(scripts.length);
+    expect(scripts.length).toBeGreaterThanOrEqual(40);
   });
 
   it("each scenario is told in both modes, or has a reason not to be", () => {
-    const left = told.filter(({ reason, stories: by }) => by.length === 0 && reason === undefined);
+    const left = told.filter(({ reason, scripts: by }) => by.length === 0 && reason === undefined);
     expect(left.map(({ scenario }) => `${scenario.file}: ${scenario.title}`)).toEqual([]);
   });
 
@@ -40,7 +40,7 @@ describe.skipIf(process.env["METALRAFT_MODULE"] !== undefined)("the modes of the
     }
     const named = told.filter(({ scenario }) => scenario.title in NAMED);
     expect(named.map(({ scenario }) => scenario.title).sort()).toEqual(Object.keys(NAMED).sort());
-    expect(named.filter(({ stories: by }) => by.length > 0)).toEqual([]);
+    expect(named.filter(({ scripts: by }) => by.length > 0)).toEqual([]);
   });
 
   it("the README has the tables as they are: npx vitest run tests/contract/both/modes -u writes them", async () => {

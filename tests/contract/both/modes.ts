@@ -1,11 +1,11 @@
 /**
- * Which scenarios are tested in both modes, and why the others are not. A scenario is tested in both if a story
+ * Which scenarios are tested in both modes, and why the others are not. A scenario is tested in both if a script
  * states its outcome (in `states`). Otherwise it uses steps that exist only in a world controlled by the test, or it
  * is named below.
  */
 
 import { readScenarios, type StepScenario } from "./scenarios.js";
-import { STORIES } from "./stories/index.js";
+import { SCRIPTS } from "./stories/index.js";
 
 /** A reason for testing a scenario only without time: it uses one of these steps. The first matching reason counts. */
 interface Reason {
@@ -93,18 +93,18 @@ export const NAMED: Readonly<Record<string, string>> = {
 /** A scenario, and where it is tested. */
 export interface Told {
   readonly scenario: StepScenario;
-  /** Titles of the stories that state its outcome in both modes. */
-  readonly stories: readonly string[];
+  /** Titles of the scripts that state its outcome in both modes. */
+  readonly scripts: readonly string[];
   /** The name of the reason for testing it only without time; undefined if there is none. */
   readonly reason: string | undefined;
 }
 
 /** Where each scenario is tested. */
 export function classify(scenarios: readonly StepScenario[] = readScenarios()): Told[] {
-  const stories = Object.values(STORIES).flat();
+  const scripts = Object.values(SCRIPTS).flat();
   return scenarios.map((scenario) => ({
     scenario,
-    stories: stories.filter(({ states }) => states.includes(scenario.title)).map(({ title }) => title),
+    scripts: scripts.filter(({ states }) => states.includes(scenario.title)).map(({ title }) => title),
     reason: reasonOf(scenario),
   }));
 }
@@ -126,7 +126,7 @@ export function withTables(text: string): string {
 }
 
 function tables(told: readonly Told[]): string[] {
-  return [counts(told), "\n", reasons(told), "\n", stories()];
+  return [counts(told), "\n", reasons(told), "\n", scripts()];
 }
 
 function counts(told: readonly Told[]): string {
@@ -141,7 +141,7 @@ function counts(told: readonly Told[]): string {
   return table(["Scenarios", "all", "told in both", ...names, "named"], [...rows, row("all", told)]);
 
   function row(title: string, part: readonly Told[]): string[] {
-    const alone = part.filter((one) => one.stories.length === 0);
+    const alone = part.filter((one) => one.scripts.length === 0);
     const of = (name: string) => alone.filter(({ reason }) => reason === name).length;
     return [
       title,
@@ -151,7 +151,7 @@ function counts(told: readonly Told[]): string {
 }
 
 function reasons(told: readonly Told[]): string {
-  const named = told.filter(({ reason, stories: by }) => reason === "named" && by.length === 0);
+  const named = told.filter(({ reason, scripts: by }) => reason === "named" && by.length === 0);
   return table(
     ["Only without time", "because"],
     [
@@ -161,11 +161,11 @@ function reasons(told: readonly Told[]): string {
   );
 }
 
-function stories(): string {
-  const rows = Object.entries(STORIES).flatMap(([subject, list]) =>
+function scripts(): string {
+  const rows = Object.entries(SCRIPTS).flatMap(([subject, list]) =>
     list.map(({ states, title }) => [subject, title, `${states.length || ""}`]),
   );
-  return table(["Subject", "Story, told in both modes", "Scenarios"], rows);
+  return table(["Subject", "Script, told in both modes", "Scenarios"], rows);
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

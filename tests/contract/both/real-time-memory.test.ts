@@ -1,4 +1,4 @@
-/** The stories in real time, over the transport within a process. */
+/** The scripts in real time, over the transport within a process. */
 
 import { tellInRealTime } from "./tell.js";
 

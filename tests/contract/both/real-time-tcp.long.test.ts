@@ -1,4 +1,4 @@
-/** The stories in real time, over TCP, with real files. */
+/** The scripts in real time, over TCP, with real files. */
 
 import { tellInRealTime } from "./tell.js";
 

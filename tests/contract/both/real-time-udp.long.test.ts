@@ -1,4 +1,4 @@
-/** The stories in real time, over UDP. */
+/** The scripts in real time, over UDP. */
 
 import { tellInRealTime } from "./tell.js";
 

@@ -1,6 +1,6 @@
 /**
- * Stories in real time: running nodes, real timers with jitter, a real transport, and over TCP also real files. A
- * wait has a limit far above the time that anything needs, against hanging: a busy machine must not make a story
+ * Scripts in real time: running nodes, real timers with jitter, a real transport, and over TCP also real files. A
+ * wait has a limit far above the time that anything needs, against hanging: a busy machine must not make a script
  * fail.
  */
 
@@ -18,8 +18,8 @@ import {
   type Request,
   type Settled,
 } from "./driver.js";
-import { describeResponse, type Reply, StoryMachine } from "./machine.js";
-import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
+import { describeResponse, type Reply, ScriptMachine } from "./machine.js";
+import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./story.js";
 
 /** The limit of a wait, in ms. */
 const TIMEOUT = 20_000;
@@ -44,17 +44,17 @@ const STATUS_OF: Readonly<Record<string, string>> = {
 };
 
 export class RealTimeDriver extends Driver {
-  readonly cluster: RealTimeCluster<Reply, StoryMachine>;
+  readonly cluster: RealTimeCluster<Reply, ScriptMachine>;
 
   /** @param directory for the nodes' files; without one they use memory */
   constructor(transport: TransportName, setting: Setting, directory?: string) {
     super();
-    this.cluster = new RealTimeCluster<Reply, StoryMachine>({
+    this.cluster = new RealTimeCluster<Reply, ScriptMachine>({
       transport,
       members: membersOf(setting),
       strangers: strangersOf(setting).map(({ id }) => id),
-      machine: () => new StoryMachine(),
-      capacity: { ...STORY_CAPACITY, ...setting.capacity },
+      machine: () => new ScriptMachine(),
+      capacity: { ...SCRIPT_CAPACITY, ...setting.capacity },
       timeout: TIMEOUT,
       node: { proposalTimeout: TIMEOUT, changeTimeout: TIMEOUT, transferTimeout: TIMEOUT },
       ...(directory === undefined ? {} : { folder: directory }),
@@ -66,10 +66,10 @@ export class RealTimeDriver extends Driver {
   }
 
   node(id: number): NodeView {
-    const life = this.cluster.get(id);
-    if (life === undefined) return downView(id);
+    const incarnation = this.cluster.get(id);
+    if (incarnation === undefined) return downView(id);
     const { applied, changePending, commit, joint, lastIndex, leader, quiescent, role, snapshotIndex, term } =
-      life.node.status;
+      incarnation.node.status;
     return {
       id,
       isUp: true,
@@ -80,8 +80,8 @@ export class RealTimeDriver extends Driver {
       applied,
       last: lastIndex,
       snapshot: snapshotIndex,
-      commands: life.machine.commands,
-      members: life.node.members(),
+      commands: incarnation.machine.commands,
+      members: incarnation.node.members(),
       isJoint: joint,
       isChanging: changePending,
       isQuiescent: quiescent,
@@ -129,7 +129,7 @@ export class RealTimeDriver extends Driver {
   }
 
   ask(id: number, kind: ReadKind = "index"): Request {
-    const { machine } = this.#life(id);
+    const { machine } = this.#incarnation(id);
     return this.#follow(id, this.#running(id).read(kind), () => [...machine.commands]);
   }
 
@@ -143,7 +143,7 @@ export class RealTimeDriver extends Driver {
   }
 
   pass(timeouts: number): Promise<void> {
-    const { electionJitter, electionTimeout } = STORY_CAPACITY;
+    const { electionJitter, electionTimeout } = SCRIPT_CAPACITY;
     return new Promise((resolve) => setTimeout(resolve, timeouts * (electionTimeout + electionJitter)));
   }
 
@@ -182,14 +182,14 @@ export class RealTimeDriver extends Driver {
     return request;
   }
 
-  #life(id: number) {
-    const life = this.cluster.get(id);
-    if (life === undefined) throw new RangeError(`node ${id} is down`);
-    return life;
+  #incarnation(id: number) {
+    const incarnation = this.cluster.get(id);
+    if (incarnation === undefined) throw new RangeError(`node ${id} is down`);
+    return incarnation;
   }
 
   #running(id: number) {
-    return this.#life(id).node;
+    return this.#incarnation(id).node;
   }
 }
 

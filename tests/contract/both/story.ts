@@ -1,11 +1,11 @@
-/** A story: a cluster to begin with, and what happens to it. */
+/** A script: a cluster to begin with, and what happens to it. */
 
 import { MemberRole } from "../../../host/core/abi.js";
 import type { MemberInfo } from "../../../host/core/configuration.js";
 import type { Capacity } from "../../../host/core/plan.js";
 import type { ClusterDriver } from "./driver.js";
 
-/** The cluster of a story. */
+/** The cluster of a script. */
 export interface Setting {
   /** The number of voters, with ids from 1 on, or the members themselves. */
   readonly members: number | readonly MemberInfo[];
@@ -14,11 +14,11 @@ export interface Setting {
    * become.
    */
   readonly strangers?: number | readonly MemberInfo[];
-  /** Differences from STORY_CAPACITY. */
+  /** Differences from SCRIPT_CAPACITY. */
   readonly capacity?: Partial<Capacity>;
 }
 
-export interface Story {
+export interface Script {
   readonly title: string;
   readonly setting: Setting;
   /** Titles of the scenarios whose outcome it states; they are in the files beside this directory. */
@@ -27,7 +27,7 @@ export interface Story {
 }
 
 /** A window and messages so small that their limits are reached, and timeouts long enough for many round trips. */
-export const STORY_CAPACITY: Capacity = {
+export const SCRIPT_CAPACITY: Capacity = {
   nodes: 9,
   windowEntries: 16,
   windowBytes: 8192,
@@ -44,7 +44,7 @@ export const STORY_CAPACITY: Capacity = {
   quiesceRounds: 0,
 };
 
-/** The initial members of a story. */
+/** The initial members of a script. */
 export function membersOf({ members }: Setting): readonly MemberInfo[] {
   return typeof members === "number" ? Array.from({ length: members }, (_, i) => ({ id: i + 1 })) : members;
 }

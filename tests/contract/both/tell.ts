@@ -1,4 +1,4 @@
-/** Makes tests from the stories in real time, on one transport. */
+/** Makes tests from the scripts in real time, on one transport. */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,33 +6,33 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { TransportName } from "../../../sim/real-time/index.js";
 import { RealTimeDriver } from "./real-time.js";
-import { STORIES } from "./stories/index.js";
-import type { Story } from "./story.js";
+import { SCRIPTS } from "./stories/index.js";
+import type { Script } from "./story.js";
 
-/** A core with a rule removed is tested without time, where a story that never ends is noticed at once. */
+/** A core with a rule removed is tested without time, where a script that never ends is noticed at once. */
 const IS_MUTANT = process.env["METALRAFT_MODULE"] !== undefined;
-/** For one story, in ms: several waits that reach their limit. */
+/** For one script, in ms: several waits that reach their limit. */
 const TIMEOUT = 120_000;
 
-/** Where the nodes of a story store their data. */
+/** Where the nodes of a script store their data. */
 export type Memory = "in memory" | "on disk";
 
 export function tellInRealTime(transport: TransportName, memory: Memory): void {
   describe.skipIf(IS_MUTANT)(`scripts in real time over ${transport}, ${memory}`, () => {
-    for (const [subject, stories] of Object.entries(STORIES)) {
+    for (const [subject, scripts] of Object.entries(SCRIPTS)) {
       describe(subject, () => {
-        for (const story of stories) it.concurrent(story.title, () => tell(story, transport, memory), TIMEOUT);
+        for (const script of scripts) it.concurrent(script.title, () => tell(script, transport, memory), TIMEOUT);
       });
     }
   });
 }
 
-async function tell(story: Story, transport: TransportName, memory: Memory): Promise<void> {
-  const directory = memory === "on disk" ? mkdtempSync(join(tmpdir(), "metalraft-story-")) : undefined;
-  const c = new RealTimeDriver(transport, story.setting, directory);
+async function tell(script: Script, transport: TransportName, memory: Memory): Promise<void> {
+  const directory = memory === "on disk" ? mkdtempSync(join(tmpdir(), "metalraft-script-")) : undefined;
+  const c = new RealTimeDriver(transport, script.setting, directory);
   try {
     await c.cluster.start();
-    await story.tell(c);
+    await script.tell(c);
     expect(c.cluster.failures).toEqual([]);
     expect(c.cluster.checker.broken).toEqual([]);
   } finally {

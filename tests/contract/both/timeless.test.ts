@@ -1,14 +1,14 @@
-/** The stories without time, on every engine. */
+/** The scripts without time, on every engine. */
 
 import { describe, it } from "vitest";
 import { cores } from "../support/cores.js";
-import { STORIES } from "./stories/index.js";
+import { SCRIPTS } from "./stories/index.js";
 import { TimelessDriver } from "./timeless.js";
 
 describe.each(cores)("scripts without time on $name", ({ make }) => {
-  for (const [subject, stories] of Object.entries(STORIES)) {
+  for (const [subject, scripts] of Object.entries(SCRIPTS)) {
     describe(subject, () => {
-      for (const { setting, tell, title } of stories) {
+      for (const { setting, tell, title } of scripts) {
         it(title, async () => {
           const c = new TimelessDriver(make(), setting);
           await tell(c);

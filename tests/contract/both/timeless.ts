@@ -1,5 +1,5 @@
 /**
- * Stories without time: a simulated world in which the driver takes every step, always the same ones. Messages in
+ * Scripts without time: a simulated world in which the driver takes every step, always the same ones. Messages in
  * flight are delivered round by round. Only when there are none does time pass, until the next timer. Every rule of the
  * simulator is checked after every step. A wait is limited by steps.
  */
@@ -25,7 +25,7 @@ import {
   type Settled,
 } from "./driver.js";
 import { describeResponse, HostedMachine } from "./machine.js";
-import { membersOf, type Setting, STORY_CAPACITY, strangersOf } from "./story.js";
+import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./story.js";
 
 /** The limit of a wait in steps: some hundred election timeouts. */
 const MAX_STEPS = 5000;
@@ -58,7 +58,7 @@ export class TimelessDriver extends Driver {
     this.world = new World({
       core,
       configuration: encodeConfiguration(members),
-      capacity: { ...STORY_CAPACITY, ...setting.capacity },
+      capacity: { ...SCRIPT_CAPACITY, ...setting.capacity },
       nodes: all.map((node) => ({
         synchronous: true,
         isStranger: strangers.includes(node),
@@ -172,7 +172,7 @@ export class TimelessDriver extends Driver {
   }
 
   async pass(timeouts: number): Promise<void> {
-    const { electionJitter, electionTimeout } = STORY_CAPACITY;
+    const { electionJitter, electionTimeout } = SCRIPT_CAPACITY;
     const [first] = this.world.nodes;
     if (first === undefined) return;
     const end = first.clock + timeouts * (electionTimeout + electionJitter);
@@ -226,7 +226,7 @@ export class TimelessDriver extends Driver {
   #goOn(): void {
     const { world } = this;
     const wait = Math.min(...world.nodes.flatMap((node) => this.#deadlines(node).map((at) => at - node.clock)));
-    world.advanceAll(Number.isFinite(wait) ? Math.max(0, wait) : STORY_CAPACITY.electionTimeout);
+    world.advanceAll(Number.isFinite(wait) ? Math.max(0, wait) : SCRIPT_CAPACITY.electionTimeout);
     for (const node of world.nodes) {
       for (const kind of TIMERS) {
         const deadline = node.deadlines[kind] ?? UNARMED;

@@ -38,12 +38,12 @@ const FOUR = configured({ 1: VOTER, 2: VOTER, 3: VOTER, 4: LEARNER });
 describe("a change of membership", () => {
   it.each([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE])("is refused in role %i", (role) => {
     const node = new TestNode().become(role);
-    expect(node.refusal(() => node.node.reconfigure(FOUR))).toBe(NOT_LEADER);
+    expect(node.rejection(() => node.node.reconfigure(FOUR))).toBe(NOT_LEADER);
   });
 
   it.each(badConfigurations(PLAN.nodes, PLAN.addressBytes))("is refused with a configuration with %s", (_, bytes) => {
     const node = leader();
-    expect(node.refusal(() => node.node.reconfigure(bytes))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(() => node.node.reconfigure(bytes))).toBe(BAD_CONFIGURATION);
   });
 
   it("is refused where the configuration does not lie at a multiple of 8, or is none", () => {
@@ -51,13 +51,13 @@ describe("a change of membership", () => {
     const { instance, inbox } = node.node;
     instance.bytes.set(FOUR, inbox + 4);
     const call = (length: number) => () => instance.exports.reconfigure(node.handle, inbox + 4, length);
-    expect(node.refusal(call(FOUR.length))).toBe(BAD_CONFIGURATION);
-    expect(node.refusal(call(0))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(call(FOUR.length))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(call(0))).toBe(BAD_CONFIGURATION);
   });
 
   it("is refused before the leader has committed an entry of its term", () => {
     const node = new TestNode().become(Role.LEADER);
-    expect(node.refusal(() => node.node.reconfigure(FOUR))).toBe(NOT_READY);
+    expect(node.rejection(() => node.node.reconfigure(FOUR))).toBe(NOT_READY);
     node.acknowledge(1);
     expect(node.node.reconfigure(FOUR)).toBe(OK);
   });
@@ -66,7 +66,7 @@ describe("a change of membership", () => {
     const node = leader();
     expect(node.node.reconfigure(FOUR)).toBe(OK);
     node.flush();
-    expect(node.refusal(() => node.node.reconfigure(configured({ 1: VOTER, 2: VOTER, 3: VOTER })))).toBe(
+    expect(node.rejection(() => node.node.reconfigure(configured({ 1: VOTER, 2: VOTER, 3: VOTER })))).toBe(
       CHANGE_PENDING,
     );
     node.acknowledge(2);
@@ -77,7 +77,7 @@ describe("a change of membership", () => {
     const node = leader({ plan: { windowEntries: 16 } });
     node.effects.response = StorageResult.TAKEN;
     while (node.node.propose(new Uint8Array(0)) === OK) node.flush();
-    expect(node.refusal(() => node.node.reconfigure(FOUR))).toBe(BUSY);
+    expect(node.rejection(() => node.node.reconfigure(FOUR))).toBe(BUSY);
     expect(node.node.members).toBe(3);
   });
 
@@ -91,20 +91,20 @@ describe("a change of membership", () => {
     ["a joint one with another outgoing voter", { 1: BOTH, 2: BOTH, 3: BOTH, 4: OUTGOING }, JOINT, BAD_CHANGE],
   ])("is refused with %s", (_, roles, flags, status) => {
     const node = leader();
-    expect(node.refusal(() => node.node.reconfigure(configured(roles, flags)))).toBe(status);
+    expect(node.rejection(() => node.node.reconfigure(configured(roles, flags)))).toBe(status);
   });
 
   it("is refused if it leaves no voter that can lead", () => {
     const members = [{ id: 1 }, { id: 2, roles: VOTER | WITNESS }];
     const node = leader({ members });
     const witnessAlone = configured({ 1: LEARNER, 2: VOTER | WITNESS });
-    expect(node.refusal(() => node.node.reconfigure(witnessAlone))).toBe(NO_VOTER);
+    expect(node.rejection(() => node.node.reconfigure(witnessAlone))).toBe(NO_VOTER);
   });
 
   it("is refused with a witness that becomes a full member", () => {
     const node = leader({ members: [{ id: 1 }, { id: 2 }, { id: 3, roles: LEARNER | WITNESS }] });
     const full = configured({ 1: VOTER, 2: VOTER, 3: LEARNER });
-    expect(node.refusal(() => node.node.reconfigure(full))).toBe(BAD_CHANGE);
+    expect(node.rejection(() => node.node.reconfigure(full))).toBe(BAD_CHANGE);
   });
 });
 
@@ -127,7 +127,7 @@ describe("a change that is taken", () => {
     node.flush();
     node.acknowledge(2);
     const five = configured({ 1: VOTER, 2: VOTER, 3: VOTER, 4: VOTER });
-    expect(node.refusal(() => node.node.reconfigure(five))).toBe(NOT_CAUGHT_UP);
+    expect(node.rejection(() => node.node.reconfigure(five))).toBe(NOT_CAUGHT_UP);
     acknowledge(node, 4);
     expect(node.node.reconfigure(five)).toBe(OK);
   });
@@ -166,10 +166,10 @@ describe("a change that is taken", () => {
     node.acknowledge(2);
     expect(node.node.last).toBe(2);
     const again = configured({ 1: BOTH, 2: BOTH, 3: OUTGOING }, JOINT);
-    expect(node.refusal(() => node.node.reconfigure(again))).toBe(BAD_CHANGE);
-    expect(node.refusal(() => node.node.reconfigure(configured({ 1: VOTER })))).toBe(BAD_CHANGE);
+    expect(node.rejection(() => node.node.reconfigure(again))).toBe(BAD_CHANGE);
+    expect(node.rejection(() => node.node.reconfigure(configured({ 1: VOTER })))).toBe(BAD_CHANGE);
     const three = configured({ 1: VOTER, 2: VOTER, 3: VOTER });
-    expect(node.refusal(() => node.node.reconfigure(three))).toBe(BAD_CHANGE);
+    expect(node.rejection(() => node.node.reconfigure(three))).toBe(BAD_CHANGE);
     expect(node.node.reconfigure(configured({ 1: VOTER, 2: VOTER }))).toBe(OK);
   });
 

@@ -31,12 +31,12 @@ describe("what no correct node can have sent", () => {
     ]),
   )("is refused: %s", (_, header, body, entries) => {
     const node = followerOf2();
-    expect(statusName(node.refusal(() => node.append(header, body, entries)))).toBe(statusName(CONTRADICTION));
+    expect(statusName(node.rejection(() => node.append(header, body, entries)))).toBe(statusName(CONTRADICTION));
   });
 
   it("is refused by a leader: an Append of its own term", () => {
     const leader = inRole(Role.LEADER);
-    expect(leader.refusal(() => leader.append({ term: leader.node.term }, END))).toBe(CONTRADICTION);
+    expect(leader.rejection(() => leader.append({ term: leader.node.term }, END))).toBe(CONTRADICTION);
   });
 
   it.each([
@@ -45,7 +45,7 @@ describe("what no correct node can have sent", () => {
     ["a round that was not begun", { round: 1e9 }],
   ])("is refused by a leader: an acknowledgement of %s", (_, values: Values) => {
     const leader = inRole(Role.LEADER);
-    expect(leader.refusal(() => leader.acknowledge(0, values))).toBe(CONTRADICTION);
+    expect(leader.rejection(() => leader.acknowledge(0, values))).toBe(CONTRADICTION);
     expect(leader.acknowledge(6)).toBe(OK);
   });
 });

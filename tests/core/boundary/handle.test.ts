@@ -65,7 +65,7 @@ describe.each(ALL)("%s", (_, call) => {
     const planless = instance.allocate(64);
     const end = instance.bytes.length - 8;
     for (const address of [0, 4, 8, handle + 4, handle + 8, handle + Node.size, inbox, planless, end]) {
-      expect(node.refusal(() => call(instance.exports, address))).toBe(BAD_HANDLE);
+      expect(node.rejection(() => call(instance.exports, address))).toBe(BAD_HANDLE);
     }
   });
 
@@ -74,7 +74,7 @@ describe.each(ALL)("%s", (_, call) => {
     const { instance, handle } = node.node;
     for (const magic of [NodeFormat.MAGIC + 2 ** 24, NodeFormat.MAGIC - 2 ** 24, ~NodeFormat.MAGIC]) {
       instance.view.setUint32(handle + Node.magic, magic >>> 0, true);
-      expect(node.refusal(() => call(instance.exports, handle))).toBe(BAD_HANDLE);
+      expect(node.rejection(() => call(instance.exports, handle))).toBe(BAD_HANDLE);
     }
   });
 
@@ -91,7 +91,7 @@ describe.each(ALL)("%s", (_, call) => {
     const node = SCENARIOS[name](instance);
     const statuses = new Set<number>();
     const counter = intercept(node, name, () => {
-      statuses.add(node.refusal(() => call(instance.exports, node.handle)));
+      statuses.add(node.rejection(() => call(instance.exports, node.handle)));
     });
     expect(node.node.flush(node.now)).toBeGreaterThanOrEqual(OK);
     expect(counter.calls).toBeGreaterThan(0);
@@ -108,7 +108,7 @@ describe.each(ALL)("%s", (_, call) => {
     });
     const before = other.state;
     expect(() => node.node.flush(node.now)).toThrow("the host broke off");
-    expect(node.refusal(() => call(instance.exports, node.handle))).toBe(REENTERED);
+    expect(node.rejection(() => call(instance.exports, node.handle))).toBe(REENTERED);
     expect(Buffer.compare(before, other.state)).toBe(0);
     other.timeOut();
     expect(other.sent()).toHaveLength(2);
@@ -118,12 +118,12 @@ describe.each(ALL)("%s", (_, call) => {
 describe("an export in the wrong stage", () => {
   it.each(Object.entries(RESTORES))("%s is refused after the start", (_, call) => {
     const node = new TestNode();
-    expect(node.refusal(() => call(node.node.instance.exports, node.handle))).toBe(BAD_STAGE);
+    expect(node.rejection(() => call(node.node.instance.exports, node.handle))).toBe(BAD_STAGE);
   });
 
   it.each(Object.entries(INPUTS))("%s is refused before the start", (_, call) => {
     const node = new TestNode({ started: false });
-    expect(node.refusal(() => call(node.node.instance.exports, node.handle))).toBe(BAD_STAGE);
+    expect(node.rejection(() => call(node.node.instance.exports, node.handle))).toBe(BAD_STAGE);
   });
 
   it.each(Object.entries(ALWAYS))("%s has none", (_, call) => {
@@ -189,7 +189,7 @@ describe.each(CASES)("a node that stopped because $name answered $answer", ({ na
   it.each([...Object.entries(RESTORES), ...Object.entries(INPUTS)])("refuses %s for good", (_, call) => {
     const node = failing(newInstance(), name, response);
     node.node.flush(node.now);
-    expect(node.refusal(() => call(node.node.instance.exports, node.handle))).toBe(STOPPED);
+    expect(node.rejection(() => call(node.node.instance.exports, node.handle))).toBe(STOPPED);
   });
 
   it("still tells its status and its invariants", () => {

@@ -13,12 +13,12 @@ describe("the time", () => {
   it("above 2^53 - 1 is refused by every input that brings it", () => {
     const node = new TestNode();
     const bytes = node.message(MessageKind.VOTE_REPLY);
-    expect(node.refusal(() => node.node.receive(OVER, bytes))).toBe(BAD_ARGUMENT);
-    expect(node.refusal(() => node.node.timer(OVER, TimerKind.ELECTION))).toBe(BAD_ARGUMENT);
-    expect(node.refusal(() => node.node.flush(OVER))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.receive(OVER, bytes))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.timer(OVER, TimerKind.ELECTION))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.flush(OVER))).toBe(BAD_ARGUMENT);
     const waiting = new TestNode({ started: false });
     const { exports } = waiting.node.instance;
-    expect(waiting.refusal(() => exports.start(waiting.handle, low(OVER), high(OVER)))).toBe(BAD_ARGUMENT);
+    expect(waiting.rejection(() => exports.start(waiting.handle, low(OVER), high(OVER)))).toBe(BAD_ARGUMENT);
   });
 
   it("may be as late as 2^53 - 1", () => {
@@ -49,7 +49,7 @@ describe("the time", () => {
 describe("a timer", () => {
   it.each([2, 3, 255, 0x80000000, 0xffffffff])("of the unknown kind %i is refused", (kind) => {
     const node = new TestNode();
-    expect(node.refusal(() => node.node.timer(0, kind))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.timer(0, kind))).toBe(BAD_ARGUMENT);
   });
 
   it("that fires early is armed again for the rest", () => {
@@ -75,25 +75,25 @@ describe("a timer", () => {
   it("for heartbeats does nothing to a node that does not lead", () => {
     for (const role of [Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE]) {
       const node = new TestNode().become(role);
-      expect(node.refusal(() => node.node.timer(node.now, TimerKind.HEARTBEAT))).toBe(OK);
+      expect(node.rejection(() => node.node.timer(node.now, TimerKind.HEARTBEAT))).toBe(OK);
     }
   });
 
   it("for elections does nothing to a leader", () => {
     const leader = new TestNode().become(Role.LEADER);
-    expect(leader.refusal(() => leader.node.timer(leader.now, TimerKind.ELECTION))).toBe(OK);
+    expect(leader.rejection(() => leader.node.timer(leader.now, TimerKind.ELECTION))).toBe(OK);
   });
 });
 
 describe("a report that a member is unreachable", () => {
   it.each([0, 1, 4, 0xffffffff])("is refused for %i, which is no other member", (peer) => {
     const leader = new TestNode().become(Role.LEADER);
-    expect(leader.refusal(() => leader.node.unreachable(peer))).toBe(BAD_ARGUMENT);
+    expect(leader.rejection(() => leader.node.unreachable(peer))).toBe(BAD_ARGUMENT);
   });
 
   it("means nothing to a node that does not lead", () => {
     const node = new TestNode();
-    expect(node.refusal(() => node.node.unreachable(2))).toBe(STALE);
+    expect(node.rejection(() => node.node.unreachable(2))).toBe(STALE);
   });
 
   it("holds messages to that member back until the next heartbeat", () => {
@@ -126,7 +126,7 @@ describe("a report of durability", () => {
     node.flush();
     node.append({}, { prevIndex: 2, prevTerm: 1 }, [entry(1, "three")]);
     expect(node.node.durable).toBe(1);
-    expect(node.refusal(() => node.node.durableUpTo(index, term))).toBe(status);
+    expect(node.rejection(() => node.node.durableUpTo(index, term))).toBe(status);
     expect(node.node.durableUpTo(2, 1)).toBe(OK);
   });
 });
@@ -134,7 +134,7 @@ describe("a report of durability", () => {
 describe("a proposal", () => {
   it.each([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE])("is refused in role %i", (role) => {
     const node = new TestNode().become(role);
-    expect(node.refusal(() => node.node.propose(new Uint8Array(1)))).toBe(NOT_LEADER);
+    expect(node.rejection(() => node.node.propose(new Uint8Array(1)))).toBe(NOT_LEADER);
   });
 
   it("may be as long as maxPayload, and no longer", () => {
@@ -142,7 +142,7 @@ describe("a proposal", () => {
     const { instance, inbox, maxPayload } = leader.node;
     expect(leader.node.propose(new Uint8Array(maxPayload))).toBe(OK);
     for (const length of [maxPayload + 1, 0x7fffffff, 0xffffffff]) {
-      expect(leader.refusal(() => instance.exports.propose(leader.handle, inbox, length))).toBe(TOO_LARGE);
+      expect(leader.rejection(() => instance.exports.propose(leader.handle, inbox, length))).toBe(TOO_LARGE);
     }
     // It fits a message, too.
     leader.acknowledge(1);
@@ -158,7 +158,7 @@ describe("a proposal", () => {
       const status = leader.node.propose(new Uint8Array(length));
       if (status === OK) continue;
       expect(status).toBe(BUSY);
-      expect(leader.refusal(() => leader.node.propose(new Uint8Array(length)))).toBe(BUSY);
+      expect(leader.rejection(() => leader.node.propose(new Uint8Array(length)))).toBe(BUSY);
       return taken;
     }
   }

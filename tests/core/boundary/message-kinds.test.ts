@@ -62,12 +62,12 @@ describe("a chunk of a snapshot", () => {
       ["a time above 2^53 - 1", {}, { sent: OVER }],
     ]),
   )("is refused with %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(MALFORMED);
   });
 
   it("is refused when it is shorter than its fixed part", () => {
     for (let by = 8; by <= 40; by += 8) {
-      expect(node.refusal(() => node.receive(cut(make({}, {}, []), by)))).toBe(MALFORMED);
+      expect(node.rejection(() => node.receive(cut(make({}, {}, []), by)))).toBe(MALFORMED);
     }
   });
 
@@ -77,13 +77,13 @@ describe("a chunk of a snapshot", () => {
       ["whose term is not that of the committed entry", {}, { index: 2, term: 2 }],
     ]),
   )("is refused as a contradiction: one %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(CONTRADICTION);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(CONTRADICTION);
   });
 
   it("is refused as a contradiction by a leader of the same term", () => {
     const leader = inRole(Role.LEADER);
     const bytes = make({ term: leader.node.term });
-    expect(leader.refusal(() => leader.receive(bytes))).toBe(CONTRADICTION);
+    expect(leader.rejection(() => leader.receive(bytes))).toBe(CONTRADICTION);
   });
 
   it("of an earlier term tells its sender the term, and nothing more", () => {
@@ -124,7 +124,7 @@ describe("a response to a chunk", () => {
       ["an offset that wraps", {}, { offset: 2n ** 64n - 8n }],
     ]),
   )("is refused with %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(MALFORMED);
   });
 
   it.each(
@@ -134,12 +134,12 @@ describe("a response to a chunk", () => {
       ["a round that was not begun", {}, { round: 1e9 }],
     ]),
   )("is refused as a contradiction with %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(CONTRADICTION);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(CONTRADICTION);
   });
 
   it("is refused at any other length", () => {
-    expect(node.refusal(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
   });
 
   it("moves the sender on, back, or not at all", () => {
@@ -172,9 +172,9 @@ describe("a leader's request that a member campaign", () => {
   it("is refused with any flag and at any other length", () => {
     const node = followerOf2();
     for (const flags of otherFlags()) {
-      expect(node.refusal(() => node.receive(make(node, { flags })))).toBe(MALFORMED);
+      expect(node.rejection(() => node.receive(make(node, { flags })))).toBe(MALFORMED);
     }
-    expect(node.refusal(() => node.receive(padded(make(node), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make(node), 8)))).toBe(MALFORMED);
   });
 
   it("is followed once the leader consents, in the next term, against the stickiness of the others", () => {
@@ -209,13 +209,13 @@ describe("a leader's request that a member campaign", () => {
     ["in role 3", (node: TestNode) => make(node), () => inRole(Role.LEADER)],
   ])("is stale %s", (_, bytes, build) => {
     const node = build();
-    expect(node.refusal(() => node.receive(bytes(node)))).toBe(STALE);
+    expect(node.rejection(() => node.receive(bytes(node)))).toBe(STALE);
   });
 
   it.each([4, 1 | 8])("is nothing to a member with roles %i", (roles) => {
     const node = new TestNode({ members: [{ id: 1, roles }, { id: 2 }, { id: 3 }] });
     node.append({}, {});
-    expect(node.refusal(() => node.receive(make(node)))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node)))).toBe(STALE);
   });
 });
 
@@ -228,26 +228,26 @@ describe("a follower's question about reads", () => {
 
   it("is refused with a flag but one, a ticket above 2^53 - 1, or at any other length", () => {
     for (const flags of otherFlags(LEASE)) {
-      expect(node.refusal(() => node.receive(make({ flags })))).toBe(MALFORMED);
+      expect(node.rejection(() => node.receive(make({ flags })))).toBe(MALFORMED);
     }
-    expect(node.refusal(() => node.receive(make({}, { ticket: OVER })))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make({}, { ticket: OVER })))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
   });
 
   it("is stale from who is no member, while one is open, and to who does not lead", () => {
-    expect(node.refusal(() => node.receive(make({ from: 9 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make({ from: 9 })))).toBe(STALE);
     expect(node.receive(make({}))).toBe(OK);
-    expect(node.refusal(() => node.receive(make({}, { ticket: 6 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make({}, { ticket: 6 })))).toBe(STALE);
     for (const role of [Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE]) {
       const other = inRole(role);
-      expect(other.refusal(() => other.receive(make({ term: other.node.term })))).toBe(STALE);
+      expect(other.rejection(() => other.receive(make({ term: other.node.term })))).toBe(STALE);
     }
   });
 
   it("is stale to a leader that has committed nothing yet", () => {
     const fresh = inRole(Role.LEADER);
-    expect(fresh.refusal(() => fresh.receive(make({ term: fresh.node.term })))).toBe(STALE);
+    expect(fresh.rejection(() => fresh.receive(make({ term: fresh.node.term })))).toBe(STALE);
   });
 });
 
@@ -263,22 +263,22 @@ describe("a response about reads", () => {
 
   it("is refused with any flag, numbers above 2^53 - 1, and at any other length", () => {
     const node = asked();
-    for (const flags of otherFlags()) expect(node.refusal(() => node.receive(make(node, { flags })))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(make(node, {}, { ticket: OVER })))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(make(node, {}, { index: OVER })))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(cut(make(node), 8)))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(padded(make(node), 8)))).toBe(MALFORMED);
+    for (const flags of otherFlags()) expect(node.rejection(() => node.receive(make(node, { flags })))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(node, {}, { ticket: OVER })))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(node, {}, { index: OVER })))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(cut(make(node), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make(node), 8)))).toBe(MALFORMED);
   });
 
   it("is stale from somebody else, of a ticket that was not given or was told, and of an earlier term", () => {
     const node = asked();
     const { readTicket } = node.node;
-    expect(node.refusal(() => node.receive(make(node, { from: 3 })))).toBe(STALE);
-    expect(node.refusal(() => node.receive(make(node, {}, { ticket: readTicket + 1 })))).toBe(STALE);
-    expect(node.refusal(() => node.receive(make(node, {}, { ticket: 0 })))).toBe(STALE);
-    expect(node.refusal(() => node.receive(make(node, { term: 2 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node, { from: 3 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node, {}, { ticket: readTicket + 1 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node, {}, { ticket: 0 })))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node, { term: 2 })))).toBe(STALE);
     expect(node.receive(make(node))).toBe(OK);
     expect(node.flush()).toContainEqual({ kind: "reads", ticket: readTicket, index: 2, answered: true });
-    expect(node.refusal(() => node.receive(make(node)))).toBe(STALE);
+    expect(node.rejection(() => node.receive(make(node)))).toBe(STALE);
   });
 });

@@ -43,12 +43,12 @@ describe("every message", () => {
     ["an unknown kind", { kind: 10 }, MALFORMED],
     ["the largest kind there is", { kind: 255 }, MALFORMED],
   ])("is refused with %s", (_, header, status) => {
-    expect(node.refusal(() => node.receive(valid(header)))).toBe(status);
+    expect(node.rejection(() => node.receive(valid(header)))).toBe(status);
   });
 
   it("is refused when it is shorter than a header", () => {
     for (let length = 0; length < 40; length++) {
-      expect(node.refusal(() => node.receive(valid({ length }).slice(0, length)))).toBe(MALFORMED);
+      expect(node.rejection(() => node.receive(valid({ length }).slice(0, length)))).toBe(MALFORMED);
     }
   });
 
@@ -56,8 +56,8 @@ describe("every message", () => {
     const { exports } = node.node.instance;
     const place = node.node.instance.allocate(PLAN.maxMessage + 8);
     expect(exports.receive(node.handle, 0, 0, place, PLAN.maxMessage)).toBe(MALFORMED);
-    expect(node.refusal(() => exports.receive(node.handle, 0, 0, place, PLAN.maxMessage + 1))).toBe(OVERSIZED);
-    expect(node.refusal(() => exports.receive(node.handle, 0, 0, place, 0xffffffff))).toBe(OVERSIZED);
+    expect(node.rejection(() => exports.receive(node.handle, 0, 0, place, PLAN.maxMessage + 1))).toBe(OVERSIZED);
+    expect(node.rejection(() => exports.receive(node.handle, 0, 0, place, 0xffffffff))).toBe(OVERSIZED);
   });
 
   it("is refused when it does not lie at a multiple of 8", () => {
@@ -65,7 +65,7 @@ describe("every message", () => {
     const place = instance.allocate(64);
     for (let offset = 1; offset < 8; offset++) {
       instance.bytes.set(valid(), place + offset);
-      expect(node.refusal(() => instance.exports.receive(node.handle, 0, 0, place + offset, 40))).toBe(MALFORMED);
+      expect(node.rejection(() => instance.exports.receive(node.handle, 0, 0, place + offset, 40))).toBe(MALFORMED);
     }
   });
 
@@ -111,12 +111,12 @@ describe("a vote request", () => {
       ["an index without a term", {}, { lastTerm: 0 }],
     ]),
   )("is refused with %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(MALFORMED);
   });
 
   it("is refused at any other length", () => {
-    expect(node.refusal(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
   });
 });
 
@@ -127,11 +127,11 @@ describe("a vote reply", () => {
   });
 
   it.each(otherFlags(PRE_VOTE, GRANTED))("is refused with flag %i", (flags) => {
-    expect(node.refusal(() => node.receive(node.message(VOTE_REPLY, { flags, term: 3 })))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(node.message(VOTE_REPLY, { flags, term: 3 })))).toBe(MALFORMED);
   });
 
   it("is refused at any other length", () => {
-    expect(node.refusal(() => node.receive(padded(node.message(VOTE_REPLY, { term: 3 }), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(node.message(VOTE_REPLY, { term: 3 }), 8)))).toBe(MALFORMED);
   });
 });
 
@@ -174,7 +174,7 @@ describe("an Append", () => {
       ["as many entries as a word holds", {}, { count: 0xffffffff }, [noop(3)]],
     ]),
   )("is refused with %s", (_, header, body, entries) => {
-    expect(node.refusal(() => node.receive(make(header, body, entries)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(header, body, entries)))).toBe(MALFORMED);
   });
 
   it.each<readonly [string, readonly Uint8Array[]]>([
@@ -195,12 +195,12 @@ describe("an Append", () => {
     ["that is half a header", [noop(3), new Uint8Array(8)]],
   ])("is refused with an entry %s", (_, entries) => {
     const body = { count: entries.length };
-    expect(node.refusal(() => node.receive(make({}, body, entries)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make({}, body, entries)))).toBe(MALFORMED);
   });
 
   it.each(badConfigurations(PLAN.nodes, PLAN.addressBytes))("is refused with a configuration with %s", (_, bytes) => {
     const entries = [configurationEntry(3, bytes)];
-    expect(node.refusal(() => node.receive(make({}, {}, entries)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make({}, {}, entries)))).toBe(MALFORMED);
   });
 
   it.each(goodConfigurations(PLAN.nodes, PLAN.addressBytes))("is taken with a configuration with %s", (_, bytes) => {
@@ -215,7 +215,7 @@ describe("an Append", () => {
     const whole = make({}, {}, [noop(3), noop(3)]);
     const receive = (bytes: Uint8Array, length: number) => {
       instance.bytes.set(bytes, inbox);
-      return node.refusal(() => instance.exports.receive(handle, 0, 0, inbox, length));
+      return node.rejection(() => instance.exports.receive(handle, 0, 0, inbox, length));
     };
     // The second entry is after the end; or there is more than the message says.
     expect(receive(whole, whole.length - 16)).toBe(MALFORMED);
@@ -225,7 +225,7 @@ describe("an Append", () => {
   });
 
   it("is refused when it is shorter than its fixed part", () => {
-    for (let by = 8; by <= 48; by += 8) expect(node.refusal(() => node.receive(cut(make({}), by)))).toBe(MALFORMED);
+    for (let by = 8; by <= 48; by += 8) expect(node.rejection(() => node.receive(cut(make({}), by)))).toBe(MALFORMED);
   });
 });
 
@@ -260,11 +260,11 @@ describe("an append reply", () => {
       ["a hint of an index without a term", { flags: REJECTED }, { ...refused, hintTerm: 0 }],
     ]),
   )("is refused with %s", (_, header, body) => {
-    expect(node.refusal(() => node.receive(make(header, body)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(make(header, body)))).toBe(MALFORMED);
   });
 
   it("is refused at any other length", () => {
-    expect(node.refusal(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
-    expect(node.refusal(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(cut(make({}), 8)))).toBe(MALFORMED);
+    expect(node.rejection(() => node.receive(padded(make({}), 8)))).toBe(MALFORMED);
   });
 });

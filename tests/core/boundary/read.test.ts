@@ -34,25 +34,25 @@ function told(node: TestNode): unknown[] {
 describe("a read", () => {
   it.each([2, 3, 0x80000000, 0xffffffff])("of the unknown kind %i is refused", (kind) => {
     for (const node of [follower(), leader()]) {
-      expect(node.refusal(() => node.node.read(node.now, kind))).toBe(BAD_ARGUMENT);
+      expect(node.rejection(() => node.node.read(node.now, kind))).toBe(BAD_ARGUMENT);
     }
   });
 
   it("at a time above 2^53 - 1 is refused", () => {
     const node = leader();
-    expect(node.refusal(() => node.node.read(OVER, INDEX))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.read(OVER, INDEX))).toBe(BAD_ARGUMENT);
   });
 
   it.each(READS)("of kind %i is refused where no leader is known", (kind) => {
     for (const role of [Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE]) {
       const node = new TestNode().become(role);
-      expect(node.refusal(() => node.node.read(node.now, kind))).toBe(NOT_LEADER);
+      expect(node.rejection(() => node.node.read(node.now, kind))).toBe(NOT_LEADER);
     }
   });
 
   it.each(READS)("of kind %i is refused by a leader that has committed nothing in its term", (kind) => {
     const node = new TestNode({ plan: { leaseDrift: 100 } }).become(Role.LEADER);
-    expect(node.refusal(() => node.node.read(node.now, kind))).toBe(NOT_READY);
+    expect(node.rejection(() => node.node.read(node.now, kind))).toBe(NOT_READY);
     node.acknowledge(1);
     expect(node.node.read(node.now, kind)).toBe(OK);
   });
@@ -104,7 +104,7 @@ describe("a leader", () => {
     node.flush();
     node.receive(node.message(MessageKind.VOTE_REPLY, { term: 9 }));
     expect(told(node)).toEqual([{ kind: "reads", ticket, index: 0, answered: false }]);
-    expect(node.refusal(() => node.node.read(node.now, INDEX))).toBe(NOT_LEADER);
+    expect(node.rejection(() => node.node.read(node.now, INDEX))).toBe(NOT_LEADER);
   });
 });
 
@@ -122,7 +122,7 @@ describe("a lease", () => {
 
   it("changes nothing in the node when it serves", () => {
     const node = leader(DRIFT);
-    expect(node.refusal(() => node.node.read(node.now, LEASE))).toBe(READY);
+    expect(node.rejection(() => node.node.read(node.now, LEASE))).toBe(READY);
   });
 
   it("is not looked at for reads that must not rely on it, nor without leases in the plan", () => {

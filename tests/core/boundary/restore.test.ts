@@ -61,7 +61,7 @@ describe("a hard state", () => {
     ["a term below the log's", 1, 0, BAD_LOG],
   ])("is refused with %s", (_, term, vote, status) => {
     const node = Restoring.withLog();
-    expect(node.refusal(() => node.hardState(term, vote))).toBe(status);
+    expect(node.rejection(() => node.hardState(term, vote))).toBe(status);
   });
 
   it("may hold the largest numbers there are", () => {
@@ -80,22 +80,24 @@ describe("a snapshot", () => {
     ["a term above the hard state's", 1, 6, BAD_LOG],
   ])("is refused with %s", (_, index, term, status) => {
     const node = new Restoring();
-    expect(node.refusal(() => node.restoreSnapshot(index, term))).toBe(status);
+    expect(node.rejection(() => node.restoreSnapshot(index, term))).toBe(status);
   });
 
   it("is refused when entries have been restored", () => {
     const node = Restoring.withLog();
-    expect(node.refusal(() => node.restoreSnapshot(2, 2))).toBe(BAD_LOG);
+    expect(node.rejection(() => node.restoreSnapshot(2, 2))).toBe(BAD_LOG);
   });
 
   it.each(badConfigurations(PLAN.nodes, PLAN.addressBytes))("is refused with a configuration with %s", (_, bytes) => {
     const node = new Restoring();
-    expect(node.refusal(() => node.restoreSnapshot(7, 5, bytes))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(() => node.restoreSnapshot(7, 5, bytes))).toBe(BAD_CONFIGURATION);
   });
 
   it("is refused with a configuration that does not lie at a multiple of 8", () => {
     const node = new Restoring();
-    expect(node.refusal(() => node.restoreSnapshot(7, 5, encodeConfiguration([{ id: 1 }]), 4))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(() => node.restoreSnapshot(7, 5, encodeConfiguration([{ id: 1 }]), 4))).toBe(
+      BAD_CONFIGURATION,
+    );
   });
 
   it.each(goodConfigurations(PLAN.nodes, PLAN.addressBytes))("is taken with a configuration with %s", (_, bytes) => {
@@ -138,19 +140,19 @@ describe("a log", () => {
     ["a damaged entry after sound ones", Buffer.concat([NEXT, NEXT, entry(3, "x", { reserved8: 1 })])],
   ])("is refused as a whole with %s", (_, bytes) => {
     const node = Restoring.withLog();
-    expect(node.refusal(() => node.entries(bytes))).toBe(BAD_LOG);
+    expect(node.rejection(() => node.entries(bytes))).toBe(BAD_LOG);
     expect(node.entries(NEXT)).toBe(OK);
   });
 
   it.each(badConfigurations(PLAN.nodes, PLAN.addressBytes))("is refused with a configuration with %s", (_, bytes) => {
     const node = Restoring.withLog();
-    expect(node.refusal(() => node.entries(configurationEntry(3, bytes)))).toBe(BAD_LOG);
+    expect(node.rejection(() => node.entries(configurationEntry(3, bytes)))).toBe(BAD_LOG);
   });
 
   it("is refused where it does not lie at a multiple of 8", () => {
     const node = Restoring.withLog();
     for (let offset = 1; offset < 8; offset++) {
-      expect(node.refusal(() => node.entries(NEXT, offset))).toBe(BAD_LOG);
+      expect(node.rejection(() => node.entries(NEXT, offset))).toBe(BAD_LOG);
     }
   });
 
@@ -158,7 +160,7 @@ describe("a log", () => {
     const node = Restoring.withLog();
     const { maxPayload } = node.node;
     expect(node.entries(entry(3, new Uint8Array(maxPayload)))).toBe(OK);
-    expect(node.refusal(() => node.entries(entry(3, new Uint8Array(maxPayload + 1))))).toBe(BAD_LOG);
+    expect(node.rejection(() => node.entries(entry(3, new Uint8Array(maxPayload + 1))))).toBe(BAD_LOG);
   });
 
   it("puts the newest configuration in it in force", () => {

@@ -49,47 +49,47 @@ describe("a snapshot", () => {
     ["a term above the node's", 20, 2],
   ])("is refused with %s", (_, index, term) => {
     const node = settled();
-    expect(node.refusal(() => node.node.snapshot(index, term, THREE))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.snapshot(index, term, THREE))).toBe(BAD_ARGUMENT);
   });
 
   it("is refused with a term that is not the entry's", () => {
     const node = behind();
-    expect(node.refusal(() => node.node.snapshot(2, 2, THREE))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.snapshot(2, 2, THREE))).toBe(BAD_ARGUMENT);
     expect(node.snapshot(2, 1)).toBe(OK);
   });
 
   it.each(badConfigurations(PLAN.nodes, PLAN.addressBytes))("is refused with a configuration with %s", (_, bytes) => {
     const node = settled();
     for (const index of [5, 20]) {
-      expect(node.refusal(() => node.node.snapshot(index, 1, bytes))).toBe(BAD_CONFIGURATION);
+      expect(node.rejection(() => node.node.snapshot(index, 1, bytes))).toBe(BAD_CONFIGURATION);
     }
   });
 
   it("is refused without a configuration, or with one that does not lie at a multiple of 8", () => {
     const node = settled();
     const { instance, inbox } = node.node;
-    expect(node.refusal(() => node.node.snapshot(5, 1, new Uint8Array(0)))).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(() => node.node.snapshot(5, 1, new Uint8Array(0)))).toBe(BAD_CONFIGURATION);
     instance.bytes.set(THREE, inbox + 4);
     const call = () => instance.exports.snapshot(node.handle, low(5), high(5), 1, 0, inbox + 4, THREE.length);
-    expect(node.refusal(call)).toBe(BAD_CONFIGURATION);
+    expect(node.rejection(call)).toBe(BAD_CONFIGURATION);
   });
 
   it("is stale at or below the one there is", () => {
     const node = settled();
     expect(node.snapshot(5, 1)).toBe(OK);
-    for (const index of [1, 4, 5]) expect(node.refusal(() => node.snapshot(index, 1))).toBe(STALE);
+    for (const index of [1, 4, 5]) expect(node.rejection(() => node.snapshot(index, 1))).toBe(STALE);
     expect([node.node.snapshotIndex, node.node.snapshotTerm]).toEqual([5, 1]);
   });
 
   it("of more than is applied is stale to a leader", () => {
     const node = new TestNode().become(Role.LEADER);
-    expect(node.refusal(() => node.snapshot(7, 1))).toBe(STALE);
+    expect(node.rejection(() => node.snapshot(7, 1))).toBe(STALE);
   });
 
   it("of more than is applied is refused when the node campaigns in its term: nobody has made entries of it", () => {
     const node = new TestNode({ disk: new Disk(3) }).become(Role.CANDIDATE);
     const { term } = node.node;
-    expect(node.refusal(() => node.snapshot(7, term))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.snapshot(7, term))).toBe(BAD_ARGUMENT);
     expect(node.snapshot(7, term - 1)).toBe(OK);
   });
 });
@@ -264,7 +264,7 @@ describe("chunks that come in", () => {
 
   it("of an image that is lost where there is none change nothing", () => {
     const node = behind();
-    expect(node.refusal(() => node.node.snapshotFailed())).toBe(OK);
+    expect(node.rejection(() => node.node.snapshotFailed())).toBe(OK);
   });
 });
 
@@ -332,7 +332,7 @@ describe("a node restored with a snapshot", () => {
     [5, OVER],
   ])("at %i may not have compacted up to %i", (index, compacted) => {
     const { node, call } = restore(index, compacted);
-    expect(node.refusal(call)).toBe(BAD_ARGUMENT);
+    expect(node.rejection(call)).toBe(BAD_ARGUMENT);
   });
 
   it.each([0, 3, 5])("at 5 compacts nothing again when storage has compacted up to %i", (compacted) => {

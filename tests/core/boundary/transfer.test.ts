@@ -29,7 +29,7 @@ function beat(node: TestNode): void {
 }
 
 /** A leader whose group is quiescent. */
-function restingLeader(): TestNode {
+function quiescentLeader(): TestNode {
   const node = leader();
   for (let i = 0; !node.node.quiescent; i++) {
     if (i === 5) throw new Error("the leader does not rest");
@@ -49,18 +49,18 @@ describe("a transfer", () => {
   it.each([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.CANDIDATE])("is refused in role %i", (role) => {
     const node = new TestNode().become(role);
     for (const target of [0, 1, 2, 9]) {
-      expect(node.refusal(() => node.node.transfer(node.now, target))).toBe(NOT_LEADER);
+      expect(node.rejection(() => node.node.transfer(node.now, target))).toBe(NOT_LEADER);
     }
   });
 
   it("is refused at a time above 2^53 - 1", () => {
     const node = leader();
-    expect(node.refusal(() => node.node.transfer(OVER, 2))).toBe(BAD_ARGUMENT);
+    expect(node.rejection(() => node.node.transfer(OVER, 2))).toBe(BAD_ARGUMENT);
   });
 
   it.each([1, 9, 0xffffffff])("is refused to %i, which is no other member", (target) => {
     const node = leader();
-    expect(node.refusal(() => node.node.transfer(node.now, target))).toBe(UNKNOWN_NODE);
+    expect(node.rejection(() => node.node.transfer(node.now, target))).toBe(UNKNOWN_NODE);
   });
 
   it.each([LEARNER, VOTER | WITNESS])("is refused to a member with roles %i, by name or as the best", (roles) => {
@@ -69,18 +69,18 @@ describe("a transfer", () => {
     node.flush();
     if (node.node.role !== Role.LEADER) node.become(Role.LEADER);
     for (const target of [0, 2]) {
-      expect(node.refusal(() => node.node.transfer(node.now, target))).toBe(UNKNOWN_NODE);
+      expect(node.rejection(() => node.node.transfer(node.now, target))).toBe(UNKNOWN_NODE);
     }
   });
 
   it("is refused by a quiescent node, which stays quiescent", () => {
-    const node = restingLeader();
-    expect(node.refusal(() => node.node.transfer(node.now, 9))).toBe(UNKNOWN_NODE);
+    const node = quiescentLeader();
+    expect(node.rejection(() => node.node.transfer(node.now, 9))).toBe(UNKNOWN_NODE);
     expect(node.node.quiescent).toBe(true);
   });
 
   it("wakes a quiescent leader when it is taken", () => {
-    const node = restingLeader();
+    const node = quiescentLeader();
     expect(node.node.transfer(node.now, 2)).toBe(OK);
     expect(asked(node)).toEqual([2]);
     expect(node.node.quiescent).toBe(false);
@@ -94,8 +94,8 @@ describe("a leader that hands over", () => {
     expect(node.node.transferTarget).toBe(2);
     expect(asked(node)).toEqual([2]);
     const fewer = encodeConfiguration([{ id: 1 }, { id: 2 }]);
-    expect(node.refusal(() => node.node.propose(new Uint8Array(1)))).toBe(TRANSFERRING);
-    expect(node.refusal(() => node.node.reconfigure(fewer))).toBe(TRANSFERRING);
+    expect(node.rejection(() => node.node.propose(new Uint8Array(1)))).toBe(TRANSFERRING);
+    expect(node.rejection(() => node.node.reconfigure(fewer))).toBe(TRANSFERRING);
   });
 
   it("brings the target up to date first", () => {

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { Append, Header, MessageFormat, MessageKind } from "../../../host/core/abi.js";
 import {
   type Addressee,
-  entryPlaces,
+  entryOffsets,
   type Field,
   fieldsOf,
   fieldsOfMessage,
@@ -129,7 +129,7 @@ function flipped(message: Uint8Array, bit: number): Uint8Array {
 
 /** The message with one mutation. The message given is left alone. */
 export function mutate(message: Uint8Array, mutation: Mutation, material: Material): Uint8Array {
-  const starts = entryPlaces(message);
+  const starts = entryOffsets(message);
   const fields = fieldsOfMessage(message);
   switch (mutation.kind) {
     case "boundary":
@@ -192,7 +192,7 @@ export function repaired(message: Uint8Array, repair: Repair, to: Addressee): Ui
   }
   if (repair.length) setFields(changed, Header, 0, { length: changed.length });
   if (repair.count && kindOf(changed) === MessageKind.APPEND && changed.length >= MessageFormat.APPEND) {
-    setFields(changed, Append, MessageFormat.HEADER, { count: entryPlaces(changed).length });
+    setFields(changed, Append, MessageFormat.HEADER, { count: entryOffsets(changed).length });
   }
   return changed;
 }

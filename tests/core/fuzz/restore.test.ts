@@ -107,7 +107,7 @@ const configurationArbitrary = fc
     return encodeConfiguration(distinct ? unique : members, flags);
   });
 
-function memberPlaces(bytes: Uint8Array): number[] {
+function memberOffsets(bytes: Uint8Array): number[] {
   const places: number[] = [];
   for (let at: number = Configuration.size; at + Member.size <= bytes.length; ) {
     places.push(at);
@@ -137,7 +137,7 @@ function isSound(bytes: Uint8Array): boolean {
   if (bytes.length < Configuration.size) return false;
   const flags = view.getUint32(Configuration.flags, true);
   const count = view.getUint32(Configuration.count, true);
-  const places = memberPlaces(bytes);
+  const places = memberOffsets(bytes);
   if (flags > 3 || flags === AUTO_LEAVE || count === 0 || count > PLAN.nodes || places.length !== count) return false;
   let seen = 0;
   let lastId = 0;
@@ -159,7 +159,7 @@ describe("a configuration", () => {
       let sound = 0;
       fc.assert(
         fc.property(configurationArbitrary, damageArbitrary, (bytes, damage) => {
-          const fields = [...fieldsOf(Configuration), ...memberPlaces(bytes).flatMap((at) => fieldsOf(Member, at))];
+          const fields = [...fieldsOf(Configuration), ...memberOffsets(bytes).flatMap((at) => fieldsOf(Member, at))];
           const given = damaged(bytes, fields, damage);
           // No bytes at all stand for no configuration.
           const expected = given.length === 0 || isSound(given);

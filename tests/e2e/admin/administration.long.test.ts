@@ -23,9 +23,9 @@ interface Change {
 
 /** The changes, in order. */
 async function administer(cluster: ServeCluster, workload: Workload): Promise<Change[]> {
-  const story: Change[] = [];
+  const changes: Change[] = [];
   const note = async (what: string) => {
-    story.push({ what, voters: await cluster.voters() });
+    changes.push({ what, voters: await cluster.voters() });
     await workload.reached(workload.acknowledged.size + KEYS_PER_STEP);
   };
   await workload.reached(KEYS_PER_STEP);
@@ -55,7 +55,7 @@ async function administer(cluster: ServeCluster, workload: Workload): Promise<Ch
   await note("shrunk to three");
   expect(await cluster.end(last, "SIGTERM")).toEqual({ code: 0, signal: null });
   workload.finish();
-  return story;
+  return changes;
 }
 
 test("grows from one node to five, replaces a dead one, loses its leader and shrinks to three under load", {
@@ -65,11 +65,11 @@ test("grows from one node to five, replaces a dead one, loses its leader and shr
   await cluster.start(1);
   expect(await cluster.voters()).toEqual([1]);
   const workload = new Workload(cluster, CLIENTS, KEYS_PER_CLIENT);
-  const [story] = await Promise.all([administer(cluster, workload), workload.run()]);
+  const [changes] = await Promise.all([administer(cluster, workload), workload.run()]);
 
-  expect(story.map(({ voters }) => voters.length)).toEqual([3, 5, 5, 4, 3]);
-  const [, , replaced, without] = story;
-  expect(story[1]?.voters).toEqual([1, 2, 3, 4, 5]);
+  expect(changes.map(({ voters }) => voters.length)).toEqual([3, 5, 5, 4, 3]);
+  const [, , replaced, without] = changes;
+  expect(changes[1]?.voters).toEqual([1, 2, 3, 4, 5]);
   expect(replaced?.voters).toContain(6);
   expect(without?.what).toBe(`the leader ${replaced?.voters.find((id) => !without?.voters.includes(id))} removed`);
   expect(workload.surprises).toEqual([]);

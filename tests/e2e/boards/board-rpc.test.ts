@@ -24,7 +24,7 @@ const CLUSTER = 77n;
 const HOST = "127.0.0.1";
 /** ms in which a board that would answer has done so. */
 const SILENCE_MS = 150;
-const ASKER = 9;
+const REQUESTER = 9;
 
 class Lone {
   readonly answers: RpcResponse[] = [];
@@ -71,7 +71,7 @@ class Lone {
     const usual = {
       kind: RpcKind.PROPOSE,
       cluster: CLUSTER,
-      from: ASKER,
+      from: REQUESTER,
       to: 1,
       term: 1,
       incarnation: 5,
@@ -232,7 +232,7 @@ describe.skipIf(!boardIsBuilt)("an ask", () => {
     const term = await lone.term();
     const usual = {
       cluster: CLUSTER,
-      from: ASKER,
+      from: REQUESTER,
       to: 1,
       term,
       incarnation: 5,

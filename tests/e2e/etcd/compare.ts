@@ -20,8 +20,8 @@ export async function compareServers(one: GrpcClient, other: GrpcClient, seed: n
   for (let i = 0; i < count; i++) {
     const { name, request, send } = requests.next();
     const [left, right] = await Promise.all([responseOf(() => send(one)), responseOf(() => send(other))]);
-    const answers = [show(left), show(right)] as const;
-    if (answers[0] !== answers[1]) differences.push({ name, request: show(request), answers });
+    const responses = [show(left), show(right)] as const;
+    if (responses[0] !== responses[1]) differences.push({ name, request: show(request), answers: responses });
     requests.revision = revisionOf(left) ?? requests.revision;
   }
   const histories = await Promise.all([historyOf(one), historyOf(other)]);

@@ -29,7 +29,7 @@ export interface Container {
 /** The directory of this machine that stands for a volume, by the volume's name. */
 export type Directories = ReadonlyMap<string, string>;
 
-export interface Surroundings {
+export interface ContainerContext {
   readonly plane: ControlPlane;
   /** The pod's name. */
   readonly pod: string;
@@ -47,7 +47,7 @@ export function placed(text: string, mounts: readonly Mount[] = [], directories:
 }
 
 /** @returns what went wrong; undefined if it succeeded */
-export async function runScript(container: Container, around: Surroundings): Promise<string | undefined> {
+export async function runScript(container: Container, around: ContainerContext): Promise<string | undefined> {
   const { directories, node, plane, pod } = around;
   for (const directory of directories.values()) mkdirSync(directory, { recursive: true });
   // What the images have on their paths.

@@ -91,7 +91,7 @@ test("a long log is read in several ticks when a node starts", async () => {
   storage.writeHardState({ term: 1, vote: 1 });
   for (let index = 1; index <= 30; index++) storage.append(index, entry(1, 100_000, index));
   await storage.close();
-  let turns = 0;
+  let ticks = 0;
   const node = new RaftNode<number>({
     cluster: 1n,
     id: 1,
@@ -103,26 +103,26 @@ test("a long log is read in several ticks when a node starts", async () => {
     runtime: {
       ...EVENT_LOOP,
       nextTurn: (task) => {
-        turns++;
+        ticks++;
         EVENT_LOOP.nextTurn(task);
       },
     },
   });
   onTestFinished(() => node.stop());
   await node.start();
-  expect(turns).toBeGreaterThan(10);
+  expect(ticks).toBeGreaterThan(10);
   expect(node.status.lastIndex).toBe(30);
 });
 
 test("all long work together takes a fixed time of a tick, and each waiting task gets some of it", async () => {
   let now = 0;
   let steps = 0;
-  const perTurn: number[] = [];
+  const perTick: number[] = [];
   const later = (action: () => void) => void setImmediate(action);
-  const turns = new TimeSlicer(later, () => now);
+  const ticks = new TimeSlicer(later, () => now);
   let isOver = false;
   const count = () => {
-    perTurn.push(steps);
+    perTick.push(steps);
     steps = 0;
     if (!isOver) setImmediate(count);
   };
@@ -132,32 +132,32 @@ test("all long work together takes a fixed time of a tick, and each waiting task
     for (let step = 0; step < length; step++) {
       steps++;
       now += LONG_WORK_MS / 4;
-      if (!turns.hasTime()) await turns.next();
+      if (!ticks.hasTime()) await ticks.next();
     }
     order.push(name);
   };
   await Promise.all([work("long", 100), work("short", 5), work("other", 100)]);
   isOver = true;
   // Each of the three begins with a step; from then on, four steps take the time of a tick.
-  expect(Math.max(...perTurn)).toBeLessThanOrEqual(3 + 4);
-  expect(Math.max(...perTurn.slice(2))).toBe(4);
+  expect(Math.max(...perTick)).toBeLessThanOrEqual(3 + 4);
+  expect(Math.max(...perTick.slice(2))).toBe(4);
   expect(order[0]).toBe("short");
 });
 
 test("without a clock, a tick has one step of long work", async () => {
   const later: (() => void)[] = [];
-  const turns = new TimeSlicer((action) => later.push(action));
+  const ticks = new TimeSlicer((action) => later.push(action));
   let steps = 0;
   const work = async () => {
-    for (; steps < 6; steps++) if (!turns.hasTime()) await turns.next();
+    for (; steps < 6; steps++) if (!ticks.hasTime()) await ticks.next();
   };
   const done = Promise.all([work(), work()]);
-  for (let turn = 0; steps < 6; turn++) {
+  for (let tick = 0; steps < 6; tick++) {
     const before = steps;
     for (const action of later.splice(0)) action();
     await new Promise((resolve) => setImmediate(resolve));
     expect(steps - before).toBeLessThanOrEqual(1);
-    expect(turn).toBeLessThan(20);
+    expect(tick).toBeLessThan(20);
   }
   for (const action of later.splice(0)) action();
   await done;

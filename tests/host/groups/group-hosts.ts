@@ -123,7 +123,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     return this.until(() => this.#groups.every((group) => this.leader(group) !== undefined));
   }
 
-  allRest(): Promise<boolean> {
+  allQuiescent(): Promise<boolean> {
     return this.until(() => this.#groups.every((group) => this.nodes(group).every((node) => node.status.quiescent)));
   }
 

@@ -30,7 +30,7 @@ const DIRECTORY = "/groups";
 /** More ticks of the microtask queue than any of the log's promises needs to move on by one call of the disk. */
 const TIME_SLICER = 40;
 
-async function turns(): Promise<void> {
+async function ticks(): Promise<void> {
   for (let i = 0; i < TIME_SLICER; i++) await Promise.resolve();
 }
 
@@ -142,10 +142,10 @@ class World {
 
   private async progress(calls: number, draw: Draw): Promise<void> {
     for (let i = 0; i < calls; i++) {
-      await turns();
+      await ticks();
       this.disk.releaseOne(draw(4));
     }
-    await turns();
+    await ticks();
   }
 
   private async reopen(chosen: Group, forget: boolean): Promise<void> {
@@ -163,7 +163,7 @@ class World {
 
   private async stop(how: "crash" | "kill", draw: Draw): Promise<void> {
     // What the disk has answered is heard of before the end.
-    await turns();
+    await ticks();
     for (const each of this.groups) {
       expect(each.reports.failures).toEqual([]);
       each.settle();
@@ -271,7 +271,7 @@ describe("the log of many groups", () => {
       if (index > 10) busy.compact(index - 10);
       if (index % 10 === 0) await settled(busy, busyReports);
     }
-    await turns();
+    await ticks();
     const bytes = [...disk.contents().values()].reduce((sum, file) => sum + file.length, 0);
     expect(bytes).toBeLessThan(5 * 4096);
     await wal.close();
@@ -317,7 +317,7 @@ describe("the log of many groups", () => {
     for (let term = 1; term < 200; term++) {
       other.writeHardState({ term, vote: 1 });
       other.sync();
-      await turns();
+      await ticks();
     }
     // The first records are gone.
     expect(wal.stats.logBytes).toBeLessThan(logBytes + 199 * 48);

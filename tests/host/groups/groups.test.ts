@@ -15,58 +15,58 @@ afterEach(async () => {
   expect(cluster.failures).toEqual([]);
 });
 
-async function resting(groups = GROUPS): Promise<GroupCluster> {
+async function quiescent(groups = GROUPS): Promise<GroupCluster> {
   cluster = new GroupCluster(groups);
   await cluster.startAll();
   await cluster.allHaveLeaders();
-  await cluster.allRest();
+  await cluster.allQuiescent();
   return cluster;
 }
 
 describe("many groups", () => {
   test("each elects a leader and commits; idle they quiesce, and no timer is left", async () => {
-    await resting();
+    await quiescent();
     await Promise.all(ALL.map((group) => cluster.write(1 + (group % 3), group, `first of ${group}`)));
     for (const group of ALL) {
       await until(() => cluster.applied(group).every((commands) => commands.length === 1));
       expect(cluster.applied(group)).toEqual(Array.from({ length: 3 }, () => [`first of ${group}`]));
     }
-    await cluster.allRest();
+    await cluster.allQuiescent();
     await until(() => [...cluster.running.values()].every(({ clock }) => clock.armed().length === 0));
   });
 
   test("a write at any host wakes a quiescent group, and no other one", async () => {
-    await resting();
+    await quiescent();
     for (const at of [1, 2, 3]) {
       await cluster.write(at, 7, `from ${at}`);
       expect(ALL.filter((group) => cluster.nodes(group).some(({ status }) => !status.quiescent))).toEqual([7]);
-      await cluster.allRest();
+      await cluster.allQuiescent();
     }
     await until(() => cluster.applied(7).every((commands) => commands.length === 3));
   });
 
   test("a quiescent group is woken by a read on a follower", async () => {
-    await resting(5);
+    await quiescent(5);
     const follower = cluster.nodes(3).find((node) => !node.isLeader);
     await follower?.read("index");
-    await cluster.allRest();
+    await cluster.allQuiescent();
   });
 
   test("commits of many groups share their syncs", async () => {
-    await resting();
+    await quiescent();
     const before = cluster.member(1).wal.stats.syncs;
     await Promise.all(ALL.map((group) => cluster.write(1, group, "x")));
-    await cluster.allRest();
+    await cluster.allQuiescent();
     // Each commit is on every host's disk; alone, each would take a sync there.
     expect(cluster.member(1).wal.stats.syncs - before).toBeLessThan(GROUPS / 2);
   });
 
   test("after a crash of a host its groups go on, and on its return it has all it acknowledged", async () => {
-    await resting();
+    await quiescent();
     await Promise.all(ALL.map((group) => cluster.write(1, group, "before")));
     const led = ALL.filter((group) => cluster.leader(group)?.status.id === 2);
     expect(led.length).toBeGreaterThan(0);
-    await cluster.allRest();
+    await cluster.allQuiescent();
 
     await cluster.crash(2);
     for (const id of [1, 3]) cluster.member(id).transport.events?.unreachable(2, "the test cut the connection");
@@ -77,11 +77,11 @@ describe("many groups", () => {
     for (const group of ALL) await until(() => cluster.applied(group).every((commands) => commands.length === 2));
     for (const group of led)
       expect(cluster.applied(group)).toEqual(cluster.applied(group).map(() => ["before", "meanwhile"]));
-    await cluster.allRest();
+    await cluster.allQuiescent();
   });
 
   test("a host that closes hands over what it leads, if that was asked for", async () => {
-    await resting(20);
+    await quiescent(20);
     const led = ALL.slice(0, 20).filter((group) => cluster.leader(group)?.status.id === 2);
     expect(led.length).toBeGreaterThan(0);
     await cluster.member(2).host.close({ handOver: true });
@@ -90,7 +90,7 @@ describe("many groups", () => {
   });
 
   test("all hosts crash, and every acknowledged write is there", async () => {
-    await resting(20);
+    await quiescent(20);
     const groups = ALL.slice(0, 20);
     for (let round = 0; round < 3; round++) {
       await Promise.all(groups.map((group) => cluster.write(1, group, `round ${round}`)));
@@ -112,7 +112,7 @@ describe("many groups", () => {
     await cluster.allHaveLeaders();
     const command = "x".repeat(200);
     for (let i = 0; i < 600; i++) await cluster.write(1, 1, command);
-    await cluster.allRest();
+    await cluster.allQuiescent();
     for (const id of [1, 2, 3]) {
       const bytes = [...cluster.disk(id).contents().values()].reduce((sum, file) => sum + file.length, 0);
       expect(bytes).toBeLessThan(4 * 32 * 1024);
@@ -120,9 +120,9 @@ describe("many groups", () => {
   });
 
   test("a group that is closed gives its arena back, and goes on from its log when it is added again", async () => {
-    await resting(4);
+    await quiescent(4);
     await cluster.write(1, 2, "kept");
-    await cluster.allRest();
+    await cluster.allQuiescent();
     const part = cluster.member(3);
     const { arenaBytes, memoryPages } = part.host.stats;
     for (let i = 0; i < 20; i++) {
@@ -136,7 +136,7 @@ describe("many groups", () => {
   });
 
   test("messages for groups that are not here, and those that name none, are counted and dropped", async () => {
-    await resting(2);
+    await quiescent(2);
     const { events } = cluster.member(1).transport;
     const before = cluster.member(1).host.stats.dropped;
     const message = new Uint8Array(abi.Header.size);

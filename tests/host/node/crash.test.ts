@@ -20,7 +20,7 @@ const DISKS = byExtent({ quick: 20, all: 60 });
 const CAPACITY = { ...SMALL, keepEntries: 5 };
 
 /** A node on a disk, in one of its lives, alone in its cluster. */
-class Life {
+class Incarnation {
   readonly machine = new Recorder();
   readonly failures: Error[] = [];
   readonly node: RaftNode<EntryPosition>;
@@ -64,22 +64,22 @@ class Life {
   }
 }
 
-async function turn(): Promise<void> {
+async function tick(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
 
-let lives: Life[] = [];
+let incarnations: Incarnation[] = [];
 
 afterEach(() => {
-  for (const life of lives) life.end();
-  lives = [];
+  for (const incarnation of incarnations) incarnation.end();
+  incarnations = [];
 });
 
-async function live(disk: FaultyDisk, salt: Draw, entries = 10): Promise<Life> {
-  const life = new Life(disk, salt, entries);
-  lives.push(life);
-  await life.start();
-  return life;
+async function live(disk: FaultyDisk, salt: Draw, entries = 10): Promise<Incarnation> {
+  const incarnation = new Incarnation(disk, salt, entries);
+  incarnations.push(incarnation);
+  await incarnation.start();
+  return incarnation;
 }
 
 describe("a node that loses power", () => {
@@ -92,21 +92,21 @@ describe("a node that loses power", () => {
       const proposed: string[] = [];
       let acknowledged = 0;
       for (let round = 0; round < 4; round++) {
-        const life = await live(disk, salt);
-        restored += life.machine.restored;
+        const incarnation = await live(disk, salt);
+        restored += incarnation.machine.restored;
         const before = proposed.length;
-        await until(() => life.node.status.applied === life.node.status.lastIndex);
-        const { applied } = life.machine;
+        await until(() => incarnation.node.status.applied === incarnation.node.status.lastIndex);
+        const { applied } = incarnation.machine;
         // What was in flight may have been kept, or lost.
         expect(applied).toEqual(proposed.slice(0, applied.length));
         expect(applied.length).toBeGreaterThanOrEqual(acknowledged);
         proposed.length = applied.length;
         acknowledged = applied.length;
         disk.hold();
-        const turns = 10 + draw(80);
-        for (let i = 0; i < turns; i++) {
+        const ticks = 10 + draw(80);
+        for (let i = 0; i < ticks; i++) {
           const command = `command ${seed} ${round} ${before} ${i}`;
-          const done = life.node.propose(text(command)).then(
+          const done = incarnation.node.propose(text(command)).then(
             () => true,
             () => false,
           );
@@ -117,12 +117,12 @@ describe("a node that loses power", () => {
           });
           for (let calls = draw(4); calls > 0; calls--) {
             disk.releaseOne(draw(8));
-            await turn();
+            await tick();
           }
         }
         const reached = acknowledged;
         disk.crash(draw);
-        life.end();
+        incarnation.end();
         acknowledged = reached;
       }
     }
@@ -132,19 +132,19 @@ describe("a node that loses power", () => {
 
   it("holds on disk and in memory what its thresholds say, however long it runs", async () => {
     const disk = new FaultyDisk();
-    const life = await live(disk, drawFrom(7), 50);
+    const incarnation = await live(disk, drawFrom(7), 50);
     let most = 0;
     for (let i = 0; i < 2000; i++) {
-      await life.node.propose(text(`c${i % 10}`));
-      if (life.machine.applied.length > 10) life.machine.applied.length = 0;
+      await incarnation.node.propose(text(`c${i % 10}`));
+      if (incarnation.machine.applied.length > 10) incarnation.machine.applied.length = 0;
       if (i > 500) most = Math.max(most, bytesOf(disk));
     }
     // Two snapshots, the log back to the older one and by a threshold beyond the newer, in segments of 512 bytes, each with
     // one record an entry: 24 bytes of it and 32 of header. A log kept whole would have more than 100,000 bytes.
     // The checkpoint takes two pages.
     expect(most).toBeLessThan(4 * 50 * (24 + 32) + 2 * 4096);
-    expect(life.failures).toEqual([]);
-    await life.node.stop();
+    expect(incarnation.failures).toEqual([]);
+    await incarnation.node.stop();
   });
 });
 

@@ -17,7 +17,7 @@ import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 /** Ticks, a millisecond each, in which a cluster of memory transports elects and commits several times over; fewer than
  * make an election timeout, as who cannot answer is given up then. */
-const MANY_TURNS = 40;
+const MANY_TICKS = 40;
 
 let cluster: MemoryCluster | undefined;
 
@@ -53,7 +53,7 @@ class SlowStorage extends MemoryStorage {
   override truncate(): void {}
 }
 
-async function turns(count: number): Promise<void> {
+async function ticks(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
@@ -68,7 +68,7 @@ describe("nodes whose disks stand still", () => {
     const proposed = leader.node.propose(text("held")).finally(() => {
       isDone = true;
     });
-    await turns(MANY_TURNS);
+    await ticks(MANY_TICKS);
     expect(isDone).toBe(false);
     expect(leader.node.isLeader).toBe(true);
     for (const disk of disks.values()) disk.release();
@@ -106,7 +106,7 @@ describe("nodes whose disks stand still", () => {
     const proposed = leader.node.propose(text("held")).finally(() => {
       isDone = true;
     });
-    await turns(MANY_TURNS);
+    await ticks(MANY_TICKS);
     expect(isDone).toBe(false);
     disks.get(id)?.release();
     await expect(proposed).resolves.toMatchObject({ term: leader.node.status.term });
@@ -121,7 +121,7 @@ describe("nodes whose disks stand still", () => {
     await three.stop(id);
     const others = [...three.running.values()].filter(({ node }) => node.status.id !== id);
     await until(() => others.some(({ node }) => node.status.term > term));
-    await turns(MANY_TURNS);
+    await ticks(MANY_TICKS);
     expect(others.map(({ node }) => node.isLeader)).toEqual([false, false]);
     for (const disk of disks.values()) disk.release();
     await until(() => others.some(({ node }) => node.isLeader));

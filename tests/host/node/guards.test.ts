@@ -67,8 +67,8 @@ describe("chunks of a leader's snapshot", () => {
     const core = { snapshotFailed: () => ++lost } as unknown as CoreNode;
     const context = { core, running: true, input: (take: () => number) => take(), notice: () => {} };
     const prepare = () => Promise.reject(new Error("no snapshot comes to its end here"));
-    const keeper = { prepare, install: () => StatusCode.OK, discard: () => Promise.resolve() };
-    const incoming = new SnapshotReceiver(context as unknown as NodeContext, new MemorySnapshotStore(), keeper);
+    const holder = { prepare, install: () => StatusCode.OK, discard: () => Promise.resolve() };
+    const incoming = new SnapshotReceiver(context as unknown as NodeContext, new MemorySnapshotStore(), holder);
     const write = (index: number, offset: number) => incoming.write(index, 1, offset, new Uint8Array(8), false);
     for (const [index, offset] of [
       [5, 16],

@@ -173,14 +173,14 @@ describe("dialing", () => {
       { id: 3, address: "given:3" },
       { id: 1, address: "self" },
     ];
-    const dialing = new PeerSync(state as never, transport as never, given, undefined);
+    const peerSync = new PeerSync(state as never, transport as never, given, undefined);
     const inForce = (index: number, members: Parameters<typeof encodeConfiguration>[0]) => {
       Object.assign(state, { configurationIndex: index, members: members.length });
       state.configuration = encodeConfiguration(members);
-      dialing.refresh();
+      peerSync.refresh();
       return calls.splice(0);
     };
-    dialing.begin();
+    peerSync.begin();
     expect(calls.splice(0)).toEqual(["+2 given:2", "+3 given:3"]);
     // Nothing is committed yet: 3 stays.
     expect(
@@ -193,13 +193,13 @@ describe("dialing", () => {
     expect(inForce(3, [{ id: 1 }, { id: 2 }, { id: 3 }])).toEqual(["+2 given:2"]);
     expect(inForce(4, [{ id: 1 }, { id: 2 }])).toEqual([]);
     state.configuration = encodeConfiguration([{ id: 1 }, { id: 4, address: "a:4" }]);
-    dialing.configurationChanged();
-    dialing.refresh();
+    peerSync.configurationChanged();
+    peerSync.refresh();
     expect(calls.splice(0)).toEqual(["+4 a:4"]);
     state.commit = 4;
-    dialing.refresh();
+    peerSync.refresh();
     expect(calls.splice(0).sort()).toEqual(["-2", "-3"]);
-    dialing.refresh();
+    peerSync.refresh();
     expect(calls).toEqual([]);
   });
 
@@ -211,13 +211,13 @@ describe("dialing", () => {
     };
     const none = { plan: { id: 4 }, commit: 0, configurationIndex: 0, members: 0, configuration: new Uint8Array(0) };
     const state = { ...none };
-    const dialing = new PeerSync(state as never, transport as never, [{ id: 1, address: "given:1" }], undefined);
-    dialing.begin();
+    const peerSync = new PeerSync(state as never, transport as never, [{ id: 1, address: "given:1" }], undefined);
+    peerSync.begin();
     const configuration = encodeConfiguration([{ id: 1 }, { id: 2, address: "a:2" }, { id: 4 }]);
     Object.assign(state, { configurationIndex: 5, members: 3, configuration });
-    dialing.refresh();
+    peerSync.refresh();
     Object.assign(state, none);
-    dialing.refresh();
+    peerSync.refresh();
     expect(calls).toEqual(["+1", "+2"]);
   });
 });

@@ -22,7 +22,7 @@ import { Recorder, text, until } from "../../support/memory-cluster.js";
 class SlowStorage extends MemoryStorage {
   override async open(events: StorageEvents): Promise<Recovered> {
     const recovered = await super.open(events);
-    for (let turns = 0; turns < 5; turns++) await new Promise((resolve) => setImmediate(resolve));
+    for (let ticks = 0; ticks < 5; ticks++) await new Promise((resolve) => setImmediate(resolve));
     return recovered;
   }
 }
@@ -79,7 +79,7 @@ describe("a recovery that takes longer than an election timeout", () => {
     });
     onTestFinished(() => node.stop());
     await node.start();
-    for (let turns = 0; turns < 5; turns++) await new Promise((resolve) => setImmediate(resolve));
+    for (let ticks = 0; ticks < 5; ticks++) await new Promise((resolve) => setImmediate(resolve));
     return { node, timers };
   }
 

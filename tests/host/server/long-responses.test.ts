@@ -17,7 +17,7 @@ import { startServer } from "../../../host/server/index.js";
 
 const ALL = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
 const ALL_IN_JSON = { key: ALL.key.toString("base64"), range_end: ALL.rangeEnd.toString("base64") };
-const STEPS_PER_TURN = 2;
+const STEPS_PER_TICK = 2;
 
 type Read = "peekKey" | "peekValue";
 
@@ -33,7 +33,7 @@ function countReads(read: Read): () => number {
   let [steps, reads, most] = [0, 0, 0];
   const original = StoredKeyValue.prototype[read];
   const spies = [
-    vi.spyOn(TIME_SLICER, "hasTime").mockImplementation(() => steps++ < STEPS_PER_TURN),
+    vi.spyOn(TIME_SLICER, "hasTime").mockImplementation(() => steps++ < STEPS_PER_TICK),
     vi.spyOn(StoredKeyValue.prototype, read).mockImplementation(function (this: StoredKeyValue) {
       most = Math.max(most, ++reads);
       return original.call(this);

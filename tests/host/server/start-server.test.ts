@@ -69,8 +69,8 @@ it("three servers form a cluster that outlives its leader", async () => {
 
 it("a server joins a running cluster", async () => {
   const directory = temporaryDirectory();
-  const [founder, joiner] = [await freeMember(), await freeMember()];
-  const first = await start({ ...QUICK, data: `${directory}/1`, members: { 1: founder } });
+  const [initialMember, joiner] = [await freeMember(), await freeMember()];
+  const first = await start({ ...QUICK, data: `${directory}/1`, members: { 1: initialMember } });
   await put(first, "before");
   const second = await start({
     ...QUICK,

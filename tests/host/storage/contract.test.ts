@@ -26,11 +26,11 @@ describe.each([
   ["MemoryStorage", inMemory],
   ["WalStorage", onDisk((directory) => new WalStorage({ folder: join(directory, "a", "log") }))],
   ["WalStorage with small segments", onDisk((directory) => new WalStorage({ folder: directory, segmentBytes: 256 }))],
-])("%s", (_, makePlace) => {
-  for (const { name, run } of storageConformance(makePlace)) test(name, run);
+])("%s", (_, makeFixture) => {
+  for (const { name, run } of storageConformance(makeFixture)) test(name, run);
 
   it("says what was wrong with a call that only a mistake can bring about", async () => {
-    const place = makePlace();
+    const place = makeFixture();
     const storage = place.next();
     expect(() => storage.append(1, entry(1, 1, 1))).toThrow("not open");
     await storage.open(new Reports());

@@ -25,8 +25,8 @@ describe.each([
   ["MemoryTransport", inMemory],
   ["TcpTransport", overSockets((id) => new TcpTransport({ id, cluster: CLUSTER, host: HOST, port: 0 }))],
   ["UdpTransport", overSockets((id) => new UdpTransport({ id, cluster: CLUSTER, host: HOST, port: 0 }))],
-])("%s", (_, makePlace) => {
-  for (const { name, run } of transportConformance(makePlace)) test(name, run);
+])("%s", (_, makeFixture) => {
+  for (const { name, run } of transportConformance(makeFixture)) test(name, run);
 });
 
 describe("the tests of a transport", () => {

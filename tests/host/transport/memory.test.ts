@@ -5,7 +5,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { TransportError } from "../../../host/traits/transport.js";
 import { MemoryNetwork, type MemoryNetworkOptions, MemoryTransport } from "../../../host/transport/memory.js";
-import { bytesOf, Recorder, turn } from "./peers.js";
+import { bytesOf, Recorder, tick } from "./peers.js";
 
 /** Tasks the network wants run in a later tick. */
 let tasks: (() => void)[];
@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 
 /** Runs the ticks that are due now, not those they bring about. */
-function runTurn(): void {
+function runTick(): void {
   for (const task of tasks.splice(0)) task();
 }
 
@@ -40,7 +40,7 @@ describe("MemoryTransport", () => {
     a.transport.send(2, bytesOf("two"));
     expect(b.recorder.messages).toEqual([]);
     expect(tasks).toHaveLength(1);
-    runTurn();
+    runTick();
     expect(b.recorder.messages).toEqual(["one", "two"]);
     expect(network.stats).toEqual({ delivered: 2, dropped: 0, filtered: 0 });
   });
@@ -58,7 +58,7 @@ describe("MemoryTransport", () => {
     await Promise.resolve();
     expect(recorder.messages).toEqual([]);
     await recorder.received(1);
-    await turn();
+    await tick();
     expect(network.stats.delivered).toBe(2);
   });
 
@@ -69,9 +69,9 @@ describe("MemoryTransport", () => {
     b.addPeer(1);
     await b.start({ message: (bytes) => b.send(1, bytes), unreachable: () => undefined });
     a.transport.send(2, bytesOf("echo"));
-    runTurn();
+    runTick();
     expect(a.recorder.messages).toEqual([]);
-    runTurn();
+    runTick();
     expect(a.recorder.messages).toEqual(["echo"]);
   });
 
@@ -84,7 +84,7 @@ describe("MemoryTransport", () => {
     b.transport.send(1, bytesOf("x"));
     network.filter = undefined;
     a.transport.send(2, bytesOf("x again"));
-    runTurn();
+    runTick();
     expect([a.recorder.messages, b.recorder.messages]).toEqual([["x"], ["y", "x again"]]);
     expect(network.stats).toEqual({ delivered: 3, dropped: 0, filtered: 1 });
     expect(a.recorder.hints).toEqual([]);
@@ -99,7 +99,7 @@ describe("MemoryTransport", () => {
     for (const text of ["1", "2", "3", "44"].slice(0, "maxBytes" in options ? 4 : 3))
       a.transport.send(2, bytesOf(text));
     expect(a.recorder.hints).toEqual([]);
-    runTurn();
+    runTick();
     expect(b.recorder.messages).toEqual("maxBytes" in options ? ["3", "44"] : ["2", "3"]);
     expect(a.recorder.hints).toEqual([{ peer: 2, reason: expect.stringContaining("inbox is full") }]);
     expect(network.stats.dropped).toBe("maxBytes" in options ? 2 : 1);
@@ -110,7 +110,7 @@ describe("MemoryTransport", () => {
     const [a, b] = [await join(network, 1), await join(network, 2)];
     a.transport.send(2, bytesOf("abc"));
     a.transport.send(2, bytesOf("abcd"));
-    runTurn();
+    runTick();
     expect(b.recorder.messages).toEqual(["abc"]);
     expect(a.recorder.hints).toEqual([{ peer: 2, reason: expect.stringContaining("4 bytes is longer than an inbox") }]);
   });
@@ -121,11 +121,11 @@ describe("MemoryTransport", () => {
     a.transport.send(2, bytesOf("lost"));
     a.transport.send(2, bytesOf("lost too"));
     a.transport.send(3, bytesOf("and this"));
-    runTurn();
+    runTick();
     expect(a.recorder.hints.map(({ peer }) => peer)).toEqual([2, 3]);
     const b = await join(network, 2);
     a.transport.send(2, bytesOf("found"));
-    runTurn();
+    runTick();
     expect(a.recorder.hints).toHaveLength(2);
     expect(b.recorder.messages).toEqual(["found"]);
     expect(network.stats).toEqual({ delivered: 1, dropped: 3, filtered: 0 });
@@ -137,9 +137,9 @@ describe("MemoryTransport", () => {
     b.transport.removePeer(1);
     b.transport.send(1, bytesOf("too early"));
     a.transport.send(2, bytesOf("question"));
-    runTurn();
+    runTick();
     b.transport.send(1, bytesOf("answer"));
-    runTurn();
+    runTick();
     expect(b.recorder.messages).toEqual(["question"]);
     expect(a.recorder.messages).toEqual(["answer"]);
   });
@@ -159,7 +159,7 @@ describe("MemoryTransport", () => {
     early.addPeer(2);
     await early.stop();
     early.send(2, bytesOf("too late"));
-    runTurn();
+    runTick();
     expect(b.recorder.messages).toEqual([]);
     expect(network.stats).toEqual({ delivered: 0, dropped: 0, filtered: 0 });
   });
@@ -177,9 +177,9 @@ describe("MemoryTransport", () => {
       unreachable: () => undefined,
     });
     for (const text of ["a", "bb"]) a.transport.send(2, bytesOf(text));
-    runTurn();
+    runTick();
     const successor = await join(network, 2);
-    runTurn();
+    runTick();
     expect(heard).toEqual([1]);
     expect(successor.recorder.messages).toEqual([]);
     expect(network.stats).toEqual({ delivered: 1, dropped: 1, filtered: 0 });
@@ -198,7 +198,7 @@ describe("MemoryTransport", () => {
       },
     });
     for (const peer of [2, 3]) a.send(peer, bytesOf("lost"));
-    runTurn();
+    runTick();
     expect(hinted).toEqual([2]);
   });
 
@@ -209,7 +209,7 @@ describe("MemoryTransport", () => {
     await b.transport.stop();
     await b.transport.stop();
     const successor = await join(network, 2);
-    runTurn();
+    runTick();
     expect(successor.recorder.messages).toEqual([]);
     expect(network.stats.dropped).toBe(1);
   });

@@ -118,11 +118,11 @@ export async function link(from: TestNode, to: NodeId, address: string): Promise
 
 /** Lets ticks pass until something holds that no event of a test tells of. */
 export async function untilHolds(condition: () => boolean): Promise<void> {
-  while (!condition()) await turn();
+  while (!condition()) await tick();
 }
 
 /** Lets what has been sent in this tick be handed over, or reported. */
-export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+export const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 export const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(":") + 1));
 

@@ -12,7 +12,7 @@ import { emptyStats, SocketSet, type TcpContext } from "../../../host/transport/
 import { PROTOCOL_VERSION } from "../../../host/transport/tcp/hello.js";
 import { resolveLimits } from "../../../host/transport/tcp/limits.js";
 import { Links } from "../../../host/transport/tcp/links.js";
-import { CLUSTER, Recorder, turn } from "./peers.js";
+import { CLUSTER, Recorder, tick } from "./peers.js";
 
 /** Draws numbers in [0, 1) that are the same for the same seed. */
 export function drawing(seed: number): () => number {
@@ -148,7 +148,7 @@ export class Network {
     const busy = this.#ends.filter(({ waiting }) => waiting.length > 0);
     const end = busy[Math.floor(this.#random() * busy.length)];
     end?.waiting.shift()?.();
-    await turn();
+    await tick();
     return end !== undefined;
   }
 

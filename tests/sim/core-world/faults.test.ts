@@ -538,13 +538,13 @@ describe("lost disks", () => {
 
 describe("clocks that keep to no bound", () => {
   /** The rules that runs with leases break. */
-  function brokenRules(faults: readonly Fault[], isJudged: boolean): Set<string> {
+  function brokenRules(faults: readonly Fault[], isChecked: boolean): Set<string> {
     const rules = new Set<string>();
     const weights = { ...WEIGHTS, heal: 3, query: 200, time: 120 };
     for (let seed = 21; seed <= 36; seed++) {
       const capacity = { ...ROOMY_CAPACITY, leaseDrift: 200 };
       const run = open({ seed, nodes: 3, faults, weights, capacity });
-      if (isJudged) run.world.leasesHold = true;
+      if (isChecked) run.world.leasesHold = true;
       const { verdict } = verdictOf(run, { liveness: false }, () => run.driver.run(8000));
       if (verdict.rule !== null) rules.add(verdict.rule);
     }

@@ -83,7 +83,7 @@ test("two voters are replaced at once: the new ones learn first, and a scenario 
   expect(asked.length).toBeGreaterThanOrEqual(2);
 
   const scenario = session.scenarioOf(0);
-  if (scenario === null) throw new Error("there is no story");
+  if (scenario === null) throw new Error("there is no scenario");
   session.tell(scenario);
   expect(session.entry(0).branch.world.digest.hex()).toBe(scenario.digest);
   session.close();

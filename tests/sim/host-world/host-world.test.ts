@@ -257,17 +257,17 @@ describe("a world checks", () => {
   });
 
   it("answers to what was never applied, values set twice, and snapshots that nobody made", () => {
-    const judged = (act: (applications: NodeWorld["applications"]) => void) =>
+    const checked = (act: (applications: NodeWorld["applications"]) => void) =>
       broken(applied((world) => act(world.applications)));
-    expect(judged((all) => all.acknowledged(3, text("b")))).toBeUndefined();
-    expect(judged((all) => all.acknowledged(3, text("a")))).toBe("answers");
-    expect(judged((all) => all.acknowledged(4, text("a")))).toBe("answers");
+    expect(checked((all) => all.acknowledged(3, text("b")))).toBeUndefined();
+    expect(checked((all) => all.acknowledged(3, text("a")))).toBe("answers");
+    expect(checked((all) => all.acknowledged(4, text("a")))).toBe("answers");
     const set = (...indexes: number[]) =>
-      judged((all) => indexes.forEach((index) => void (all as KvAppliedLog).set(1, "k", "v", index)));
+      checked((all) => indexes.forEach((index) => void (all as KvAppliedLog).set(1, "k", "v", index)));
     expect(set(3, 3)).toBeUndefined();
     expect(set(3, 4)).toBe("exactly once");
     const restored = (digest: string) =>
-      judged((all) => {
+      checked((all) => {
         all.saved("d", 3);
         expect([...all.restored(2, digest)]).toEqual(digest === "d" ? [3] : [0]);
       });

@@ -2,10 +2,10 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { many, type Story, witness } from "../story.js";
+import { many, type Script, witness } from "../story.js";
 import { compact } from "./snapshots.js";
 
-export const combinations: readonly Story[] = [
+export const combinations: readonly Script[] = [
   {
     title: "members change, the leader hands over, nodes crash and are cut off, and nothing is lost",
     setting: { members: 3, strangers: 2, capacity: { leaseDrift: 200 } },

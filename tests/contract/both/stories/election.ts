@@ -1,9 +1,9 @@
 /** Elections and the end of leadership. */
 
 import { expect } from "vitest";
-import type { Story } from "../story.js";
+import type { Script } from "../story.js";
 
-export const election: readonly Story[] = [
+export const election: readonly Script[] = [
   {
     title: "a cluster elects a leader, and commits what it is asked to",
     setting: { members: 3 },

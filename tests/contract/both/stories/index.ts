@@ -1,6 +1,6 @@
-/** All stories, by subject. */
+/** All scripts, by subject. */
 
-import type { Story } from "../story.js";
+import type { Script } from "../story.js";
 import { combinations } from "./combinations.js";
 import { election } from "./election.js";
 import { joint } from "./joint.js";
@@ -14,7 +14,7 @@ import { snapshots } from "./snapshots.js";
 import { transfer } from "./transfer.js";
 import { witnesses } from "./witness.js";
 
-export const STORIES: Readonly<Record<string, readonly Story[]>> = {
+export const SCRIPTS: Readonly<Record<string, readonly Script[]>> = {
   election,
   replication,
   restart,

@@ -2,9 +2,9 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { candidate, learner, type Story } from "../story.js";
+import { candidate, learner, type Script } from "../story.js";
 
-export const joint: readonly Story[] = [
+export const joint: readonly Script[] = [
   {
     title: "a set of voters is followed by another one that shares no member with it",
     setting: { members: 3, strangers: 3 },

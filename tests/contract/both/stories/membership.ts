@@ -4,9 +4,9 @@ import { expect } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import type { MemberInfo } from "../../../../host/index.js";
 import { describeMembers, type Offer, type Request } from "../driver.js";
-import { candidate, learner, many, type Story, witness } from "../story.js";
+import { candidate, learner, many, type Script, witness } from "../story.js";
 
-export const membership: readonly Story[] = [
+export const membership: readonly Script[] = [
   {
     title: "a node is added as a learner, gets the log, and counts once it is a voter",
     setting: { members: 3, strangers: 1 },
@@ -118,7 +118,7 @@ export const membership: readonly Story[] = [
       await c.commit(...many(10));
       await c.crash(4);
       await c.become(1, 2, 3, candidate(4));
-      expect(await c.refusal((leader) => c.transfer(leader, 4))).toBe("UNKNOWN_NODE");
+      expect(await c.rejection((leader) => c.transfer(leader, 4))).toBe("UNKNOWN_NODE");
       const gone = await c.leader();
       await c.crash(gone);
       await c.restart(4);
@@ -276,7 +276,7 @@ export const membership: readonly Story[] = [
     ],
     tell: async (c) => {
       await c.commit("a");
-      const change = (...members: readonly MemberInfo[]) => c.refusal((leader) => c.reconfigure(leader, members));
+      const change = (...members: readonly MemberInfo[]) => c.rejection((leader) => c.reconfigure(leader, members));
       expect(await change()).toBe("BAD_CONFIGURATION");
       expect(await change({ id: 1 }, { id: 2, roles: MemberRole.VOTER | MemberRole.LEARNER }, witness(3))).toBe(
         "BAD_CONFIGURATION",
@@ -285,7 +285,7 @@ export const membership: readonly Story[] = [
       expect(await change({ id: 1 }, { id: 2 }, { id: 3 })).toBe("BAD_CHANGE");
       expect(await change({ id: 1 }, { id: 2 }, witness(3), { id: 4 })).toBe("NOT_CAUGHT_UP");
       expect(await change({ id: 1 }, { id: 2 }, { id: 4 })).toBe("NOT_CAUGHT_UP");
-      expect(await c.refusal((leader) => c.reconfigure(3 - leader, [{ id: 1 }, { id: 2 }]))).toBe("NOT_LEADER");
+      expect(await c.rejection((leader) => c.reconfigure(3 - leader, [{ id: 1 }, { id: 2 }]))).toBe("NOT_LEADER");
       expect(describeMembers(c.node(await c.leader()).members)).toBe("1 2 3W");
       await c.commit("b");
     },

@@ -1,12 +1,12 @@
 /** Reads that see everything that was committed before they were requested. */
 
 import { expect } from "vitest";
-import { learner, type Story } from "../story.js";
+import { learner, type Script } from "../story.js";
 
 /** Clocks may differ by a fifth: leases are on. */
 const LEASES = { leaseDrift: 200 };
 
-export const reads: readonly Story[] = [
+export const reads: readonly Script[] = [
   {
     title: "a read sees what was committed before, on every member",
     setting: { members: [{ id: 1 }, { id: 2 }, { id: 3 }, learner(4)] },

@@ -1,9 +1,9 @@
 /** Log replication. */
 
 import { expect } from "vitest";
-import { many, type Story } from "../story.js";
+import { many, type Script } from "../story.js";
 
-export const replication: readonly Story[] = [
+export const replication: readonly Script[] = [
   {
     title: "a follower that was away catches up from the log",
     setting: { members: 3 },

@@ -1,14 +1,14 @@
 /** Quiescence of idle groups. */
 
 import { expect } from "vitest";
-import type { Story } from "../story.js";
+import type { Script } from "../story.js";
 
-const RESTS = { quiesceRounds: 3 };
+const QUIESCES = { quiesceRounds: 3 };
 
-export const rest: readonly Story[] = [
+export const rest: readonly Script[] = [
   {
     title: "an idle group rests, and wakes for a write",
-    setting: { members: 3, capacity: RESTS },
+    setting: { members: 3, capacity: QUIESCES },
     states: ["a write: it wakes everybody and is committed at once, without any timer"],
     tell: async (c) => {
       await c.commit("a");
@@ -31,7 +31,7 @@ export const rest: readonly Story[] = [
   },
   {
     title: "a read wakes a group at rest, on the leader and on a follower",
-    setting: { members: 3, capacity: RESTS },
+    setting: { members: 3, capacity: QUIESCES },
     states: ["a read on the leader, which takes a round as ever", "a read on a follower"],
     tell: async (c) => {
       await c.commit("a");
@@ -43,7 +43,7 @@ export const rest: readonly Story[] = [
   },
   {
     title: "a member that cannot be reached keeps its group awake, and it rests when that one is back",
-    setting: { members: 3, capacity: RESTS },
+    setting: { members: 3, capacity: QUIESCES },
     states: ["a member that cannot be reached keeps the group awake, and it rests when that one is back"],
     tell: async (c) => {
       await c.commit("a");
@@ -60,7 +60,7 @@ export const rest: readonly Story[] = [
   },
   {
     title: "a leader that dies at rest is missed as soon as somebody reads",
-    setting: { members: 3, capacity: RESTS },
+    setting: { members: 3, capacity: QUIESCES },
     states: [
       "a leader that dies at rest is missed as soon as somebody reads: the read is refused, and the next one answered",
     ],
@@ -78,7 +78,7 @@ export const rest: readonly Story[] = [
   },
   {
     title: "members come to a group at rest, and rest with it",
-    setting: { members: 3, strangers: 1, capacity: RESTS },
+    setting: { members: 3, strangers: 1, capacity: QUIESCES },
     states: ["a change of members, and the new one rests with the others"],
     tell: async (c) => {
       await c.commit("a");
@@ -90,7 +90,7 @@ export const rest: readonly Story[] = [
   },
   {
     title: "leadership is handed over at rest, and the group rests again",
-    setting: { members: 3, capacity: RESTS },
+    setting: { members: 3, capacity: QUIESCES },
     states: ["a transfer, which is done at once"],
     tell: async (c) => {
       await c.commit("a");

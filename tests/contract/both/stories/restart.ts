@@ -1,9 +1,9 @@
 /** Restarts. */
 
 import { expect } from "vitest";
-import { many, type Story } from "../story.js";
+import { many, type Script } from "../story.js";
 
-export const restart: readonly Story[] = [
+export const restart: readonly Script[] = [
   {
     title: "a cluster that loses power goes on where it was",
     setting: { members: 3 },

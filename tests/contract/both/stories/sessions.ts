@@ -3,7 +3,7 @@
 import { expect } from "vitest";
 import { ClientSession, encodeEnvelope } from "../../../../host/index.js";
 import type { ClusterDriver } from "../driver.js";
-import type { Story } from "../story.js";
+import type { Script } from "../story.js";
 import { compact } from "./snapshots.js";
 
 /** Offers a command to the current leader until it is answered; returns the response. */
@@ -23,7 +23,7 @@ function encoder(session: ClientSession) {
   return (sequence: number, text: string) => session.encode(sequence, new TextEncoder().encode(text), 1);
 }
 
-export const sessions: readonly Story[] = [
+export const sessions: readonly Script[] = [
   {
     title: "a command that is offered again is applied once, and answered as the first time",
     setting: { members: 3 },

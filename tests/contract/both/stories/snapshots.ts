@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import type { ClusterDriver } from "../driver.js";
-import { many, type Story } from "../story.js";
+import { many, type Script } from "../story.js";
 
 /** This many entries have left the leader's window. */
 const MORE_THAN_A_WINDOW = 17;
@@ -27,7 +27,7 @@ export async function compact(c: ClusterDriver, except = 0): Promise<string[]> {
 /** A state that needs several messages. */
 const LARGE = Array.from({ length: 12 }, (_, i) => `${i} ${"large ".repeat(60)}`);
 
-export const snapshots: readonly Story[] = [
+export const snapshots: readonly Script[] = [
   {
     title: "a follower that was away catches up by snapshot, and from the log after it",
     setting: { members: 3 },

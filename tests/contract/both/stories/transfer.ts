@@ -2,10 +2,10 @@
 
 import { expect } from "vitest";
 import type { Offer, Request } from "../driver.js";
-import { learner, many, type Story } from "../story.js";
+import { learner, many, type Script } from "../story.js";
 import { compact } from "./snapshots.js";
 
-export const transfer: readonly Story[] = [
+export const transfer: readonly Script[] = [
   {
     title: "leadership is handed to the node that was named, which takes commands, and the old leader follows",
     setting: { members: 3 },
@@ -98,9 +98,9 @@ export const transfer: readonly Story[] = [
     states: ["only a leader hands over"],
     tell: async (c) => {
       await c.commit("a");
-      expect(await c.refusal((leader) => c.transfer(leader, 3))).toBe("UNKNOWN_NODE");
-      expect(await c.refusal((leader) => c.transfer(leader, 4))).toBe("UNKNOWN_NODE");
-      expect(await c.refusal((leader) => c.transfer(3 - leader, 3 - leader))).toBe("NOT_LEADER");
+      expect(await c.rejection((leader) => c.transfer(leader, 3))).toBe("UNKNOWN_NODE");
+      expect(await c.rejection((leader) => c.transfer(leader, 4))).toBe("UNKNOWN_NODE");
+      expect(await c.rejection((leader) => c.transfer(3 - leader, 3 - leader))).toBe("NOT_LEADER");
       await c.commit("b");
     },
   },

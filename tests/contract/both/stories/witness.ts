@@ -2,12 +2,12 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { many, type Story, witness } from "../story.js";
+import { many, type Script, witness } from "../story.js";
 import { compact } from "./snapshots.js";
 
 const TWO_AND_A_WITNESS = { members: [{ id: 1 }, { id: 2 }, witness(3)] };
 
-export const witnesses: readonly Story[] = [
+export const witnesses: readonly Script[] = [
   {
     title: "a witness breaks the tie: with one of two full nodes dead the other goes on",
     setting: TWO_AND_A_WITNESS,
@@ -36,7 +36,7 @@ export const witnesses: readonly Story[] = [
     states: ["a witness never campaigns, however long it hears of nobody", "leadership is never handed to a witness"],
     tell: async (c) => {
       await c.commit("a");
-      expect(await c.refusal((leader) => c.transfer(leader, 3))).toBe("UNKNOWN_NODE");
+      expect(await c.rejection((leader) => c.transfer(leader, 3))).toBe("UNKNOWN_NODE");
       await c.crash(1, 2);
       await c.pass(4);
       expect(c.node(3).leads).toBe(false);

@@ -63,11 +63,11 @@ test("--cert and --key name another certificate than the directory's", () => {
 test("a certificate that a directory lacks is named, with the command that makes it", () => {
   const { directory: certs } = new TestAuthority();
   expect(credentialFiles({ certs }, "node-4", "nodes")).toMatchObject({ cert: join(certs, "nodes.pem") });
-  const way = `metalraft certs --folder ${certs}`;
+  const hint = `metalraft certs --folder ${certs}`;
   expect(() => credentialFiles({ certs }, "node-4")).toThrow(
-    `node-4.pem is missing: make it with ${way} --node 4=HOST`,
+    `node-4.pem is missing: make it with ${hint} --node 4=HOST`,
   );
-  expect(() => credentialFiles({ certs }, "bob")).toThrow(`bob.pem is missing: make it with ${way} --client bob`);
+  expect(() => credentialFiles({ certs }, "bob")).toThrow(`bob.pem is missing: make it with ${hint} --client bob`);
 });
 
 test("a node without certificates neither serves nor joins at https://", () => {

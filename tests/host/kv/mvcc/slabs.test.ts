@@ -29,8 +29,8 @@ test("blocks of any length never overlap, and what comes back joins up again", a
   const property = fc.asyncProperty(fc.array(round, { minLength: 3, maxLength: 4 }), async (rounds) => {
     const { slabs } = stepped();
     const kept: Uint8Array[] = [];
-    const takeAll = (wishes: (typeof rounds)[number]) => {
-      const blocks = [...kept.splice(0), ...wishes.map(({ length }) => take(slabs, length))];
+    const takeAll = (requested: (typeof rounds)[number]) => {
+      const blocks = [...kept.splice(0), ...requested.map(({ length }) => take(slabs, length))];
       for (const [at, { buffer, byteOffset, length }] of blocks.entries()) {
         const overlaps = (other: Uint8Array) =>
           other.buffer === buffer &&
@@ -38,10 +38,10 @@ test("blocks of any length never overlap, and what comes back joins up again", a
           byteOffset < other.byteOffset + other.length;
         expect([byteOffset % 8, blocks.slice(at + 1).some(overlaps)]).toEqual([0, false]);
       }
-      kept.push(...blocks.filter((_, at) => wishes[at % wishes.length]?.stays));
+      kept.push(...blocks.filter((_, at) => requested[at % requested.length]?.stays));
     };
-    for (const wishes of rounds) {
-      takeAll(wishes);
+    for (const requested of rounds) {
+      takeAll(requested);
       await untilCollected(() => slabs.used === kept.reduce((sum, { length }) => sum + 8 * Math.ceil(length / 8), 0));
     }
     kept.length = 0;

@@ -53,7 +53,7 @@ class Five {
   async pass(ids: readonly number[], ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += STEP) {
       for (const id of ids) this.#clocks.get(id)?.advance(STEP);
-      await turns(4);
+      await ticks(4);
     }
   }
 
@@ -70,11 +70,11 @@ class Five {
   /** A node's clock leaps, so that it finds that it has heard of no majority. */
   async depose(id: number): Promise<void> {
     this.#clocks.get(id)?.advance(5 * TIMES.electionTimeout);
-    await turns(30);
+    await ticks(30);
   }
 }
 
-async function turns(count: number): Promise<void> {
+async function ticks(count: number): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
@@ -93,7 +93,7 @@ async function loseAtLeader(five: Five, ask: (leader: RaftNode<number>) => Promi
     (value) => (outcome = value ?? "done"),
     (error: unknown) => (outcome = error),
   );
-  await turns(30);
+  await ticks(30);
   network.filter = (from, to) =>
     from !== c && to !== c && (five.leads(from) ? to === a : five.leads(to) ? from === a : from !== a && to !== a);
   await five.depose(a);
@@ -108,7 +108,7 @@ async function loseAtLeader(five: Five, ask: (leader: RaftNode<number>) => Promi
       .propose(new TextEncoder().encode(text))
       .catch(() => undefined);
   }
-  await turns(30);
+  await ticks(30);
   return { a, b, c, others, outcome: () => outcome };
 }
 

@@ -22,7 +22,7 @@ let transport: TransportEvents;
 let saidInTheFlush: number | undefined;
 
 /** Lets the node flush. */
-const turn = () => new Promise((resolve) => setImmediate(resolve));
+const tick = () => new Promise((resolve) => setImmediate(resolve));
 
 /** The leader of a log without entries is heard from; perhaps it says that the group quiesces. */
 function hear(flags = 0): void {
@@ -39,7 +39,7 @@ function askForVote(): void {
 
 async function rest(): Promise<void> {
   hear(MessageFlag.QUIESCE);
-  await turn();
+  await tick();
   expect(node.status.quiescent).toBe(true);
 }
 
@@ -88,7 +88,7 @@ it.each([
 ])("goes on when the node is woken by %s, until its leader is heard from", async (_, wake) => {
   wake();
   expect(node.staleness()).toBe(LONG);
-  await turn();
+  await tick();
   expect([node.status.quiescent, saidInTheFlush, node.staleness()]).toEqual([false, LONG, LONG]);
   timers.advance(10);
   askForVote();
@@ -119,7 +119,7 @@ it("goes on when the node is told to quiesce and woken within one tick", async (
 
 it("is overstated when the leader wakes the node, until its next message", async () => {
   hear();
-  await turn();
+  await tick();
   expect([node.status.quiescent, node.staleness()]).toEqual([false, LONG]);
   timers.advance(1);
   hear();

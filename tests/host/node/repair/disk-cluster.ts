@@ -156,11 +156,11 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
   /** The last location in a node's log that holds a command. */
   find(id: number, number: number): { file: string; at: number } {
     const contents = this.disk(id).contents();
-    const places = this.files(id, LOG).map((file) => ({
+    const ports = this.files(id, LOG).map((file) => ({
       file,
       at: Buffer.from(contents.get(file) ?? []).lastIndexOf(command(number)),
     }));
-    const place = places.findLast(({ at }) => at >= 0);
+    const place = ports.findLast(({ at }) => at >= 0);
     if (place === undefined) throw new Error(`node ${id} has no command ${number} in its log`);
     return place;
   }

@@ -274,11 +274,11 @@ describe("a watch", () => {
   });
 
   test("has all of its events, in order, when many others watch the same keys", async () => {
-    const wishes: Partial<WatchRequest>[] = [{}, { prevKv: true }, { noDelete: true }, { startRevision: 3 }];
+    const requested: Partial<WatchRequest>[] = [{}, { prevKv: true }, { noDelete: true }, { startRevision: 3 }];
     const seen = Array.from({ length: 1200 }, async (_, number) => {
       const stream = store.watch();
-      const wish = wishes[number % wishes.length] ?? {};
-      watch(stream, "k/", wish);
+      const filter = requested[number % requested.length] ?? {};
+      watch(stream, "k/", filter);
       const events: string[] = [];
       while (!(events.at(-1) ?? "").startsWith("put k/end")) {
         const message = await stream.next();

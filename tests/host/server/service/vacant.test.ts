@@ -108,7 +108,7 @@ test("watches miss nothing, whether they began before or meanwhile", async () =>
   await late.next();
   late.requestProgress();
   const messages = Promise.all([early.next(), late.next()]);
-  for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
+  for (let tick = 0; tick < 5; tick++) await new Promise((resolve) => setImmediate(resolve));
   load();
   const values = (await messages).map((message) =>
     message?.kind === "events" ? message.events.map(({ kv }) => String(Buffer.from(kv.value))) : message,

@@ -11,7 +11,7 @@ import { emptyStats, SocketSet, type TcpContext } from "../../../../host/transpo
 import { encodeFrame, FRAME_KIND } from "../../../../host/transport/tcp/frame.js";
 import { PROTOCOL_VERSION } from "../../../../host/transport/tcp/hello.js";
 import { resolveLimits } from "../../../../host/transport/tcp/limits.js";
-import { bytesOf, CLUSTER, helloFrame, messageFrame, Recorder, trackTimers, turn } from "../peers.js";
+import { bytesOf, CLUSTER, helloFrame, messageFrame, Recorder, tick, trackTimers } from "../peers.js";
 
 const PING = encodeFrame(FRAME_KIND.ping, new Uint8Array(0));
 const PONG = encodeFrame(FRAME_KIND.pong, new Uint8Array(0));
@@ -67,11 +67,11 @@ describe("Connection", () => {
     const socket = new UnreadSocket();
     const { connection } = accept(socket);
     socket.push(helloFrame(2));
-    await turn();
+    await tick();
     const waiting = socket.writableLength;
     expect(waiting).toBe(helloFrame(1).length);
     for (let pings = 0; pings < 100; pings++) socket.push(PING);
-    await turn();
+    await tick();
     expect(socket.writableLength).toBe(waiting);
     connection.close();
   });
@@ -82,14 +82,14 @@ describe("Connection", () => {
     const batch = { bytes: bytesOf("batch"), messages: 1 };
     owner.written.mockImplementation(() => connection.send(batch));
     socket.push(helloFrame(2));
-    await turn();
+    await tick();
     socket.finishWrite();
     connection.send(batch);
     socket.push(PING);
-    await turn();
+    await tick();
     for (let writes = 0; writes < 3; writes++) {
       socket.finishWrite();
-      await turn();
+      await tick();
     }
     const [, ...rest] = socket.written;
     expect(rest.map((bytes) => Buffer.from(bytes).toString("latin1"))).toEqual([
@@ -108,7 +108,7 @@ describe("Connection", () => {
     expect(timers.size).toBe(1);
     const [waiting] = timers;
     socket.push(helloFrame(2));
-    await turn();
+    await tick();
     expect(greeter.greeted).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ sender: 2 }));
     expect(owner.opened).toHaveBeenCalledExactlyOnceWith(connection);
     expect(timers.has(waiting)).toBe(false);
@@ -121,10 +121,10 @@ describe("Connection", () => {
     const socket = new UnreadSocket();
     const { connection, greeter, owner } = accept(socket);
     socket.push(helloFrame(2));
-    await turn();
+    await tick();
     expect(owner.ended).not.toHaveBeenCalled();
     socket.destroy(new Error("broken"));
-    await turn();
+    await tick();
     expect(owner.ended).toHaveBeenCalledExactlyOnceWith(connection, { kind: "disconnected", reason: "broken" });
     expect(greeter.ended).not.toHaveBeenCalled();
   });
@@ -134,10 +134,10 @@ describe("Connection", () => {
     const socket = new UnreadSocket();
     const { connection, owner, recorder } = accept(socket);
     socket.push(helloFrame(2));
-    await turn();
+    await tick();
     connection.leave();
     socket.push(messageFrame("late"));
-    await turn();
+    await tick();
     expect(recorder.messages).toEqual(["late"]);
     expect(owner.ended).not.toHaveBeenCalled();
     vi.advanceTimersByTime(resolveLimits({}).connectTimeoutMs);

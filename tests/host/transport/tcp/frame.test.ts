@@ -47,12 +47,12 @@ function cut(stream: Uint8Array, places: readonly number[]): Uint8Array[] {
 function decode(
   chunks: readonly Uint8Array[],
   maxPayload = MAX_PAYLOAD,
-): { got: Frame[]; refusal: string | undefined } {
+): { got: Frame[]; rejection: string | undefined } {
   const got: Frame[] = [];
   const decoder = new FrameDecoder(maxPayload, (kind, payload) => got.push({ kind, payload: payload.slice() }));
-  let refusal: string | undefined;
-  for (const chunk of chunks) refusal = decoder.push(chunk);
-  return { got, refusal };
+  let rejection: string | undefined;
+  for (const chunk of chunks) rejection = decoder.push(chunk);
+  return { got, rejection };
 }
 
 describe("frame codec", () => {
@@ -73,8 +73,8 @@ describe("frame codec", () => {
 
   it("finds all frames of a stream cut anywhere", () => {
     const property = fc.property(frames, fc.array(fc.nat(), { maxLength: 30 }), (list, places) => {
-      const { got, refusal } = decode(cut(streamOf(list), places));
-      expect(refusal).toBeUndefined();
+      const { got, rejection } = decode(cut(streamOf(list), places));
+      expect(rejection).toBeUndefined();
       expect(got.map(label)).toEqual(list.map(label));
     });
     fc.assert(property, RUNS);
@@ -106,8 +106,8 @@ describe("frame codec", () => {
     const property = fc.property(frames, fc.nat(), (list, place) => {
       const stream = streamOf(list);
       const end = place % stream.length;
-      const { got, refusal } = decode([stream.subarray(0, end)]);
-      expect(refusal).toBeUndefined();
+      const { got, rejection } = decode([stream.subarray(0, end)]);
+      expect(rejection).toBeUndefined();
       expect(got.map(label)).toEqual(list.slice(0, got.length).map(label));
       expect(streamOf(list.slice(0, got.length + 1)).length).toBeGreaterThan(end);
     });
@@ -133,24 +133,24 @@ describe("frame codec", () => {
   it("takes any bytes without throwing", () => {
     const property = fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 5 }), (chunks) => {
       const long = chunks.reduce((sum, chunk) => sum + chunk.length, 0) >= FRAME_HEADER_BYTES;
-      const { got, refusal } = decode(chunks);
+      const { got, rejection } = decode(chunks);
       expect(got).toEqual([]);
-      expect(refusal !== undefined).toBe(long);
+      expect(rejection !== undefined).toBe(long);
     });
     fc.assert(property, { ...RUNS, examples: [[[Buffer.from("GET / HTTP/1.1\r\n")]]] });
   });
 
   it("refuses a frame as soon as its header announces too much, and takes the longest allowed", () => {
     const fits = encodeFrame(2, new Uint8Array(100));
-    expect(decode([fits], 100)).toEqual({ got: [{ kind: 2, payload: new Uint8Array(100) }], refusal: undefined });
-    const { refusal } = decode([encodeFrame(2, new Uint8Array(101)).subarray(0, 12)], 100);
-    expect(refusal).toBe("a frame of 101 payload bytes; at most 100 are accepted");
+    expect(decode([fits], 100)).toEqual({ got: [{ kind: 2, payload: new Uint8Array(100) }], rejection: undefined });
+    const { rejection } = decode([encodeFrame(2, new Uint8Array(101)).subarray(0, 12)], 100);
+    expect(rejection).toBe("a frame of 101 payload bytes; at most 100 are accepted");
   });
 
   it("refuses a frame without a kind", () => {
     const empty = encodeFrame(0, new Uint8Array(0)).slice(0, 12);
     empty.fill(0, 4);
-    expect(decode([empty]).refusal).toBe("a frame without a kind");
+    expect(decode([empty]).rejection).toBe("a frame without a kind");
   });
 
   it("stays refused", () => {

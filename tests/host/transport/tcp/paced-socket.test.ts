@@ -3,7 +3,7 @@
 import { Duplex } from "node:stream";
 import { describe, expect, it, vi } from "vitest";
 import { PacedSocket, TICK_BYTES } from "../../../../host/transport/tcp/paced-socket.js";
-import { bytesOf, turn } from "../peers.js";
+import { bytesOf, tick } from "../peers.js";
 
 /** Takes everything at once, like a kernel with much room. */
 class RoomySocket extends Duplex {
@@ -34,7 +34,7 @@ function paced() {
  */
 async function maxPerTick(count: () => number, total: number): Promise<number> {
   let most = 0;
-  for (let before = 0; before < total; await turn()) {
+  for (let before = 0; before < total; await tick()) {
     most = Math.max(most, count() - before);
     before = count();
   }
@@ -68,7 +68,7 @@ describe("PacedSocket", () => {
     const { pace, socket } = paced();
     socket.cork();
     pace.write(LONG, vi.fn());
-    for (let turns = 0; turns < PARTS; turns++) await turn();
+    for (let ticks = 0; ticks < PARTS; ticks++) await tick();
     expect(socket.writableLength).toBe(TICK_BYTES);
   });
 
@@ -78,7 +78,7 @@ describe("PacedSocket", () => {
     pace.write(LONG, done);
     pace.end(bytesOf("bye"));
     expect(socket.all.equals(Buffer.concat([LONG, bytesOf("bye")]))).toBe(true);
-    await turn();
+    await tick();
     expect(done).toHaveBeenCalledOnce();
     expect(socket.writableFinished).toBe(true);
   });

@@ -13,12 +13,12 @@ import {
   portOf,
   startNode,
   type TestNode,
-  turn,
+  tick,
   untilHolds,
 } from "../peers.js";
 
 /** Rounds of the event loop in which nothing may change any more. */
-const SETTLED_TURNS = 50;
+const SETTLED_TICKS = 50;
 
 afterEach(cleanUp);
 
@@ -41,9 +41,9 @@ async function expectOneConnection(
   expect(nodes.map(({ recorder }) => recorder.messages.at(-1))).toEqual(["from b", "from a"]);
   await untilHolds(() => nodes.every(({ transport }) => transport.openSockets === 1));
   const connects = nodes.map(({ transport }) => transport.stats.connects);
-  for (let turns = 0; turns < SETTLED_TURNS; turns++) {
+  for (let ticks = 0; ticks < SETTLED_TICKS; ticks++) {
     expect(nodes.map(({ transport }) => transport.openSockets)).toEqual([1, 1]);
-    await turn();
+    await tick();
   }
   expect(nodes.map(({ transport }) => transport.stats.connects)).toEqual(connects);
 }

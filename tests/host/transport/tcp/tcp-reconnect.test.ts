@@ -14,7 +14,7 @@ import {
   portOf,
   startNode,
   type TestNode,
-  turn,
+  tick,
   untilHolds,
 } from "../peers.js";
 
@@ -143,7 +143,7 @@ describe("pings", () => {
     for (let pings = 0; pings < 4; pings++) {
       expect(a.recorder.of("disconnected")).toEqual([]);
       a.transport.send(2, bytesOf("into the void"));
-      await turn();
+      await tick();
       ping();
     }
     expect(a.transport.stats.writes).toBe(4);
@@ -170,7 +170,7 @@ describe("pings", () => {
     const [a, b] = [await startNode(1, { pingIntervalMs: 1 }), await startNode(2)];
     await link(a, 2, b.transport.address);
     const pinged = 20 * FRAME_OVERHEAD_BYTES;
-    while (b.transport.stats.bytesIn < pinged) await turn();
+    while (b.transport.stats.bytesIn < pinged) await tick();
     a.transport.send(2, bytesOf("still here"));
     await b.recorder.received(1);
     expect(a.recorder.hints).toEqual([]);
@@ -184,7 +184,7 @@ async function sendUntilStuck({ transport }: TestNode): Promise<void> {
   for (let idle = 0, writes = -1; idle < 20; idle = transport.stats.writes === writes ? idle + 1 : 0) {
     writes = transport.stats.writes;
     transport.send(2, bytesOf(STUCK_MESSAGE));
-    await turn();
+    await tick();
   }
 }
 

@@ -18,8 +18,8 @@ import {
   portOf,
   Recorder,
   startNode,
+  tick,
   trackTimers,
-  turn,
   untilHolds,
 } from "../peers.js";
 
@@ -69,7 +69,7 @@ describe("delivery", () => {
     const sent = numbers(0, 500);
     for (const [index, text] of sent.entries()) {
       a.transport.send(2, bytesOf(text));
-      if (index % 7 === 0) await turn();
+      if (index % 7 === 0) await tick();
     }
     await b.recorder.received(sent.length);
     expect(b.recorder.messages).toEqual(sent);
@@ -165,9 +165,9 @@ describe("send queue", () => {
     const connection = await peer.connection();
     for (const text of numbers(0, 10)) a.transport.send(2, bytesOf(text));
     expect(a.recorder.hints).toEqual([]);
-    await turn();
+    await tick();
     for (const text of numbers(10, 20)) a.transport.send(2, bytesOf(text));
-    await turn();
+    await tick();
     expect(a.recorder.hints.map(({ peer: id }) => id)).toEqual([2]);
     expect(a.recorder.hints[0]?.reason).toContain("the send queue is full: 3 messages");
     expect(a.recorder.of("queue-full")).toHaveLength(1);
@@ -177,7 +177,7 @@ describe("send queue", () => {
     await connection.until(() => connection.messages().length === 3);
     expect(connection.messages()).toEqual(["17", "18", "19"]);
 
-    await turn();
+    await tick();
     for (const text of numbers(20, 30)) a.transport.send(2, bytesOf(text));
     await connection.until(() => connection.messages().length === 6);
     expect(connection.messages().slice(3)).toEqual(["27", "28", "29"]);
@@ -199,7 +199,7 @@ describe("send queue", () => {
     let sent = 0;
     for (; sent < limit && a.transport.stats.dropped < 5; sent++) {
       a.transport.send(2, bytesOf(`${sent}`.padEnd(bytes)));
-      await turn();
+      await tick();
     }
     const { dropped, messagesOut } = a.transport.stats;
     expect(dropped).toBe(5);
@@ -233,7 +233,7 @@ describe("peers", () => {
     const before = openSockets();
     a.transport.addPeer(2, b.transport.address);
     a.transport.send(2, bytesOf("early"));
-    await turn();
+    await tick();
     expect(openSockets()).toBe(before);
     await a.transport.start(a.recorder);
     await b.recorder.received(1);
@@ -378,7 +378,7 @@ describe("start and stop", () => {
     expect(timers.size).toBe(0);
     a.transport.addPeer(2, b.transport.address);
     a.transport.send(2, bytesOf("nobody"));
-    await turn();
+    await tick();
     expect(openSockets()).toBe(0);
   });
 });

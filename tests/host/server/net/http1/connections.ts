@@ -8,7 +8,7 @@ const HEAD_END = "\r\n\r\n";
 
 /** Lets all that has been sent on this machine be read. */
 export async function delivered(): Promise<void> {
-  for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate);
+  for (let tick = 0; tick < 3; tick++) await new Promise(setImmediate);
 }
 
 /** A client that sends bytes as they are. */

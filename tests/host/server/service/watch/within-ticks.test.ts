@@ -14,9 +14,9 @@ async function threeSteps(
   const next = withinTicks(SYSTEM_RUNTIME, ms);
   const turns: number[] = [];
   const events: string[] = [];
-  let turn = 0;
+  let tick = 0;
   const count = () => {
-    turn++;
+    tick++;
     if (turns.length < 3) setImmediate(count);
   };
   setImmediate(count);
@@ -27,7 +27,7 @@ async function threeSteps(
       void Promise.resolve()
         .then(() => undefined)
         .then(() => events.push("sent"));
-      turns.push(turn);
+      turns.push(tick);
       for (const end = performance.now() + Math.min(ms, 5); performance.now() <= end; );
       if (turns.length < 3) next(step);
       else setImmediate(resolve);
