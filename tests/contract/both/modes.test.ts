@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { classify, NAMED, REASONS, withTables } from "./modes.js";
-import { SCRIPTS } from "./stories/index.js";
+import { SCRIPTS } from "./scripts/index.js";
 
 const README = fileURLToPath(new URL("../README.md", import.meta.url));
 const scripts = Object.values(SCRIPTS).flat();

@@ -5,7 +5,7 @@
  */
 
 import { readScenarios, type StepScenario } from "./scenarios.js";
-import { SCRIPTS } from "./stories/index.js";
+import { SCRIPTS } from "./scripts/index.js";
 
 /** A reason for testing a scenario only without time: it uses one of these steps. The first matching reason counts. */
 interface Reason {

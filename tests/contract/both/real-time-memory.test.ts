@@ -1,5 +1,5 @@
 /** The scripts in real time, over the transport within a process. */
 
-import { tellInRealTime } from "./tell.js";
+import { tellInRealTime } from "./real-time-tests.js";
 
 tellInRealTime("memory", "in memory");

@@ -1,5 +1,5 @@
 /** The scripts in real time, over TCP, with real files. */
 
-import { tellInRealTime } from "./tell.js";
+import { tellInRealTime } from "./real-time-tests.js";
 
 tellInRealTime("tcp", "on disk");

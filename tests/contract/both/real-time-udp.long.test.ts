@@ -1,5 +1,5 @@
 /** The scripts in real time, over UDP. */
 
-import { tellInRealTime } from "./tell.js";
+import { tellInRealTime } from "./real-time-tests.js";
 
 tellInRealTime("udp", "in memory");

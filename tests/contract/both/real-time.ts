@@ -19,7 +19,7 @@ import {
   type Settled,
 } from "./driver.js";
 import { describeResponse, type Reply, ScriptMachine } from "./machine.js";
-import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./story.js";
+import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./script.js";
 
 /** The limit of a wait, in ms. */
 const TIMEOUT = 20_000;

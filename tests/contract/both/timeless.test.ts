@@ -2,7 +2,7 @@
 
 import { describe, it } from "vitest";
 import { cores } from "../support/cores.js";
-import { SCRIPTS } from "./stories/index.js";
+import { SCRIPTS } from "./scripts/index.js";
 import { TimelessDriver } from "./timeless.js";
 
 describe.each(cores)("scripts without time on $name", ({ make }) => {

@@ -25,7 +25,7 @@ import {
   type Settled,
 } from "./driver.js";
 import { describeResponse, HostedMachine } from "./machine.js";
-import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./story.js";
+import { membersOf, SCRIPT_CAPACITY, type Setting, strangersOf } from "./script.js";
 
 /** The limit of a wait in steps: some hundred election timeouts. */
 const MAX_STEPS = 5000;

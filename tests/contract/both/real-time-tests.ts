@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { TransportName } from "../../../sim/real-time/index.js";
 import { RealTimeDriver } from "./real-time.js";
-import { SCRIPTS } from "./stories/index.js";
-import type { Script } from "./story.js";
+import type { Script } from "./script.js";
+import { SCRIPTS } from "./scripts/index.js";
 
 /** A core with a rule removed is tested without time, where a script that never ends is noticed at once. */
 const IS_MUTANT = process.env["METALRAFT_MODULE"] !== undefined;

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { candidate, learner, type Script } from "../story.js";
+import { candidate, learner, type Script } from "../script.js";
 
 export const joint: readonly Script[] = [
   {

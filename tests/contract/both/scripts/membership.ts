@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import type { MemberInfo } from "../../../../host/index.js";
 import { describeMembers, type Offer, type Request } from "../driver.js";
-import { candidate, learner, many, type Script, witness } from "../story.js";
+import { candidate, learner, many, type Script, witness } from "../script.js";
 
 export const membership: readonly Script[] = [
   {

@@ -1,13 +1,13 @@
 /** All scripts, by subject. */
 
-import type { Script } from "../story.js";
+import type { Script } from "../script.js";
 import { combinations } from "./combinations.js";
 import { election } from "./election.js";
 import { joint } from "./joint.js";
 import { membership } from "./membership.js";
+import { rest } from "./quiescence.js";
 import { reads } from "./reads.js";
 import { replication } from "./replication.js";
-import { rest } from "./rest.js";
 import { restart } from "./restart.js";
 import { sessions } from "./sessions.js";
 import { snapshots } from "./snapshots.js";

@@ -1,7 +1,7 @@
 /** Restarts. */
 
 import { expect } from "vitest";
-import { many, type Script } from "../story.js";
+import { many, type Script } from "../script.js";
 
 export const restart: readonly Script[] = [
   {

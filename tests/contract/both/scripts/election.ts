@@ -1,7 +1,7 @@
 /** Elections and the end of leadership. */
 
 import { expect } from "vitest";
-import type { Script } from "../story.js";
+import type { Script } from "../script.js";
 
 export const election: readonly Script[] = [
   {

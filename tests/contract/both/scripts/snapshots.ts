@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import type { ClusterDriver } from "../driver.js";
-import { many, type Script } from "../story.js";
+import { many, type Script } from "../script.js";
 
 /** This many entries have left the leader's window. */
 const MORE_THAN_A_WINDOW = 17;

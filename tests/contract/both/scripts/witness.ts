@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { many, type Script, witness } from "../story.js";
+import { many, type Script, witness } from "../script.js";
 import { compact } from "./snapshots.js";
 
 const TWO_AND_A_WITNESS = { members: [{ id: 1 }, { id: 2 }, witness(3)] };

@@ -1,7 +1,7 @@
 /** Quiescence of idle groups. */
 
 import { expect } from "vitest";
-import type { Script } from "../story.js";
+import type { Script } from "../script.js";
 
 const QUIESCES = { quiesceRounds: 3 };
 

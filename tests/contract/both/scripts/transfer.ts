@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import type { Offer, Request } from "../driver.js";
-import { learner, many, type Script } from "../story.js";
+import { learner, many, type Script } from "../script.js";
 import { compact } from "./snapshots.js";
 
 export const transfer: readonly Script[] = [

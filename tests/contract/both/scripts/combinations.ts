@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import { describeMembers } from "../driver.js";
-import { many, type Script, witness } from "../story.js";
+import { many, type Script, witness } from "../script.js";
 import { compact } from "./snapshots.js";
 
 export const combinations: readonly Script[] = [

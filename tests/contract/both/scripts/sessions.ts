@@ -3,7 +3,7 @@
 import { expect } from "vitest";
 import { ClientSession, encodeEnvelope } from "../../../../host/index.js";
 import type { ClusterDriver } from "../driver.js";
-import type { Script } from "../story.js";
+import type { Script } from "../script.js";
 import { compact } from "./snapshots.js";
 
 /** Offers a command to the current leader until it is answered; returns the response. */

@@ -1,7 +1,7 @@
 /** Reads that see everything that was committed before they were requested. */
 
 import { expect } from "vitest";
-import { learner, type Script } from "../story.js";
+import { learner, type Script } from "../script.js";
 
 /** Clocks may differ by a fifth: leases are on. */
 const LEASES = { leaseDrift: 200 };
