@@ -29,7 +29,7 @@ export function describeResponse(response: Reply): string {
     case "applied":
       return response.replayed ? `${response.result} again` : response.result;
     case "refused":
-      return `refused: ${response.rejection}`;
+      return `refused: ${response.code}`;
     default:
       return `${response.session}`;
   }

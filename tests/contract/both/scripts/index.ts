@@ -5,7 +5,7 @@ import { combinations } from "./combinations.js";
 import { election } from "./election.js";
 import { joint } from "./joint.js";
 import { membership } from "./membership.js";
-import { rest } from "./quiescence.js";
+import { quiescence } from "./quiescence.js";
 import { reads } from "./reads.js";
 import { replication } from "./replication.js";
 import { restart } from "./restart.js";
@@ -24,7 +24,7 @@ export const SCRIPTS: Readonly<Record<string, readonly Script[]>> = {
   transfer,
   reads,
   witnesses,
-  rest,
+  quiescence,
   sessions,
   combinations,
 };

@@ -228,7 +228,7 @@ export const membership: readonly Script[] = [
     setting: { members: 3, strangers: 1 },
     states: [
       "a learner that is dead blocks nothing: commits, changes and elections go on",
-      "a learner's answers do not keep a leader in office, and its absence does not depose one",
+      "a learner's responses do not keep a leader from stepping down, and its absence does not depose one",
     ],
     tell: async (c) => {
       await c.become(1, 2, 3, learner(4));
@@ -247,7 +247,7 @@ export const membership: readonly Script[] = [
     setting: { members: [{ id: 1 }, { id: 2 }, learner(3)] },
     states: [
       "a learner gets the log, is never counted, and never campaigns",
-      "a learner's answers do not keep a leader in office, and its absence does not depose one",
+      "a learner's responses do not keep a leader from stepping down, and its absence does not depose one",
     ],
     tell: async (c) => {
       await c.commit("a");
@@ -339,9 +339,9 @@ export const membership: readonly Script[] = [
     },
   },
   {
-    title: "a change of members outlives its place in memory, and a restart of all",
+    title: "a change of members outlives its entry in memory, and a restart of all",
     setting: { members: 3, strangers: 1 },
-    states: ["a configuration outlives its place in the window", "a cluster that loses power goes on where it was"],
+    states: ["a configuration outlives its entry in the window", "a cluster that loses power goes on where it was"],
     tell: async (c) => {
       await c.become(1, 2, 3, 4);
       await c.commit(...many(40));

@@ -40,7 +40,7 @@ export const reads: readonly Script[] = [
   {
     title: "a read by lease is not answered once another may lead",
     setting: { members: 3, capacity: LEASES },
-    states: ["the next term has leases again, for whoever leads in it"],
+    states: ["the next term has leases again, for its leader"],
     tell: async (c) => {
       await c.commit("a");
       expect(await c.read(undefined, "lease")).toEqual(["a"]);

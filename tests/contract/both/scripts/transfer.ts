@@ -93,7 +93,7 @@ export const transfer: readonly Script[] = [
     },
   },
   {
-    title: "nobody hands over to a learner, to a stranger, or without being the leader",
+    title: "nobody hands over to a learner, to a non-member, or without being the leader",
     setting: { members: [{ id: 1 }, { id: 2 }, learner(3)], strangers: 1 },
     states: ["only a leader hands over"],
     tell: async (c) => {
