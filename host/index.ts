@@ -1,6 +1,7 @@
 /** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
 
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
+export { BoardIdentityFile } from "./boards/identity-file.js";
 export * as abi from "./core/abi.js";
 export {
   type ConfigurationInfo,
@@ -136,5 +137,6 @@ export {
   type LoadedCredentials,
 } from "./transport/tls/credentials.js";
 export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/aead/keys.js";
+export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
 export type { UdpStats } from "./transport/udp/udp-options.js";

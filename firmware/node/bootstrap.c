@@ -2,7 +2,7 @@
  * The start from flash, and the bootstrap of a cluster.
  *
  * No entry of the log names the initial members, so flash keeps them as an image at index 0: a node that took others at a later
- * start could lead without a majority. Their digest is the cluster's first origin (origin.c), which outlasts that image.
+ * start could lead without a majority. Their digest is part of the cluster's origin (origin.c), which outlasts that image.
  */
 #include <stdio.h>
 #include <string.h>
@@ -34,13 +34,14 @@ static int takes_given_members(mr_node *node) {
   return is_unused(node) || is_same_group(node->core.inbox, given);
 }
 
-/* Sets the origin of a new cluster. A log that was begun without one gets the half that is certain: its addresses may have been changed. */
+/* Sets the origin of a new cluster, and of a log that was begun without one. */
 static int settle_origin(mr_node *node, int takes_given) {
   const mr_flash_state *state = &node->log.state;
   const int has_initial_image = state->snapshot_id != 0 && state->snapshot_index == 0 && mr_snapshot_configuration(node) > 0;
-  if (takes_given && is_unused(node)) return mr_flash_log_set_origin(&node->log, mr_origin_of(node->options.bootstrap));
-  if (!has_initial_image || (node->log.origin != 0 && !is_unused(node))) return MR_FLASH_OK;
-  return mr_flash_log_set_origin(&node->log, mr_origin_of(node->core.inbox) & (is_unused(node) ? UINT32_MAX : MR_ORIGIN_IDS));
+  uint32_t ids = node->log.origin & MR_ORIGIN_IDS;
+  if (takes_given && is_unused(node)) ids = mr_origin_of(node->options.bootstrap);
+  else if (has_initial_image && (ids == 0 || is_unused(node))) ids = mr_origin_of(node->core.inbox);
+  return mr_flash_log_set_origin(&node->log, ids | mr_origin_first_identity(node, takes_given || has_initial_image));
 }
 
 int mr_bootstrap_is_apart(const mr_node *node) {
@@ -53,7 +54,7 @@ int mr_bootstrap_is_apart(const mr_node *node) {
 static void note_other_members(mr_node *node) {
   const uint8_t *given = node->options.bootstrap;
   const uint32_t founded = node->log.origin & MR_ORIGIN_IDS;
-  if (node->options.bootstrap_length == 0 || founded == 0 || founded == (mr_origin_of(given) & MR_ORIGIN_IDS)) return;
+  if (node->options.bootstrap_length == 0 || founded == 0 || founded == mr_origin_of(given)) return;
   for (; node->other_count < mr_configuration_count(given) && node->other_count < METALRAFT_BOARD_NODES; node->other_count++) {
     node->other_members[node->other_count] = mr_member_id(mr_configuration_at(given, node->other_count));
   }

@@ -23,8 +23,7 @@ static int32_t truncate_log(void *context, uint64_t from) {
 static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t last_term, const uint8_t *entries,
                       uint32_t length) {
   mr_node *node = context;
-  (void)count;
-  if (first == 1 && node->core.state->role == METALRAFT_ROLE_LEADER) node->founding_term = last_term;
+  (void)count, (void)last_term;
   return stored(node, mr_flash_log_append(&node->log, first, entries, length));
 }
 

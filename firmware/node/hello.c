@@ -2,8 +2,6 @@
  * Hellos: before two nodes exchange Raft's messages, they compare their machines and the origins of their clusters. The cluster's
  * id alone proves nothing, because people choose it, and mostly choose 1.
  *
- * A node that is added takes the origin (origin.c) of the first member that reaches it. Servers have none, which matches any.
- *
  * Members with older firmware send no hello, and all run the key-value store. So a node with the store sends its messages right after
  * its hello, and admits a peer that keeps sending messages but never responds to one.
  */
@@ -11,10 +9,16 @@
 
 #include "internal.h"
 
+/* The origin and the machine's digest. One more byte follows if the sender keeps an identity. */
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
 /* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
- * goes with each of them, and its response to each of this node's. */
+ * goes with each of them, and its response to each of this node's. Few clusters with a final identity have older members. */
 #define LEGACY_AFTER 4u
+#define LEGACY_AFTER_IF_FINAL 16u
+/* An older peer gets a hello with one of so many messages, in case it is a newer one. */
+#define LEGACY_HELLO_INTERVAL 64u
+/* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
+#define SILENT_AFTER 8u
 
 static int runs_store(const mr_node *node) { return strcmp(node->options.machine->name, METALRAFT_STORE_NAME) == 0; }
 
@@ -32,9 +36,11 @@ static mr_hello *entry_of(mr_node *node, uint32_t peer) {
 }
 
 static void send_hello(mr_node *node, mr_rpc rpc) {
-  uint8_t payload[HELLO_BYTES];
+  uint8_t payload[HELLO_BYTES + 1];
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
+  payload[HELLO_BYTES] = 1;
+  rpc.term = node->core.state->term;
   rpc.payload = payload;
   rpc.length = sizeof payload;
   mr_wire_send_rpc(node, &rpc);
@@ -48,7 +54,7 @@ static int matches(mr_node *node, mr_hello *hello) {
   if (hello->is_reported) return 0;
   hello->is_reported = 1;
   if (hello->has_same_machine) {
-    const int has_same_ids = ((node->log.origin ^ hello->origin) & MR_ORIGIN_IDS) == 0;
+    const int has_same_ids = mr_origins_have_same_ids(node->log.origin, hello->origin);
     mr_node_log(node, "node %lu is refused: it was founded %s this node. Erase the log of the one that does not belong here",
                 (unsigned long)hello->id, has_same_ids ? "apart from" : "with other members than");
   } else {
@@ -61,41 +67,63 @@ static int matches(mr_node *node, mr_hello *hello) {
 void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   if (rpc->length < HELLO_BYTES) return;
   mr_hello *hello = entry_of(node, rpc->peer);
-  hello->is_known = 1;
+  hello->kind = rpc->length > HELLO_BYTES ? MR_PEER_KEEPS_IDENTITY : MR_PEER_KEEPS_NONE;
   hello->origin = mr_get_u32(rpc->payload);
+  if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
+  hello->term = (uint32_t)rpc->term;
   hello->has_same_machine = memcmp(rpc->payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES) == 0;
+  hello->dropped = 0;
   if (matches(node, hello)) hello->is_reported = 0;
   if (!rpc->is_response) send_hello(node, mr_wire_response(node, rpc, METALRAFT_STATUS_OK));
 }
 
-int mr_hello_may_send(mr_node *node, uint32_t peer) {
-  mr_hello *hello = entry_of(node, peer);
-  const int is_admitted = hello->is_known && matches(node, hello);
-  /* A leader's hello goes with each message until the board's response shows the identity. */
-  const int lacks_identity = node->core.state->role == METALRAFT_ROLE_LEADER && mr_origin_is_drawn(node->log.origin) &&
-                             hello->origin != 0 && !mr_origin_is_drawn(hello->origin);
-  if (!is_admitted || lacks_identity) mr_hello_send(node, peer);
-  return is_admitted || (!hello->is_known && runs_store(node));
+/* Counts a message to an admitted peer, and returns whether a hello goes with it. */
+static int is_hello_due(const mr_node *node, mr_hello *hello) {
+  if (hello->kind == MR_PEER_LEGACY) return ++hello->sent % LEGACY_HELLO_INTERVAL == 0;
+  if (hello->sent >= SILENT_AFTER) return 1;
+  hello->sent++;
+  return hello->kind == MR_PEER_KEEPS_IDENTITY && !mr_origin_is_shared(node, hello);
 }
 
-int mr_hello_admits(mr_node *node, uint32_t peer, mr_traffic traffic) {
+int mr_hello_may_send(mr_node *node, uint32_t peer) {
   mr_hello *hello = entry_of(node, peer);
-  if (!hello->is_known && runs_store(node) && traffic != MR_TRAFFIC_JOIN) {
-    /* A board sends requests only to a leader whose messages it has taken, so this one is a server's. */
-    if (traffic == MR_TRAFFIC_REQUEST) return 1;
-    if (hello->dropped++ == LEGACY_AFTER) *hello = (mr_hello){.id = peer, .is_known = 1, .has_same_machine = 1};
-  }
-  if (hello->is_known && matches(node, hello)) {
-    const int is_new = node->log.origin == 0 && node->core.state->members == 0 && node->log.state.last == 0;
-    if (traffic == MR_TRAFFIC_RAFT && is_new) mr_origin_store(node, hello->origin);
-    return node->running;
-  }
-  if (hello->is_known) mr_wire_drop(node, "of a node that is refused");
-  mr_hello_send(node, peer);
+  const int is_admitted = hello->kind != MR_PEER_UNKNOWN && matches(node, hello);
+  if (!is_admitted || is_hello_due(node, hello)) mr_hello_send(node, peer);
+  return is_admitted || (hello->kind == MR_PEER_UNKNOWN && runs_store(node));
+}
+
+/* Counts a message for which the peer's hello is missing or outdated. Returns whether the peer now counts as an older one. */
+static int turns_out_legacy(const mr_node *node, mr_hello *hello) {
+  const uint32_t limit = mr_origin_is_final(node->log.origin) ? LEGACY_AFTER_IF_FINAL : LEGACY_AFTER;
+  if (!runs_store(node) || hello->dropped++ < limit) return 0;
+  *hello = (mr_hello){.id = hello->id, .kind = MR_PEER_LEGACY, .has_same_machine = 1};
+  return 1;
+}
+
+/* Asks a peer for its hello in place of taking its message. Returns 0. */
+static int drop(mr_node *node, const mr_hello *hello, int is_refused) {
+  if (is_refused) mr_wire_drop(node, "of a node that is refused");
+  mr_hello_send(node, hello->id);
   return 0;
+}
+
+int mr_hello_admits_message(mr_node *node, const uint8_t *message) {
+  mr_hello *hello = entry_of(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
+  const int is_known = hello->kind != MR_PEER_UNKNOWN;
+  if (is_known && !matches(node, hello)) return drop(node, hello, 1);
+  if (hello->kind != MR_PEER_LEGACY) hello->sent = 0;
+  if (is_known && mr_origin_admits(node, hello, message)) return node->running;
+  return turns_out_legacy(node, hello) ? mr_origin_admits(node, hello, message) && node->running : drop(node, hello, 0);
+}
+
+int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc) {
+  mr_hello *hello = entry_of(node, rpc->peer);
+  if (hello->kind != MR_PEER_UNKNOWN) return matches(node, hello) || drop(node, hello, 1);
+  /* A board sends requests only to a leader whose messages it has taken, so this one is a server's. */
+  return (runs_store(node) && rpc->kind != MR_RPC_JOIN) || drop(node, hello, 0);
 }
 
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer) {
   const mr_hello *hello = entry_of(node, peer);
-  return hello->is_known && !hello->has_same_machine;
+  return hello->kind != MR_PEER_UNKNOWN && !hello->has_same_machine;
 }

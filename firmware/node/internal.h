@@ -23,6 +23,12 @@ static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
   return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);
 }
 
+/* The half of an origin (origin.c) that is a digest of the initial ids and roles, and the bit of a final identity in the other. */
+#define MR_ORIGIN_IDS UINT32_C(0xffff0000)
+#define MR_ORIGIN_FINAL UINT32_C(0x8000)
+
+static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
+
 /* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
 #define MR_RPC_REPEAT 150u
 
@@ -51,31 +57,30 @@ void mr_wire_tick(mr_node *node, uint64_t now);
 
 /* origin.c */
 
-/* The half of an origin that is a digest of the initial ids and roles. */
-#define MR_ORIGIN_IDS UINT32_C(0xffff0000)
-
-/* The origin of a cluster that is not founded yet, from its initial members. */
+/* The first half of an origin, from the initial members. */
 uint32_t mr_origin_of(const uint8_t *configuration);
-/* Whether an origin has an identity. */
-int mr_origin_is_drawn(uint32_t origin);
-/* Whether two origins may be of one cluster. */
+/* The other half, with which the node starts. */
+uint32_t mr_origin_first_identity(const mr_node *node, int has_members);
+/* Whether two origins may have the same initial ids, and whether they may be of one cluster. */
+int mr_origins_have_same_ids(uint32_t one, uint32_t other);
 int mr_origins_match(uint32_t one, uint32_t other);
-/* Replaces the log's origin, or fails the node. */
-void mr_origin_store(mr_node *node, uint32_t origin);
-/* Draws the identity, or takes the leader's, when that is due. */
+/* Whether a peer's hello has this node's identity and, unless that is final, its term. */
+int mr_origin_is_shared(const mr_node *node, const mr_hello *hello);
+/* Whether a message of the core counts, by its sender's hello. Stores a leader's identity first, which may fail the node. */
+int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message);
+/* Makes the identity final when that is due. */
 void mr_origin_tick(mr_node *node);
-/* False for an empty log beside a member with an identity: this node could win only with the votes of other erased boards. */
+/* False for an empty log beside a member with a final identity: this node could win only with the votes of other erased boards. */
 int mr_origin_may_campaign(const mr_node *node);
 
 /* hello.c */
 
-typedef enum mr_traffic { MR_TRAFFIC_RAFT, MR_TRAFFIC_REQUEST, MR_TRAFFIC_JOIN } mr_traffic;
-
 void mr_hello_send(mr_node *node, uint32_t peer);
 void mr_hello_receive(mr_node *node, const mr_rpc *rpc);
-/* Whether a message may go to a peer, and whether one from it counts. Both ask for its hello if that is not known. */
+/* Whether a message may go to a peer, and whether one from it counts. All three ask for its hello if that is needed. */
 int mr_hello_may_send(mr_node *node, uint32_t peer);
-int mr_hello_admits(mr_node *node, uint32_t peer, mr_traffic traffic);
+int mr_hello_admits_message(mr_node *node, const uint8_t *message);
+int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc);
 /* Whether a peer is known to run another machine. */
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 

@@ -79,7 +79,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
 /* Returns whether more is due. */
 static int flush(mr_node *node, uint64_t now) {
   int32_t status = METALRAFT_STATUS_MORE;
-  /* Also before the flush, so that the identity leaves with the news of the first commit. */
+  /* Also before the flush, so that the identity is final before the first command is applied. */
   if (node->running) mr_origin_tick(node);
   for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
     status = metalraft_flush(&node->core, now);
@@ -96,7 +96,7 @@ static int flush(mr_node *node, uint64_t now) {
 static void take_rpc(mr_node *node, const mr_rpc *rpc) {
   /* These three change nothing, and are for any node of the cluster. */
   const int is_open = rpc->kind == MR_RPC_HELLO || rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_STATUS;
-  if (!is_open && !mr_hello_admits(node, rpc->peer, rpc->kind == MR_RPC_JOIN ? MR_TRAFFIC_JOIN : MR_TRAFFIC_REQUEST)) return;
+  if (!is_open && !mr_hello_admits_rpc(node, rpc)) return;
   if (rpc->kind == MR_RPC_HELLO) mr_hello_receive(node, rpc);
   else if (rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_JOIN) mr_join_receive(node, rpc);
   else if (!rpc->is_response) mr_rpc_serve(node, rpc);
@@ -114,7 +114,7 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
     else node->counts.refused++;
     return;
   }
-  if (!mr_hello_admits(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM), MR_TRAFFIC_RAFT)) return;
+  if (!mr_hello_admits_message(node, message)) return;
   /* A leader sends several chunks of a snapshot at once, and the core holds only one between two flushes. */
   const int has_next_chunk = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT &&
                              (mr_get_u32(message + METALRAFT_HEADER_OFFSET_FLAGS) & METALRAFT_MESSAGE_FLAG_LAST) == 0;

@@ -90,15 +90,28 @@ typedef struct mr_pending {
   uint64_t deadline;
 } mr_pending;
 
+typedef enum mr_peer_kind {
+  MR_PEER_UNKNOWN,
+  /* An older release, which sends no hellos. */
+  MR_PEER_LEGACY,
+  /* A program whose transport has no place for an identity. */
+  MR_PEER_KEEPS_NONE,
+  MR_PEER_KEEPS_IDENTITY
+} mr_peer_kind;
+
 /* A peer's hello. Free if `id` is 0. */
 typedef struct mr_hello {
   uint32_t id;
   uint32_t origin;
-  uint8_t is_known;
+  /* The low bits of the peer's term. */
+  uint32_t term;
+  /* An mr_peer_kind. */
+  uint8_t kind;
   uint8_t has_same_machine;
   uint8_t is_reported;
-  /* Messages from the peer that were dropped because its hello is not known. */
+  /* Messages from the peer that were dropped since its last hello, and messages to it since its last message. */
   uint8_t dropped;
+  uint8_t sent;
 } mr_hello;
 
 /* The latest request on a requester's lane, and its response. Free if `peer` is 0. */
@@ -179,8 +192,6 @@ typedef struct mr_node {
   int image_is_lost;
   uint64_t image_index;
   int configuration_changed;
-  /* The term in which this node has written the log's first entry as the leader; 0 if it has not, since it started. */
-  uint64_t founding_term;
   /* Why the last datagram was dropped. */
   const char *drop_reason;
   uint64_t drops_logged;

@@ -1,70 +1,120 @@
 /*
  * A cluster's origin tells it apart from clusters that were founded at another time or with other members. The log keeps it in
- * its headers, and members compare it in their hellos (hello.c). A half that is 0 is not known.
+ * its headers, and members compare it in their hellos (hello.c). host/transport/udp/identity.ts has the same rules for Node.
  *
- *   | 16 bits: digest of the initial ids and roles | 0 | 15 bits: digest of the whole list, with addresses |   before the founding
- *   | the same                                     | 1 | 15 bits: the identity                            |   after it
+ *   | 16 bits: digest of the initial ids and roles | 1 bit: final | 15 bits: a random number |
+ *                                                  |------------- the identity --------------|     A half that is 0 is not known.
  *
- * The identity is drawn by the leader that has both written and committed the log's first entry. A cluster has at most one such
- * leader, so no agreement is needed. The other boards take the identity from their leader. If the first leader is no board, or has
- * older firmware, the cluster keeps the digest.
+ * A final identity never changes, and only two final ones refuse each other. Members agree on it without an entry in the log:
+ *
+ *   1. A node that starts with an empty log draws a tentative identity.
+ *   2. A node stores its leader's identity, or its lack of one, before it takes that leader's entries.
+ *   3. A tentative identity becomes final when the node knows of a committed entry. Every later leader has that entry, and by
+ *      rule 2 the same identity or none.
+ *   4. A leader without an identity got its log from older firmware. It takes a member's final identity, or draws a final one
+ *      once all members have shown in its term that they have none.
  */
 #include "crc32c.h"
 #include "internal.h"
 
-#define IS_DRAWN UINT32_C(0x8000)
 #define VALUE_BITS UINT32_C(0x7fff)
 
-static uint32_t half_of(uint32_t crc) { return crc % UINT16_MAX + 1; }
+static uint32_t identity_of(uint32_t origin) { return origin & ~MR_ORIGIN_IDS; }
+
+static uint32_t draw(const mr_node *node) { return node->platform->random(node->platform->context) % VALUE_BITS + 1; }
+
+static void store(mr_node *node, uint32_t origin) {
+  const int code = mr_flash_log_set_origin(&node->log, origin);
+  if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
+}
+
+static void store_identity(mr_node *node, uint32_t identity) { store(node, (node->log.origin & MR_ORIGIN_IDS) | identity); }
 
 uint32_t mr_origin_of(const uint8_t *configuration) {
   uint32_t ids = 0;
   for (uint32_t i = 0; i < mr_configuration_count(configuration); i++) {
     ids = mr_crc32c(ids, mr_configuration_at(configuration, i), METALRAFT_MEMBER_OFFSET_ROLES + 1);
   }
-  const uint32_t list = mr_crc32c(0, configuration, mr_configuration_length(configuration, UINT32_MAX));
-  return half_of(ids) << 16 | (half_of(list) & VALUE_BITS);
+  return (ids % UINT16_MAX + 1) << 16;
 }
 
-int mr_origin_is_drawn(uint32_t origin) { return (origin & IS_DRAWN) != 0; }
-
-static int halves_differ(uint32_t one, uint32_t other, uint32_t half) {
-  return (one & half) != 0 && (other & half) != 0 && (one & half) != (other & half);
+int mr_origins_have_same_ids(uint32_t one, uint32_t other) {
+  return (one & MR_ORIGIN_IDS) == 0 || (other & MR_ORIGIN_IDS) == 0 || ((one ^ other) & MR_ORIGIN_IDS) == 0;
 }
 
 int mr_origins_match(uint32_t one, uint32_t other) {
-  if (halves_differ(one, other, MR_ORIGIN_IDS)) return 0;
-  return mr_origin_is_drawn(one) != mr_origin_is_drawn(other) || !halves_differ(one, other, ~MR_ORIGIN_IDS);
+  return mr_origins_have_same_ids(one, other) && (!mr_origin_is_final(one & other) || identity_of(one ^ other) == 0);
 }
 
-void mr_origin_store(mr_node *node, uint32_t origin) {
-  const int code = mr_flash_log_set_origin(&node->log, origin);
-  if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
+uint32_t mr_origin_first_identity(const mr_node *node, int has_members) {
+  const uint32_t identity = identity_of(node->log.origin);
+  if (mr_origin_is_final(identity)) return identity;
+  /* Older firmware may have filled the log since. */
+  if (node->log.state.snapshot_index > 0) return 0;
+  return identity == 0 && has_members && node->log.state.last == 0 ? draw(node) : identity;
 }
 
-/* A member's origin as its latest hello has it; 0 if the peer is no member, or is refused. */
-static uint32_t origin_of_member(const mr_node *node, const mr_hello *hello) {
-  const int is_admitted = hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin);
-  return is_admitted && mr_node_member(node, hello->id) != NULL ? hello->origin : 0;
+static int is_of_term(const mr_hello *hello, uint64_t term) { return hello->term == (uint32_t)term; }
+
+int mr_origin_is_shared(const mr_node *node, const mr_hello *hello) {
+  const uint32_t own = node->log.origin;
+  return identity_of(own ^ hello->origin) == 0 && (mr_origin_is_final(own) || is_of_term(hello, node->core.state->term));
+}
+
+int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message) {
+  const uint32_t kind = message[METALRAFT_HEADER_OFFSET_KIND];
+  const uint64_t term = mr_get_u64(message + METALRAFT_HEADER_OFFSET_TERM);
+  const uint32_t own = node->log.origin;
+  const int is_from_leader = kind == METALRAFT_MESSAGE_KIND_APPEND || kind == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT;
+  if (mr_origin_is_final(own)) {
+    /* A node with another tentative identity may be a member that has missed the founding. It can follow, but never lead. */
+    const int claims_lead = is_from_leader || kind == METALRAFT_MESSAGE_KIND_VOTE_REQUEST;
+    return !claims_lead || identity_of(hello->origin) == 0 || ((own ^ hello->origin) & VALUE_BITS) == 0;
+  }
+  if (!is_from_leader || term < node->core.state->term) return 1;
+  if (hello->kind == MR_PEER_KEEPS_IDENTITY && !is_of_term(hello, term)) return 0;
+  const int is_new = own == 0 && node->core.state->members == 0 && node->log.state.last == 0;
+  if (is_new) store(node, hello->origin);
+  else store_identity(node, identity_of(hello->origin));
+  return 1;
+}
+
+/* Whether a hello is that of a member, and is not refused. */
+static int is_of_member(const mr_node *node, const mr_hello *hello) {
+  return hello->has_same_machine && mr_origins_match(node->log.origin, hello->origin) && mr_node_member(node, hello->id) != NULL;
+}
+
+/* The final identity of a member; 0 if none has shown one. An earlier term's may have been lost to older firmware since. */
+static uint32_t identity_of_members(const mr_node *node, int of_any_term) {
+  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
+    const mr_hello *hello = &node->hellos[i];
+    const int counts = of_any_term || hello->kind != MR_PEER_KEEPS_IDENTITY || is_of_term(hello, node->core.state->term);
+    if (counts && mr_origin_is_final(hello->origin) && is_of_member(node, hello)) return identity_of(hello->origin);
+  }
+  return 0;
+}
+
+/* Whether all other members have shown in this term that they have no identity. */
+static int members_lack_identity(const mr_node *node) {
+  uint32_t count = mr_node_member(node, node->options.plan.id) != NULL;
+  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
+    const mr_hello *hello = &node->hellos[i];
+    const int has_shown = hello->kind == MR_PEER_KEEPS_NONE || (hello->kind == MR_PEER_KEEPS_IDENTITY && mr_origin_is_shared(node, hello));
+    count += has_shown && hello->id != node->options.plan.id && is_of_member(node, hello);
+  }
+  return count == node->core.state->members;
 }
 
 void mr_origin_tick(mr_node *node) {
   const metalraft_node *state = node->core.state;
-  if (mr_origin_is_drawn(node->log.origin) || node->log.state.last == 0) return;
-  if (state->role == METALRAFT_ROLE_LEADER && state->term == node->founding_term && state->commit > 0) {
-    const uint32_t drawn = node->platform->random(node->platform->context) & VALUE_BITS;
-    mr_origin_store(node, (node->log.origin & MR_ORIGIN_IDS) | IS_DRAWN | drawn);
-  }
-  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
-    const mr_hello *hello = &node->hellos[i];
-    if (hello->id == state->leader && mr_origin_is_drawn(origin_of_member(node, hello))) mr_origin_store(node, hello->origin);
+  const uint32_t identity = identity_of(node->log.origin);
+  if (mr_origin_is_final(identity) || state->commit == 0) return;
+  if (identity != 0) {
+    store_identity(node, MR_ORIGIN_FINAL | identity);
+  } else if (state->role == METALRAFT_ROLE_LEADER) {
+    const uint32_t shown = identity_of_members(node, 0);
+    store_identity(node, shown == 0 && members_lack_identity(node) ? MR_ORIGIN_FINAL | draw(node) : shown);
   }
 }
 
-int mr_origin_may_campaign(const mr_node *node) {
-  if (node->log.state.last != 0) return 1;
-  for (unsigned i = 0; i < MR_NODE_PEERS; i++) {
-    if (mr_origin_is_drawn(origin_of_member(node, &node->hellos[i]))) return 0;
-  }
-  return 1;
-}
+int mr_origin_may_campaign(const mr_node *node) { return node->log.state.last != 0 || identity_of_members(node, 1) == 0; }

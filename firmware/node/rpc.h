@@ -6,7 +6,7 @@
  *          2   u8   version of the format, 1
  *          3   u8   kind; a response has MR_RPC_RESPONSE added
  *          4        as in a header: flags 0, length, from, to, group 0, cluster
- *         32   u64  request: the term in which the receiver leads, or 0; response: the responder's term
+ *         32   u64  request: the term in which the receiver leads, or 0; response and HELLO: the sender's term
  *         40   u64  the requester's incarnation, which rises from one start to the next
  *         48   u32  lane, below MR_RPC_LANES: a requester has one request in flight on each
  *         52   u32  number of the request on its lane, from 1 on
@@ -26,7 +26,8 @@
  *   PROPOSE      the command                                          the machine's result
  *   RECONFIGURE  u64 index of the present configuration, the new one
  *   TRANSFER     u32 target
- *   HELLO        u32 origin, SHA-256 of the machine's name            the same of the responder (hello.c)
+ *   HELLO        u32 origin, SHA-256 of the machine's name, and the   the same of the responder (hello.c)
+ *                byte 1 if the sender keeps an identity
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
  *   JOIN         the requester's address                              NOT_LEADER: the leader's address
  *

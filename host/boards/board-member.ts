@@ -21,9 +21,11 @@ import type { NodeId } from "../traits/transport.js";
 import { parseAddress } from "../transport/address.js";
 import type { Notice } from "../transport/notice.js";
 import { KeyFile } from "../transport/udp/aead/keys.js";
+import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
 import { RpcKind, RpcStatus } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
+import { BoardIdentityFile } from "./identity-file.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";
 
@@ -99,6 +101,7 @@ export class BoardMember {
   /** The node below, for its status and for changes of members. */
   readonly node: RaftNode<Applied>;
   readonly #machine: BoardMachine;
+  readonly #identityFile: BoardIdentityFile;
   readonly #rpc: RpcClient;
   /** ms that a call may take, as on a board. */
   readonly #timeout: number;
@@ -117,11 +120,13 @@ export class BoardMember {
       onLeader,
       onNotice,
     } = options;
+    this.#identityFile = new BoardIdentityFile(data);
     const transport = new UdpTransport({
       ...parseAddress(options.listen),
       id,
       cluster,
       machine: `wasm ${machine.program.sha256}`,
+      identity: { node: () => this.node, store: this.#identityFile },
       maxMessageBytes: BOARD_CAPACITY.maxMessage,
       keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
       ...(onNotice && { onNotice }),
@@ -169,6 +174,11 @@ export class BoardMember {
   /** The SHA-256 of the state in hexadecimal, as in a board's `status`. */
   get digest(): string {
     return createHash("sha256").update(this.#machine.snapshot()).digest("hex");
+  }
+
+  /** The identity of the cluster, as in a board's `status`; 0 until this member has it. */
+  get identity(): number {
+    return finalOrNone(this.#identityFile.boardIdentity);
   }
 
   /**

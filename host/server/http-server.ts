@@ -7,7 +7,7 @@
 import type { KvResult } from "../kv/machine.js";
 import { StoppedError } from "../node/errors.js";
 import type { SocketAddress } from "../transport/address.js";
-import { type ClusterIds, NO_IDENTITY } from "../transport/cluster-identity.js";
+import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
 import { clusterRoute } from "./api/v1/cluster-routes.js";
 import { fromCluster, permit } from "./api/v1/errors.js";
@@ -20,7 +20,7 @@ import { refusePreconditions } from "./api/v1/preconditions.js";
 import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
-import { expectOwnCluster } from "./cluster/cluster-check.js";
+import { expectOwnCluster, type OwnCluster } from "./cluster/cluster-check.js";
 import { ClusterError, outcomeUnknown } from "./cluster/cluster-error.js";
 import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
 import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "./cluster/error-codec.js";
@@ -97,7 +97,7 @@ export class HttpServer {
   readonly #node: ServedNode<KvResult>;
   readonly #metrics: Metrics;
   readonly #store: StoreService;
-  readonly #cluster: () => ClusterIds;
+  readonly #cluster: () => OwnCluster;
   readonly #hosts: HostCheckOptions | undefined;
   readonly #runtime: ServerRuntime;
   readonly #routes: readonly Route[];
@@ -146,7 +146,7 @@ export class HttpServer {
       traces,
     });
     const { identity = () => NO_IDENTITY, router } = options;
-    this.#cluster = () => ({ cluster, identity: identity() });
+    this.#cluster = () => ({ cluster, identity: identity(), admitsOlderMembers: kind.transport === "udp" });
     const local = new LocalState({ node, kind, store });
     const told = {
       ...sources,

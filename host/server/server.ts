@@ -83,7 +83,6 @@ export class Server {
     this.credentials = tls && new Credentials({ ...tls, onNotice: (...notice) => events.credentials(...notice) });
     this.#moved = new MovedMembers(config.moved ?? [], environment.runtime);
     this.#machine = new KvMachine(kind.sessions, SLABS);
-    this.#network = this.#openNetwork();
     this.#persistence = openPersistence(config, kind, environment, {
       events,
       applied: () => this.status.applied,
@@ -93,6 +92,7 @@ export class Server {
         events.synced(duration);
       },
     });
+    this.#network = this.#openNetwork();
     this.node = this.#createNode();
     kind.start({ node: this.node, cluster: config.cluster, rpc: this.#network.rpc });
     this.#services = this.#createServices();
@@ -218,6 +218,7 @@ export class Server {
       listen,
       credentials: this.credentials,
       datagrams: this.#kind.datagrams,
+      boardIdentity: { node: () => this.node, store: this.#persistence.record, runtime: this.#environment.runtime },
       addressOf: this.#moved.addressOf,
       maxMessageBytes: () => longestMessage(this.#machine.space.clusterVersion),
       onNotice: (notice) => this.#events.connection(notice),

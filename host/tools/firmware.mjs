@@ -106,6 +106,7 @@ function posix(engine) {
       "metalraft-node-counter",
       "metalraft-forwarding-test",
       "metalraft-hello-test",
+      "metalraft-identity-test",
       "metalraft-late-snapshot-test",
       "metalraft-sealed-test",
     ],

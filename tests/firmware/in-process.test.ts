@@ -44,6 +44,12 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     ]);
   });
 
+  it.skipIf(!existsSync(fileOf("identity")))("agree on one identity, and refuse a board of another founding", () => {
+    const { status, stderr, stdout } = run("identity");
+    expect([status, stderr]).toEqual([0, ""]);
+    expect(stdout).toMatch(/^\d+ seeds: [1-9]\d* with rival first leaders, [1-9]\d* begun by older firmware\n$/);
+  });
+
   it.skipIf(!existsSync(fileOf("sealed")))(
     "take none of 100,000 datagrams of a stranger who has recorded theirs",
     () => {

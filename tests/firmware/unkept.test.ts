@@ -28,7 +28,7 @@ describe.skipIf(!boardIsBuilt)("in a cluster with boards", () => {
       { kind: "keepAlive", time: time + 3, session: 2, lowest: 1 },
       { kind: "close", time: time + 4, session: 2 },
     ];
-    await cluster.transferOnConsole(IDS, 1);
+    await cluster.transfer(IDS, 1);
     for (const envelope of envelopes) {
       const result = await node.propose(encodeEnvelope(envelope));
       expect(result).toMatchObject({ kind: "session", response: { kind: "refused" } });
@@ -36,7 +36,7 @@ describe.skipIf(!boardIsBuilt)("in a cluster with boards", () => {
     await node.propose(put("by nobody"));
     expect(machine.logTime).toBe(time + 4);
 
-    await cluster.transferOnConsole(IDS, 2);
+    await cluster.transfer(IDS, 2);
     expect(await boards[0]?.ask("put other by a board")).toMatch(/^ok /);
     await cluster.sameState();
     expect(machine.size).toBe(2);

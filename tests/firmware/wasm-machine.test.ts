@@ -2,7 +2,7 @@
 
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -119,8 +119,9 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 },
     const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
     return {
       address,
-      async board(id: number, file: string, members?: string) {
-        const flags = ["--machine", file];
+      directory,
+      async board(id: number, file: string, members?: string, more: readonly string[] = []) {
+        const flags = ["--machine", file, ...more];
         const board = new Board({
           id,
           cluster: 1n,
@@ -161,6 +162,44 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 },
     expect(await until(three, "query", /^value/)).toBe("value 303");
     expect(await two.query("")).toBe("303");
     await agree(async () => [two.digest, await digestOf(one), await digestOf(three)]);
+  });
+
+  it("refuse a board of an earlier founding, also if the Node member led first both times", async () => {
+    const { address, board, directory, member } = await layout();
+    const members = { 1: address(1), 2: address(2), 3: address(3) };
+    const list = Object.entries(members).map((row) => row.join("="));
+    const notices: string[] = [];
+    const patient = (id: number) => board(id, PROBE, list.join(), ["--election-timeout", "1000"]);
+    const start = () => member(1, PROBE, { members, onNotice: ({ message }) => notices.push(message) });
+    /** Founds the cluster anew with one board, until the Node member is its first leader. */
+    const found = async (id: number): Promise<number> => {
+      for (const name of [1, id]) rmSync(join(directory, `${name}`), { recursive: true, force: true });
+      const [one, other] = await Promise.all([start(), patient(id)]);
+      await until(other, "propose", /^ok/);
+      await eventually("the identity", () => one.identity !== 0 || undefined);
+      await until(other, "status", new RegExp(`"identity":${one.identity},`));
+      const hasLedFirst = one.node.isLeader && one.node.status.term === 1;
+      await Promise.all([other.kill(), one.node.stop()]);
+      return hasLedFirst ? one.identity : found(id);
+    };
+    const first = await found(2);
+    // One in 32,767 foundings draws the same identity.
+    while ((await found(3)) === first);
+    const [one, stranger, three] = await Promise.all([start(), patient(2), patient(3)]);
+    await until(three, "propose", /^ok/);
+    await eventually("the refusal", () => stranger.log.includes("is refused: it was founded apart") || undefined);
+    await eventually("the notice", () =>
+      notices.find((text) => text.includes("node 2 is refused: it was founded apart")),
+    );
+    expect(await stranger.status()).toMatchObject({ leader: 0, commit: 0 });
+
+    await one.stop();
+    for (const name of ["identity.json", "identity.json.copy"]) writeFileSync(join(directory, "1", name), "?");
+    await expect(start()).rejects.toThrow("identity.json is damaged: delete it");
+    rmSync(join(directory, "1", "identity.json"));
+    await stranger.kill();
+    const again = await start();
+    await eventually("the identity", () => again.identity === one.identity || undefined);
   });
 
   it("refuse each other if their files differ, and a board refuses another machine's log", async () => {

@@ -6,6 +6,7 @@
 
 #include "bytes.h"
 #include "metalraft/module.h"
+#include "random.h"
 #include "settings.h"
 
 #define SECTOR 4096u
@@ -55,6 +56,9 @@ static const char *keys;
 static cluster_tap *tap;
 static cluster_copies *copies;
 static cluster_machine *make_machine;
+static cluster_logger *logger;
+static uint64_t *random_state;
+static uint8_t shelf[SECTOR * CLUSTER_SECTORS];
 
 void cluster_give_up(const char *what) {
   fprintf(stderr, "%s\n", what);
@@ -79,10 +83,9 @@ static uint64_t tell_time(void *context) {
   return now;
 }
 
-/* The lower its id, the sooner a board campaigns. */
 static uint32_t random_bits(void *context) {
   const board *own = context;
-  return (own->id - 1) * 3 * CLUSTER_HEARTBEAT;
+  return random_state != NULL ? mr_random(random_state) : (own->id - 1) * 3 * CLUSTER_HEARTBEAT;
 }
 
 static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
@@ -99,7 +102,10 @@ static uint32_t receive(void *context, uint8_t *into, uint32_t capacity) {
 
 static void note_sender(void *context, uint32_t member) { (void)context, (void)member; }
 
-static uint32_t kind_of(const uint8_t *bytes) { return bytes[MR_FRAME_HEADER + METALRAFT_HEADER_OFFSET_KIND]; }
+/* The kind of a message of the core; 0 for a request or a response. */
+static uint32_t kind_of(const uint8_t *bytes) {
+  return mr_rpc_is_rpc(bytes + MR_FRAME_HEADER) ? 0 : bytes[MR_FRAME_HEADER + METALRAFT_HEADER_OFFSET_KIND];
+}
 
 static const uint8_t *body_of(const uint8_t *bytes) { return bytes + MR_FRAME_HEADER + METALRAFT_HEADER_SIZE; }
 
@@ -110,6 +116,7 @@ static int has_entries(const uint8_t *bytes) {
 
 static void send_to(void *context, uint32_t to, const uint8_t *bytes, uint32_t length) {
   const board *own = context;
+  if (own->nor.off) return;
   if (tap != NULL) tap(to, bytes, length);
   if (!is_holding || own->id != held_from || to != held_to) {
     uint32_t count = copies == NULL ? 1 : copies(own->id, to, bytes);
@@ -132,7 +139,9 @@ static int locate(void *context, uint32_t member, const uint8_t *address, uint32
 }
 
 static void log_line(void *context, const char *line) {
-  fprintf(stderr, "board %lu: %s\n", (unsigned long)((const board *)context)->id, line);
+  const uint32_t id = ((const board *)context)->id;
+  if (logger != NULL) logger(id, line);
+  else fprintf(stderr, "board %lu: %s\n", (unsigned long)id, line);
 }
 
 void cluster_open(void) {
@@ -152,6 +161,8 @@ void cluster_open(void) {
   tap = NULL;
   copies = NULL;
   make_machine = NULL;
+  logger = NULL;
+  random_state = NULL;
   now = 1;
   if (metalraft_core_open(&core, &options) != METALRAFT_STATUS_OK) cluster_give_up(core.fault.detail);
 }
@@ -209,8 +220,25 @@ void cluster_restart(uint32_t id) {
   board *own = board_of(id);
   mr_node_stop(&own->node);
   own->inbox.count = 0;
+  own->nor.power = 0;
+  own->nor.off = 0;
   start(own, 0);
 }
+
+void cluster_cut_power(uint32_t id, uint32_t operations) { board_of(id)->nor.power = operations; }
+
+int cluster_has_power(uint32_t id) { return !board_of(id)->nor.off; }
+
+void cluster_shelve(uint32_t id) { memcpy(shelf, board_of(id)->cells, sizeof shelf); }
+
+void cluster_unshelve(uint32_t id) {
+  memcpy(board_of(id)->cells, shelf, sizeof shelf);
+  cluster_restart(id);
+}
+
+void cluster_draw_from(uint64_t *with) { random_state = with; }
+
+void cluster_log_to(cluster_logger *with) { logger = with; }
 
 void cluster_remove(uint32_t id) {
   board *own = board_of(id);
@@ -235,7 +263,11 @@ const mr_kv *cluster_store(uint32_t id) { return &board_of(id)->kv; }
 
 /* A tick; returns whether the board has more to do at once. */
 static int tick(board *own) {
-  const int32_t wait = mr_node_tick(&own->node);
+  const int32_t wait = own->nor.off ? -1 : mr_node_tick(&own->node);
+  if (own->nor.off) {
+    own->inbox.count = 0;
+    return 0;
+  }
   if (wait < 0) cluster_give_up(own->node.problem);
   return wait == 0 || own->inbox.count > 0;
 }

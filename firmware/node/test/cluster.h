@@ -1,6 +1,6 @@
 /*
  * Boards in one process: the core under WAMR, flash models, and a network and a clock that a test moves by hand. Nothing
- * happens by itself and nothing is drawn, so every run is the same. A mistake of the test ends the process with a line.
+ * happens by itself and nothing is drawn but from a seed, so every run is the same. A mistake of the test ends the process with a line.
  */
 #ifndef CLUSTER_H
 #define CLUSTER_H
@@ -26,11 +26,19 @@ void cluster_close(void);
 void cluster_start(uint32_t id, uint32_t members, uint32_t sectors);
 /* Takes a board's power away and gives it back: its flash stays, and what waits for it is lost. */
 void cluster_restart(uint32_t id);
+/* A board loses its power in the middle of a later write or erase, and then does nothing until it is restarted. */
+void cluster_cut_power(uint32_t id, uint32_t operations);
+int cluster_has_power(uint32_t id);
+/* Puts a copy of a board's flash aside, and restarts a board with that copy. */
+void cluster_shelve(uint32_t id);
+void cluster_unshelve(uint32_t id);
 /* Switches a board off for good. Its id may be started again, on blank flash. */
 void cluster_remove(uint32_t id);
 mr_node *cluster_board(uint32_t id);
 const mr_kv *cluster_store(uint32_t id);
 
+/* From here on, boards draw their random numbers from this state. Otherwise the lowest id campaigns first. */
+void cluster_draw_from(uint64_t *random_state);
 /* Boards that are started from here on run such a machine, and not the store. */
 typedef metalraft_machine cluster_machine(uint32_t id);
 void cluster_run(cluster_machine *machine);
@@ -40,6 +48,9 @@ void cluster_disturb(cluster_copies *copies);
 
 /* Boards that are started from here on seal their datagrams with these keys (seal.h). Links cannot be held up then. */
 void cluster_seal(const char *keys);
+/* The lines that boards log go to this function, and not to standard error. */
+typedef void cluster_logger(uint32_t id, const char *line);
+void cluster_log_to(cluster_logger *logger);
 /* Hears of every datagram that a board sends. */
 typedef void cluster_tap(uint32_t to, const uint8_t *bytes, uint32_t length);
 void cluster_listen(cluster_tap *tap);

@@ -65,6 +65,9 @@ export async function startMachineMember(
     data: join(directory, "server"),
     ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
     onFailure: (error) => log(error.message),
+    onNotice: ({ kind, message }) => {
+      if (kind === "refused") log(message);
+    },
   });
   return {
     address,
@@ -81,7 +84,7 @@ async function consoleLine(member: BoardMember, line: string): Promise<string> {
   if (verb === "local") return `value ${await member.query(text, { consistency: "local" })}`;
   if (verb !== "status") return "refused: there are status, propose TEXT, query TEXT, local TEXT";
   const { applied, commit, id, leader, role, term } = member.node.status;
-  return JSON.stringify({ id, role, term, leader, commit, applied, digest: member.digest });
+  return JSON.stringify({ id, role, term, leader, commit, applied, digest: member.digest, identity: member.identity });
 }
 
 function failureLine(error: unknown): string {

@@ -12,6 +12,11 @@ const CLUSTER_HEADER = "metalraft-cluster";
 /** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */
 const OPEN_TO_UNIDENTIFIED = [VERSION_PATH, ACCESS_PATH, MEMBER_PATH, "/v1/status"];
 
+export interface OwnCluster extends ClusterIds {
+  /** Whether members of a release without identities may belong to a cluster that has one, as among boards. */
+  readonly admitsOlderMembers?: boolean;
+}
+
 interface CheckedRequest {
   readonly forwardedBy: string | undefined;
   readonly target: { readonly path: string };
@@ -25,7 +30,7 @@ export function clusterHeaders({ cluster, identity }: ClusterIds): Record<string
 }
 
 /** @throws {HttpError} unless the request names this cluster, or is a client's and names none */
-export function expectOwnCluster(own: ClusterIds, request: CheckedRequest): void {
+export function expectOwnCluster(own: OwnCluster, request: CheckedRequest): void {
   const named = {
     cluster: idIn(request, CLUSTER_HEADER) ?? own.cluster,
     identity: idIn(request, IDENTITY_HEADER) ?? NO_IDENTITY,
@@ -38,11 +43,12 @@ export function expectOwnCluster(own: ClusterIds, request: CheckedRequest): void
 }
 
 /** Once one side has an identity, a name is not enough. A member learns the identity within moments, and tries again. */
-function checkUnidentified(own: ClusterIds, named: ClusterIds, request: CheckedRequest): string | undefined {
+function checkUnidentified(own: OwnCluster, named: ClusterIds, request: CheckedRequest): string | undefined {
   const { path } = request.target;
   if (own.identity === named.identity || path === VERSION_PATH) return undefined;
   if (own.identity === NO_IDENTITY) return "does not know the identity of its cluster yet";
   if (request.forwardedBy === undefined || OPEN_TO_UNIDENTIFIED.includes(path)) return undefined;
+  if (own.admitsOlderMembers === true && request.header(CLUSTER_HEADER) === undefined) return undefined;
   return "has a cluster identity, and this node has not learned one yet";
 }
 

@@ -10,6 +10,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import type { Notice } from "../../transport/notice.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
+import type { BoardIdentityOptions } from "../../transport/udp/identity.js";
 import type { RpcClient } from "../../transport/udp/rpc-client.js";
 import type { MemberClient } from "./member-client.js";
 import type { ServerRuntime } from "./runtime.js";
@@ -41,6 +42,8 @@ export interface PeerNetworkOptions {
   readonly credentials: Credentials | undefined;
   /** For a cluster with boards; undefined over TCP. */
   readonly datagrams: DatagramOptions | undefined;
+  /** Over UDP, the transport itself agrees on the identity. */
+  readonly boardIdentity: BoardIdentityOptions;
   /** The present address of a member that has `address` in the configuration. */
   readonly addressOf: (id: NodeId, address: string) => string;
   /** The longest message that all servers accept at present. */

@@ -14,6 +14,7 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { readCheckpoint } from "../../storage/wal/checkpoint.js";
 import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
@@ -54,6 +55,8 @@ const identitySchema = v.object({
   cluster: hexadecimal,
   /** The cluster's drawn identity; left out until the node has learned it. */
   identity: v.optional(hexadecimal),
+  /** In its place in a cluster with boards (transport/udp/identity.ts). */
+  boardIdentity: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(MAX_BOARD_IDENTITY))),
   /** The cluster version that a release must know to open the directory; left out below 4. */
   clusterVersion: v.optional(v.pipe(v.number(), v.integer())),
   id: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(MAX_ID)),

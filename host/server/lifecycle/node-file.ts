@@ -4,10 +4,11 @@ import { UsageError } from "../../base/usage-error.js";
 import { CLUSTER_VERSION, IDENTITY_VERSION } from "../../kv/request.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { finalOrNone } from "../../transport/udp/identity.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
 import { type NodeIdentity, readIdentity, writeIdentity } from "./data-dir.js";
 
-type Recorded = Pick<NodeIdentity, "identity" | "clusterVersion">;
+type Recorded = Pick<NodeIdentity, "identity" | "boardIdentity" | "clusterVersion">;
 
 export class NodeFile implements ClusterRecord {
   #recorded: Recorded = {};
@@ -21,7 +22,11 @@ export class NodeFile implements ClusterRecord {
   ) {}
 
   get identity(): bigint {
-    return this.#identity;
+    return this.own.transport === "udp" ? BigInt(finalOrNone(this.boardIdentity)) : this.#identity;
+  }
+
+  get boardIdentity(): number {
+    return this.#recorded.boardIdentity ?? 0;
   }
 
   /**
@@ -30,13 +35,14 @@ export class NodeFile implements ClusterRecord {
    * @throws {UsageError} if the cluster has a version that this release lacks
    */
   load(expected = NO_IDENTITY): void {
-    const { clusterVersion, identity } = readIdentity(this.directory, this.fileSystem) ?? {};
+    const { boardIdentity, clusterVersion, identity } = readIdentity(this.directory, this.fileSystem) ?? {};
     if (clusterVersion !== undefined && clusterVersion > CLUSTER_VERSION) {
       const versions = `cluster version ${clusterVersion}, and this release knows up to ${CLUSTER_VERSION}`;
       throw new UsageError(`the node in ${this.directory} has ${versions}: start the newer release again`);
     }
     this.#identity = identity === undefined ? expected : BigInt(identity);
     this.#recorded = {
+      boardIdentity,
       clusterVersion,
       identity: this.#identity === NO_IDENTITY ? undefined : formatCluster(this.#identity),
     };
@@ -45,6 +51,10 @@ export class NodeFile implements ClusterRecord {
   async keepIdentity(identity: bigint): Promise<void> {
     await this.save({ identity: formatCluster(identity), clusterVersion: IDENTITY_VERSION });
     this.#identity = identity;
+  }
+
+  keepBoardIdentity(boardIdentity: number): Promise<void> {
+    return this.save({ boardIdentity });
   }
 
   keepVersion(clusterVersion: number): Promise<void> {
@@ -57,6 +67,7 @@ export class NodeFile implements ClusterRecord {
       const version = Math.max(change.clusterVersion ?? 0, this.#recorded.clusterVersion ?? 0);
       const recorded = {
         identity: change.identity ?? this.#recorded.identity,
+        boardIdentity: change.boardIdentity ?? this.#recorded.boardIdentity,
         clusterVersion: version === 0 ? undefined : version,
       };
       await writeIdentity(this.directory, { ...this.own, ...recorded }, this.fileSystem);

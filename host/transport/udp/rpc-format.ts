@@ -27,7 +27,7 @@ export const RpcKind = {
   RECONFIGURE: 3,
   /** Payload: the u32 id of the next leader, 0 for the most suitable one. */
   TRANSFER: 4,
-  /** Both payloads: the u32 origin of the cluster, and the SHA-256 of the machine's name. */
+  /** hello.ts has both payloads. */
   HELLO: 5,
   /** Asks a node for its id. It is never sealed. */
   DISCOVER: 6,
@@ -49,7 +49,7 @@ export interface RpcRequest {
   readonly cluster: bigint;
   readonly from: number;
   readonly to: number;
-  /** The term in which the receiver leads; 0 if that does not matter. In a response, the responder's term. */
+  /** The term in which the receiver leads; 0 if that does not matter. In a response or a hello, the sender's term. */
   readonly term: number;
   /** Higher each time the requester starts. */
   readonly incarnation: number;

@@ -6,6 +6,7 @@ import { type NodeId, TransportError } from "../../traits/transport.js";
 import { checkSocket } from "../check-socket.js";
 import type { Notice } from "../notice.js";
 import type { KeySource } from "./aead/keys.js";
+import type { BoardIdentityOptions } from "./identity.js";
 import { MAX_UDP_MESSAGE_BYTES } from "./udp-frame.js";
 
 export interface UdpTransportOptions {
@@ -31,6 +32,8 @@ export interface UdpTransportOptions {
   readonly unsealedToo?: boolean | undefined;
   /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
   readonly machine?: string | undefined;
+  /** Keeps the identity of the cluster, and refuses peers that were founded apart. Without it, the node keeps none. */
+  readonly identity?: BoardIdentityOptions | undefined;
   /** Hears what an operator should know. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;
 }
@@ -58,7 +61,9 @@ export function emptyUdpStats(): UdpStats {
 }
 
 /** The options with their defaults. */
-export type UdpLimits = Required<Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "unsealedToo">>;
+export type UdpLimits = Required<
+  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "unsealedToo" | "identity">
+>;
 
 const MAX_NODE_ID = 0xffffffff;
 const MAX_PORT = 65535;
@@ -75,6 +80,7 @@ const DEFAULTS = {
  */
 export function resolveUdpOptions({
   keys,
+  identity,
   onNotice: _,
   unsealedToo: __,
   machine: ___,
@@ -98,6 +104,14 @@ export function resolveUdpOptions({
   checkSocket(options);
   if (keys !== undefined && !Array.isArray(keys?.current)) {
     throw new TransportError(`keys is ${kindOf(keys)}: give new KeyFile(...), with the name of the file`);
+  }
+  if (
+    identity !== undefined &&
+    (typeof identity?.node !== "function" || typeof identity.store?.keepBoardIdentity !== "function")
+  ) {
+    throw new TransportError(
+      "identity is incomplete: give { node: () => node, store: new BoardIdentityFile(directory) }",
+    );
   }
   return options;
 }

@@ -23,7 +23,7 @@ import { otherCluster } from "../tcp/hello.js";
 import { sealedKind } from "./aead/format.js";
 import { Sealer } from "./aead/sealer.js";
 import { Hellos } from "./hello.js";
-import { decodeRequest, decodeResponse, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
+import { decodeRequest, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
 import { decodeDatagram, encodeDatagram, UDP_FRAME_HEADER_BYTES } from "./udp-frame.js";
 import {
   emptyUdpStats,
@@ -84,11 +84,18 @@ export class UdpTransport implements Transport {
   constructor(options: UdpTransportOptions) {
     this.#options = resolveUdpOptions(options);
     this.#gate = new NoticeGate(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
-    const { cluster, id, keys, machine, unsealedToo = false } = options;
+    const { cluster, id, identity, keys, machine, unsealedToo = false } = options;
     this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
     this.#unsealedToo = unsealedToo;
-    const onRefused = (peer: NodeId, reason: string) => this.#gate.tell("refused", reason, peer);
-    this.#hellos = new Hellos({ id, cluster, machine, onRefused, send: (to, message) => this.#send(to, message) });
+    const onRefused = (peer: NodeId | undefined, reason: string) => this.#gate.tell("refused", reason, peer);
+    this.#hellos = new Hellos({
+      id,
+      cluster,
+      machine,
+      identity,
+      onRefused,
+      send: (to, message) => this.#send(to, message),
+    });
     this.#socket = createSocket({ type: isIPv6(this.#options.host) ? "udp6" : "udp4" });
     this.#socket.on("message", (datagram, from) => this.#received(datagram, from));
   }
@@ -151,6 +158,7 @@ export class UdpTransport implements Transport {
     });
     this.#socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
     this.#boundPort = this.#socket.address().port;
+    this.#hellos.start();
   }
 
   /** An address that cannot be parsed is not an error here, because it may come from the replicated log. A notice
@@ -175,7 +183,7 @@ export class UdpTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array): void {
-    if (this.#hellos.admits(to)) this.#send(to, bytes);
+    if (this.#hellos.maySend(to, bytes)) this.#send(to, bytes);
   }
 
   #send(to: NodeId, bytes: Uint8Array): void {
@@ -208,9 +216,10 @@ export class UdpTransport implements Transport {
     this.#peers.clear();
     this.#unknownSenders.clear();
     this.#names.close();
-    this.#stopped ??= new Promise((resolve) => {
-      this.#socket.close(() => resolve());
-    });
+    this.#stopped ??= Promise.all([
+      this.#hellos.stop(),
+      new Promise<void>((resolve) => this.#socket.close(resolve)),
+    ]).then(() => undefined);
     return this.#stopped;
   }
 
@@ -252,15 +261,9 @@ export class UdpTransport implements Transport {
     const view = viewOf(message);
     const sender = view.getUint32(Header.from, true);
     this.#remember(sender, from);
-    if (isRpc(view)) this.#receivedRpc(sender, message);
-    else if (this.#hellos.admits(sender)) this.#events?.message(message);
-  }
-
-  #receivedRpc(sender: NodeId, message: Uint8Array): void {
-    const request = decodeRequest(message);
-    const rpc = request ?? decodeResponse(message);
-    if (rpc?.kind === RpcKind.HELLO) this.#hellos.receive(rpc, request !== undefined);
-    else if (this.#hellos.admits(sender, rpc?.kind === RpcKind.JOIN)) this.#onRpc?.(message);
+    if (!this.#hellos.receive(sender, message)) return;
+    if (isRpc(view)) this.#onRpc?.(message);
+    else this.#events?.message(message);
   }
 
   /** Tells a board that wants to join this node's id, without which it can seal nothing. The response is no longer than the request. */

@@ -43,7 +43,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
     await write(FIRST, "k", 20, "first");
     await expectSame();
     for (const victim of FIRST) {
-      await cluster.transferOnConsole(FIRST, victim);
+      await cluster.transfer(FIRST, victim);
       await write(FIRST, `by${victim}-`, 8, "led");
       await cluster.kill(victim);
       await write(without(FIRST, victim), "k", 8, `without-${victim}`);
@@ -55,7 +55,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
   it("hand leadership from kind to kind", async () => {
     const { cluster, expectSame, write } = await start("library", "board", "board");
     for (const id of [1, 2, 1, 3]) {
-      await cluster.transferOnConsole(FIRST, id);
+      await cluster.transfer(FIRST, id);
       await write(FIRST, `led-${id}-`, 1, `by-${id}`);
     }
     await expectSame();
@@ -63,14 +63,14 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
 
   it("bring one that was away too long up to date with a snapshot, from either kind", async () => {
     const { cluster, expectSame, write } = await start("library", "board", "board");
-    await cluster.transferOnConsole(FIRST, 1);
+    await cluster.transfer(FIRST, 1);
     await cluster.kill(3);
     await write([1, 2], "n", 200, "x".repeat(40));
     await cluster.start(3);
     await expectSame();
     expect((await cluster.board(3).status())?.installs).toBe(1);
 
-    await cluster.transferOnConsole(FIRST, 2);
+    await cluster.transfer(FIRST, 2);
     await cluster.kill(1);
     await write([2, 3], "b", 300, "y".repeat(40));
     expect((await cluster.board(2).status())?.snapshots).toBeGreaterThan(0);
@@ -135,7 +135,7 @@ describe.skipIf(!boardIsBuilt)("a rolling restart", () => {
         await cluster.onConsole(ids, `add ${successor} ${cluster.address(successor)}`);
         ids = [...ids, successor];
         await expectSame(ids);
-        await cluster.transferOnConsole(ids, successor);
+        await cluster.transfer(ids, successor);
         await cluster.onConsole(ids, `remove ${leaving}`);
         ids = without(ids, leaving);
         await cluster.kill(leaving);

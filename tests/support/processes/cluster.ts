@@ -40,6 +40,8 @@ export interface Status {
   readonly applied: number;
   readonly lastIndex: number;
   readonly keys: number;
+  /** A number from a board, and hexadecimal from a server. */
+  readonly identity?: number | string;
 }
 
 /** The fields of `metalraft members --json` that tests read. */
@@ -290,14 +292,28 @@ export class ServeCluster extends ProcessCluster {
     });
   }
 
-  /** Hands the leadership to one of these boards. */
-  async transferOnConsole(ids: readonly number[], to: number): Promise<void> {
+  /** Hands the leadership to one of these nodes. */
+  async transfer(ids: readonly number[], to: number): Promise<void> {
     await eventually(`node ${to} to lead`, async () => {
       const leader = await this.leader(ids);
       if (leader === to) return true;
-      await this.board(leader).ask(`transfer ${to}`);
+      await (this.#isBoard(leader) ? this.board(leader).ask(`transfer ${to}`) : this.run("transfer", `${to}`));
       return undefined;
     });
+  }
+
+  /** The identity of a cluster with boards, as soon as all these nodes have it. */
+  identity(ids: readonly number[] = this.ids): Promise<number> {
+    return eventually("one identity", async () => {
+      const found = await Promise.all(ids.map(async (id) => Number((await this.status(id))?.identity ?? 0)));
+      return found.every((identity) => identity !== 0 && identity === found[0]) ? found[0] : undefined;
+    });
+  }
+
+  /** Waits until a server or a board has logged a text. */
+  async logs(id: number, text: string): Promise<void> {
+    const log = () => (this.#isBoard(id) ? this.firmware(id).log : readFileSync(this.logFile(id), "utf8"));
+    await eventually(`node ${id} to log "${text}"`, () => log().includes(text) || undefined);
   }
 
   /** A key's value in a node's own state; null if it has none. */

@@ -11,8 +11,18 @@ export class Kept {
 
   constructor(private readonly cluster: ServeCluster) {}
 
-  /** Writes until it is acknowledged, through the servers in turn. */
-  async write(key: string, value: string): Promise<void> {
+  /**
+   * Writes until it is acknowledged, through the servers in turn.
+   * @param ids the nodes that run. If none is a server, it writes on the console of their leader
+   */
+  async write(key: string, value: string, ids: readonly number[] = this.cluster.ids): Promise<void> {
+    await (this.cluster.running.length === 0
+      ? this.cluster.onConsole(ids, `put ${key} ${value}`)
+      : this.#put(key, value));
+    this.#values.set(key, value);
+  }
+
+  async #put(key: string, value: string): Promise<void> {
     const { http } = this.cluster;
     let attempt = 0;
     await eventually(`${key} to be acknowledged`, async () => {
@@ -20,7 +30,6 @@ export class Kept {
       const reply = await http.send(this.cluster.port(ids[attempt++ % ids.length] ?? 0), "PUT", path(key), value);
       return reply.kind === "reply" && reply.status === 200 ? true : undefined;
     });
-    this.#values.set(key, value);
   }
 
   /** All of these nodes have applied the same, and have all of it. */

@@ -1,0 +1,224 @@
+/**
+ * The identity of a cluster with boards, on real nodes in virtual time, by seeds. A cluster is founded while messages are lost, leaders
+ * are cut off, writes of the identity are slow, fail or lose power, and nodes change between an older and this release.
+ * METALRAFT_SEEDS sets the number of seeds.
+ */
+
+import { describe, expect, it } from "vitest";
+import { Header } from "../../../../host/core/abi.js";
+import {
+  type EntryPosition,
+  ManualTimers,
+  MemoryNetwork,
+  MemorySnapshotStore,
+  MemoryStorage,
+  MemoryTransport,
+  RaftNode,
+  type Transport,
+} from "../../../../host/index.js";
+import { Hellos } from "../../../../host/transport/udp/hello.js";
+import { type BoardIdentityStore, finalOrNone } from "../../../../host/transport/udp/identity.js";
+import { isRpc } from "../../../../host/transport/udp/rpc-format.js";
+import { Random } from "../../../../sim/base/random.js";
+import { VirtualClock } from "../../../support/clocks.js";
+import { InProcessCluster } from "../../../support/in-process-cluster.js";
+import { QUICK, Recorder, text } from "../../../support/memory-cluster.js";
+
+const SEEDS = Number(process.env["METALRAFT_SEEDS"] ?? 12);
+const CLUSTER = 7n;
+/** In ms. */
+const STEP = 2;
+const FAULTY_MS = 900;
+
+interface Disk {
+  readonly storage: MemoryStorage;
+  readonly snapshots: MemorySnapshotStore;
+  identity: number;
+}
+
+interface Member {
+  readonly node: RaftNode<EntryPosition>;
+  readonly timers: ManualTimers;
+  readonly isOlder: boolean;
+  /** Ends the write in flight, with or without its effect. */
+  cutPower(): void;
+}
+
+const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+class Cluster extends InProcessCluster<Member, VirtualClock> {
+  readonly disks = new Map<number, Disk>();
+  readonly refusals: string[] = [];
+  readonly random: Random;
+  loss = 0;
+  isolated = 0;
+  muted = 0;
+  readonly #network = new MemoryNetwork({ schedule: this.clock.runtime.nextTurn });
+
+  constructor(seed: number) {
+    super(seed % 3 === 0 ? 5 : 3, new VirtualClock(STEP));
+    this.random = new Random(seed);
+    this.#network.filter = (from, to) =>
+      ![from, to].includes(this.isolated) && from !== this.muted && this.random.below(100) >= this.loss;
+  }
+
+  /** Starts or restarts a node. An older release exchanges no hellos, and drops the identity from its file. */
+  async restart(id: number, isOlder = false): Promise<void> {
+    await this.stop(id);
+    const disk = this.disks.get(id) ?? {
+      storage: new MemoryStorage(),
+      snapshots: new MemorySnapshotStore(),
+      identity: 0,
+    };
+    this.disks.set(id, disk);
+    if (isOlder) disk.identity = 0;
+    const runtime = { ...this.clock.runtime, random: () => this.random.float() };
+    const { store, cutPower } = this.#storeOn(disk);
+    const inner = new MemoryTransport(this.#network, id);
+    const hellos = new Hellos({
+      id,
+      cluster: CLUSTER,
+      machine: undefined,
+      identity: { node: () => node, store, runtime },
+      send: (to, message) => inner.send(to, message),
+      onRefused: (peer, reason) => peer !== undefined && this.refusals.push(reason),
+    });
+    const receive = (message: Uint8Array) =>
+      isOlder ? !isRpc(viewOf(message)) : hellos.receive(viewOf(message).getUint32(Header.from, true), message);
+    const transport: Transport = {
+      start: async (events) => {
+        await inner.start({ ...events, message: (message) => receive(message) && events.message(message) });
+        if (!isOlder) hellos.start();
+      },
+      addPeer: (peer) => inner.addPeer(peer),
+      removePeer: (peer) => inner.removePeer(peer),
+      send: (to, message) => (isOlder || hellos.maySend(to, message)) && inner.send(to, message),
+      stop: () => hellos.stop().then(() => inner.stop()),
+    };
+    const timers = new ManualTimers({ seed: 1 + this.random.below(2 ** 30) });
+    const node: RaftNode<EntryPosition> = new RaftNode({
+      id,
+      cluster: CLUSTER,
+      members: this.ids.map((member) => ({ id: member, address: `memory:${member}` })),
+      machine: new Recorder(),
+      capacity: QUICK,
+      snapshot: { entries: 8 },
+      storage: disk.storage,
+      snapshots: disk.snapshots,
+      transport,
+      timers,
+      runtime,
+      onFailure: (error) => this.failures.push(error),
+    });
+    await this.settle(node.start());
+    this.started(id, { node, timers, isOlder, cutPower });
+  }
+
+  /** The final identities on the disks, 0 for none. */
+  get identities(): number[] {
+    return this.ids.map((id) => finalOrNone(this.disks.get(id)?.identity ?? 0));
+  }
+
+  async step(): Promise<void> {
+    for (const { timers } of this.running.values()) timers.advance(STEP);
+    await this.sleep(STEP);
+  }
+
+  /** Founds the cluster under faults, upgrades it node by node, and returns its identity. */
+  async found(hasOlder: boolean): Promise<number> {
+    const { random } = this;
+    await this.stopAll();
+    this.disks.clear();
+    for (const id of this.ids) await this.restart(id, hasOlder && !random.oneIn(3));
+    this.loss = 10 * random.below(4);
+    for (let ms = 0; ms < FAULTY_MS; ms += STEP) {
+      await this.step();
+      const id = 1 + random.below(this.ids.length);
+      const { node } = this.member(id);
+      if (node.isLeader && this.identities[id - 1] === 0 && random.oneIn(3)) this.isolated = id;
+      if (random.oneIn(60)) this.isolated = random.below(2) * id;
+      if (random.oneIn(50)) await this.restart(id, hasOlder && random.oneIn(3));
+      else if (node.isLeader) node.propose(text("command")).catch(() => undefined);
+      expect(new Set(this.identities.filter((identity) => identity !== 0)).size).toBeLessThan(2);
+    }
+    this.loss = 0;
+    this.isolated = 0;
+    for (const id of this.ids) if (this.member(id).isOlder) await this.restart(id);
+    return this.agreed();
+  }
+
+  /** Waits until all nodes follow a leader and have one final identity. */
+  async agreed(): Promise<number> {
+    const isAgreed = () =>
+      this.identities.every((identity, _, [first]) => identity !== 0 && identity === first) &&
+      this.ids.every((id) => this.member(id).node.status.leader !== 0);
+    for (let ms = 0; ms < 10 * FAULTY_MS && !isAgreed(); ms += STEP) await this.step();
+    expect({ isAgreed: isAgreed(), refusals: this.refusals, failures: this.failures }).toEqual({
+      isAgreed: true,
+      refusals: [],
+      failures: [],
+    });
+    return this.identities[0] ?? 0;
+  }
+
+  protected stopMember({ cutPower, node }: Member): Promise<void> {
+    const stopped = node.stop();
+    cutPower();
+    return stopped;
+  }
+
+  #storeOn(disk: Disk): { readonly store: BoardIdentityStore; readonly cutPower: () => void } {
+    let hasPower = true;
+    let durable = disk.identity;
+    const keepBoardIdentity = async (identity: number) => {
+      await new Promise((resolve) => setTimeout(resolve, this.random.below(20)));
+      if (this.random.oneIn(hasPower ? 10 : 2)) throw new Error("the write has failed");
+      disk.identity = identity;
+      durable = identity;
+    };
+    const store = {
+      get boardIdentity() {
+        return durable;
+      },
+      keepBoardIdentity,
+    };
+    const cutPower = () => {
+      hasPower = false;
+    };
+    return { store, cutPower };
+  }
+}
+
+describe("nodes among boards", () => {
+  it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
+    "agree on one identity, and refuse a node of another founding (seed %i)",
+    async (seed) => {
+      const cluster = new Cluster(seed);
+      const first = await cluster.found(seed % 2 === 0);
+
+      // An erased node gets the identity back. The others restart, because a leader remembers what it had acknowledged.
+      await cluster.stopAll();
+      const stranger = cluster.disks.get(1) as Disk;
+      cluster.disks.delete(2);
+      for (const id of cluster.ids) await cluster.restart(id);
+      expect(await cluster.agreed()).toBe(first);
+
+      if ((await cluster.found(seed % 4 === 0)) === first) return;
+      await cluster.stop(1);
+      // The time that it takes to exchange a node.
+      for (let ms = 0; ms < 100; ms += STEP) await cluster.step();
+      cluster.disks.set(1, stranger);
+      cluster.loss = 10 * cluster.random.below(3);
+      // Its addresses may lead nowhere.
+      cluster.muted = cluster.random.below(2);
+      await cluster.restart(1);
+      const { node } = cluster.member(1);
+      const { lastIndex } = node.status;
+      for (let ms = 0; ms < FAULTY_MS; ms += STEP) {
+        await cluster.step();
+        expect([node.status.leader, node.status.lastIndex]).toEqual([0, lastIndex]);
+      }
+      expect(cluster.refusals[0]).toMatch(/is refused: it was founded apart .* empty its data directory/);
+    },
+  );
+});
