@@ -1,4 +1,4 @@
-/** The client of Kubernetes' API, as the pod's service account. It reads the number of replicas, and keeps the cluster marker. */
+/** The client of Kubernetes' API, as the pod's service account. It reads and sets the number of replicas, finds claims, and keeps the cluster marker. */
 
 import { readFile } from "node:fs/promises";
 import { type IncomingMessage, request as plainRequest } from "node:http";
@@ -7,7 +7,9 @@ import { join } from "node:path";
 import type { Logger } from "#included/pino";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
+import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { MarkerStore } from "../../server/pod/cluster-marker.js";
+import type { DormantClaim } from "../../server/pod/pod.js";
 import { variable } from "../process/environment.js";
 
 /** Where a pod finds its service account. */
@@ -17,7 +19,21 @@ const MAX_RESPONSE_BYTES = 1 << 20;
 /** The annotation of the ConfigMap that holds the cluster marker. */
 const MARKER = "metalraft/cluster";
 
-const statefulSetSchema = v.object({ spec: v.object({ replicas: v.optional(v.number(), 1) }) });
+/** The API group and the path of each kind of object. */
+const RESOURCES = {
+  StatefulSet: ["apis/apps/v1", "statefulsets", ""],
+  "scale of the StatefulSet": ["apis/apps/v1", "statefulsets", "/scale"],
+  ConfigMap: ["api/v1", "configmaps", ""],
+  PersistentVolumeClaim: ["api/v1", "persistentvolumeclaims", ""],
+} as const;
+
+const statefulSetSchema = v.object({
+  metadata: v.optional(v.object({ generation: v.optional(v.number(), 1) }), {}),
+  spec: v.object({
+    replicas: v.optional(v.number(), 1),
+    volumeClaimTemplates: v.optional(v.array(v.object({ metadata: v.object({ name: v.string() }) })), []),
+  }),
+});
 const configMapSchema = v.object({
   metadata: v.object({ annotations: v.optional(v.record(v.string(), v.string()), {}) }),
 });
@@ -31,12 +47,21 @@ export interface KubernetesAccess {
 }
 
 interface ApiRequest {
-  readonly kind: "StatefulSet" | "ConfigMap";
+  readonly kind: keyof typeof RESOURCES;
   readonly name: string;
-  /** A JSON merge patch; without one, the object is read. */
+  /** A JSON merge patch, or the operations of a JSON patch; without one, the object is read. */
   readonly patch?: object;
   /** In ms. */
   readonly timeout?: number | undefined;
+}
+
+class ApiError extends Error {
+  constructor(
+    readonly status: number | undefined,
+    message: string,
+  ) {
+    super(message);
+  }
 }
 
 /** Undefined outside of Kubernetes, and in a pod without a service account. */
@@ -57,6 +82,44 @@ export function replicasReader(access: KubernetesAccess, name: string, log: Logg
     attempt(
       async () => v.parse(statefulSetSchema, await send(access, { kind: "StatefulSet", name, timeout })).spec.replicas,
     );
+}
+
+/** A function that sets a StatefulSet's number of pods, unless somebody else has changed it. */
+export function scaler(access: KubernetesAccess, name: string, log: Logger) {
+  const attempt = warningOnce(log, "cannot revert the scale-down");
+  return async (from: number, to: number): Promise<boolean> => {
+    const patch = [
+      { op: "test", path: "/spec/replicas", value: from },
+      { op: "replace", path: "/spec/replicas", value: to },
+    ];
+    const scale = await attempt(() => send(access, { kind: "scale of the StatefulSet", name, patch }));
+    return v.is(v.object({ spec: v.object({ replicas: v.literal(to) }) }), scale);
+  };
+}
+
+/** A function that finds the claims of a StatefulSet's pods beyond a number: see `PodOptions.dormantClaims`. */
+export function claimsReader(access: KubernetesAccess, set: string, log: Logger) {
+  const attempt = warningOnce(log, "cannot ask Kubernetes which pods have volumes");
+  const look = ({ name }: DormantClaim) =>
+    send(access, { kind: "PersistentVolumeClaim", name }).then(
+      () => "present" as const,
+      (error: unknown) => {
+        if (!(error instanceof ApiError) || (error.status !== 403 && error.status !== 404)) throw error;
+        return error.status === 403 ? "forbidden" : "absent";
+      },
+    );
+  return (replicas: number): Promise<readonly DormantClaim[] | "forbidden" | undefined> =>
+    attempt(async () => {
+      const { metadata, spec } = v.parse(statefulSetSchema, await send(access, { kind: "StatefulSet", name: set }));
+      const ordinals = Array.from({ length: SERVER_CAPACITY.nodes }, (_, ordinal) => ordinal).slice(replicas);
+      const claims = ordinals.flatMap((ordinal) =>
+        spec.volumeClaimTemplates.map((template) => ({ name: `${template.metadata.name}-${set}-${ordinal}`, ordinal })),
+      );
+      const states = await Promise.all(claims.map(look));
+      const present = claims.filter((_, at) => states[at] === "present");
+      // A StatefulSet that was never changed has never had more pods.
+      return present.length === 0 && states.includes("forbidden") && metadata.generation > 1 ? "forbidden" : present;
+    });
 }
 
 /** The cluster marker as an annotation of a ConfigMap, which must exist. */
@@ -94,8 +157,8 @@ function warningOnce(log: Logger, message: string) {
 /** @returns the object. Rejects with a message for operators. */
 async function send({ account, namespace, url }: KubernetesAccess, request: ApiRequest): Promise<unknown> {
   const { kind, name, patch, timeout = TIMEOUT_MS } = request;
-  const [group, resource] = kind === "ConfigMap" ? ["api/v1", "configmaps"] : ["apis/apps/v1", "statefulsets"];
-  const path = `/${group}/namespaces/${encodeURIComponent(namespace)}/${resource}/${encodeURIComponent(name)}`;
+  const [group, resource, subresource] = RESOURCES[kind];
+  const path = `/${group}/namespaces/${encodeURIComponent(namespace)}/${resource}/${encodeURIComponent(name)}${subresource}`;
   const target = new URL(path, url);
   const isSecure = target.protocol === "https:";
   // Read each time: Kubernetes renews the token.
@@ -105,7 +168,7 @@ async function send({ account, namespace, url }: KubernetesAccess, request: ApiR
   const headers = {
     accept: "application/json",
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
-    ...(patch !== undefined && { "content-type": "application/merge-patch+json" }),
+    ...(patch !== undefined && { "content-type": `application/${Array.isArray(patch) ? "json" : "merge"}-patch+json` }),
   };
   const options = { method, headers, signal: AbortSignal.timeout(timeout), ...(ca !== undefined && { ca }) };
   const text = await new Promise<string>((resolve, reject) => {
@@ -117,7 +180,7 @@ async function send({ account, namespace, url }: KubernetesAccess, request: ApiR
       });
       response.once("error", reject).once("end", () => {
         if (response.statusCode === 200) resolve(body);
-        else reject(new Error(errorText(response.statusCode, namespace, request)));
+        else reject(new ApiError(response.statusCode, errorText(response.statusCode, namespace, request)));
       });
     };
     const sent = isSecure ? tlsRequest(target, options, onResponse) : plainRequest(target, options, onResponse);

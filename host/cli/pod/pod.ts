@@ -11,7 +11,7 @@ import { HttpMemberClient } from "../../server/environment/member-client.js";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
 import type { MemberSpec } from "../../server/lifecycle/cluster-spec.js";
 import { ClusterMarker } from "../../server/pod/cluster-marker.js";
-import type { PodMembership } from "../../server/pod/membership.js";
+import { DEFAULT_SCALE_DOWN_TIMEOUT_S, type PodMembership } from "../../server/pod/membership.js";
 import { Pod } from "../../server/pod/pod.js";
 import { NUMBER, StatefulSet } from "../../server/pod/stateful-set.js";
 import { PodVolume } from "../../server/pod/volume.js";
@@ -30,16 +30,17 @@ import { UsageError } from "../process/output.js";
 import { allInterfaces, checkPorts } from "../process/ports.js";
 import { liveAsProcess, type ProcessContext, serveUntilStopped } from "../serve/run-node.js";
 import { serveProbes } from "./early-probes.js";
-import { configMapMarker, findKubernetes, type KubernetesAccess, replicasReader } from "./kubernetes.js";
+import { claimsReader, configMapMarker, findKubernetes, type KubernetesAccess, replicasReader, scaler } from "./kubernetes.js";
 
 const EXAMPLES = `
 The chart in host/deploy/chart runs this command; docs/guide/kubernetes.md describes it. The first pod creates the cluster once all others
 have answered that they know of none. Every other pod joins it. A pod that lost its volume comes back as a new node, which replaces
 the old one. The pod asks Kubernetes how many pods there should be, so its service account must be allowed to read the StatefulSet.
-Surplus pods leave the cluster before they stop.`;
+Surplus pods leave the cluster before they stop, and revert a scale-down that would leave no majority.`;
 
 /** ms between two reads of the password file, which the kubelet renews when its secret changes. */
 const PASSWORD_POLL_MS = 1000;
+const MAX_SCALE_DOWN_TIMEOUT_S = 2 ** 31 - 1;
 const ALL_INTERFACES = ["::", "0.0.0.0"];
 const LOOPBACK = "127.0.0.1";
 
@@ -55,6 +56,7 @@ interface PodFlags extends NodeFlags, TlsFlags, UserFlags {
   readonly listen?: string;
   readonly kubernetes?: string;
   readonly configMap?: string;
+  readonly scaleDownTimeout: number;
   readonly restore?: string;
   readonly anonymousClients?: boolean;
 }
@@ -87,6 +89,15 @@ export function podCommand(): Command {
         "--config-map <name>",
         "record in this ConfigMap that there is a cluster, so that a lost volume never starts an empty one",
       ).env("METALRAFT_CONFIG_MAP"),
+    )
+    .addOption(
+      new Option(
+        "--scale-down-timeout <s>",
+        "revert a scale-down if the remaining pods have no majority for this long; keep it below the termination grace",
+      )
+        .argParser(wholeNumber(0, MAX_SCALE_DOWN_TIMEOUT_S))
+        .default(DEFAULT_SCALE_DOWN_TIMEOUT_S)
+        .env("METALRAFT_SCALE_DOWN_TIMEOUT"),
     )
     .option(
       "--kubernetes <url>",
@@ -151,6 +162,9 @@ async function live(
     }),
     self: { host: ALL_INTERFACES.includes(host) ? LOOPBACK : host, port: httpPort },
     replicas: kubernetes === undefined ? async () => undefined : replicasReader(kubernetes, set.name, log),
+    scale: kubernetes && scaler(kubernetes, set.name, log),
+    scaleDownTimeout: flags.scaleDownTimeout,
+    dormantClaims: kubernetes && claimsReader(kubernetes, set.name, log),
     marker: markerStore && new ClusterMarker(markerStore, restore),
     defaultReplicas: flags.replicas,
     restore: restore === undefined ? undefined : (data, own) => restoreBackup(restore, flags.cluster, data, own, log),

@@ -33,6 +33,7 @@ resources:
   limits: { memory: 2Gi }
 
 # A pod stops within seconds. Only one that is scaled away may need this long: it stays until the remaining pods have a majority without it.
+# After half of this time, it reverts the scale-down.
 terminationGracePeriodSeconds: 600
 
 # For all pods of the release. OpenShift chooses the ids itself: set runAsUser, runAsGroup and fsGroup to null there.

@@ -1,6 +1,9 @@
 /**
  * Keeps the cluster's members in step with the pods of the StatefulSet. Each pod makes its own node a voter, in place of an earlier one
  * that lost its volume. Surplus members are removed by the leader, and by every pod before it stops.
+ *
+ * A removal needs a majority of the remaining pods, and only the surplus volumes may have the latest writes. So a scale-down that
+ * would leave no majority is reverted: by a surplus pod before Kubernetes kills it, or else by a remaining pod without a leader.
  */
 
 import type { Logger } from "#included/pino";
@@ -42,12 +45,21 @@ const STOP_MS = 30_000;
 const LINGER_MS = 10_000;
 /** How often Kubernetes is asked before a stop. Without a response, a pod cannot know that it is scaled away. */
 const STOP_QUESTIONS = 3;
-/** ms without a leader after which a pod asks for the surplus pods back, and between two such lines of its log. */
+/** ms without a leader after which a pod brings the surplus pods back, and between two attempts. */
 const LEADERLESS_MS = 20_000;
+/** Seconds for which a surplus pod waits by default: less than Kubernetes' default grace of 30. */
+export const DEFAULT_SCALE_DOWN_TIMEOUT_S = 15;
 
 export type PodServer = Pick<Server, "identity" | "node" | "nodeLogin" | "status" | "store">;
 
-export interface PodMembershipOptions extends DiscoveryOptions {
+export interface ScalingOptions {
+  /** Sets the number of pods to `to`, if it still is `from`. Resolves with whether it did. Never rejects. */
+  readonly scale?: ((from: number, to: number) => Promise<boolean>) | undefined;
+  /** Seconds for which a surplus pod waits for the remaining pods, before it reverts the scale-down. */
+  readonly scaleDownTimeout?: number | undefined;
+}
+
+export interface PodMembershipOptions extends DiscoveryOptions, ScalingOptions {
   readonly server: PodServer;
   readonly volume: PodVolume;
   readonly marker?: ClusterMarker | undefined;
@@ -72,7 +84,7 @@ export class PodMembership {
   /** The last number of pods that Kubernetes gave. */
   #replicas: number | undefined;
   #foreignPods = "";
-  /** When this node last had a leader, or last reported that the surplus pods are needed. */
+  /** When this node last had a leader, or last tried to bring the surplus pods back. */
   #leaderSeenAt: number;
 
   constructor(options: PodMembershipOptions) {
@@ -114,12 +126,13 @@ export class PodMembership {
 
   /**
    * Removes the surplus members while this node still counts towards the majority. A rollback can end all pods at once, so the pods that
-   * stay do it, too. A surplus pod waits for as long as the others would have no majority without it: Kubernetes sets the limit.
+   * stay do it, too. A surplus pod waits for as long as the others would have no majority without it, or until it is wanted again.
    */
   async beforeStop(): Promise<void> {
     this.stop();
-    const { log, runtime, server, set } = this.#options;
+    const { log, runtime, scaleDownTimeout = DEFAULT_SCALE_DOWN_TIMEOUT_S, server, set } = this.#options;
     if (server.node.members().length === 0) return;
+    const begun = runtime.now();
     for (let left = STOP_QUESTIONS; !(await this.#askReplicas()) && left > 1; left--)
       await sleep(runtime, STOP_POLL_MS);
     const isLeaving = () => set.isSurplus(set.ordinal, this.#replicas ?? 0) && !server.store.isRemoved;
@@ -127,17 +140,16 @@ export class PodMembership {
     if (!wasLeaving && this.#surplus().length === 0) return;
     if (wasLeaving) log.info({ replicas: this.#replicas }, "this pod is no longer wanted: leaving the cluster");
     const surplusPods = this.#surplus().flatMap(({ address }) => httpAddressIn(address) ?? []);
-    const deadline = runtime.now() + STOP_MS;
     for (let hasWarned = false; wasLeaving ? isLeaving() : this.#surplus().length > 0; await this.#askReplicas()) {
       const problem = await this.#removeSurplus().then(() => undefined, reasonOf);
       if (problem === undefined) break;
-      if (runtime.now() >= deadline) {
-        if (!wasLeaving || (await this.#hasMajorityWithoutSurplus())) {
-          log.warn({ reason: problem }, "could not leave the cluster: the leader removes this node later");
-          return;
-        }
+      if (wasLeaving && !(await this.#hasMajorityWithoutSurplus())) {
         if (!hasWarned) log.warn({ reason: problem }, "staying until the remaining pods are up: they need this one");
         hasWarned = true;
+        if (runtime.now() - begun >= scaleDownTimeout * 1000) await this.#revertScaleDown(set.ordinal + 1);
+      } else if (runtime.now() - begun >= STOP_MS) {
+        log.warn({ reason: problem }, "could not leave the cluster: the leader removes this node later");
+        return;
       }
       await sleep(runtime, STOP_POLL_MS);
     }
@@ -155,7 +167,7 @@ export class PodMembership {
       log.error({ event: "other-cluster" }, rivalError(rival).message);
       return this.#endNode();
     }
-    this.#reportMissingSurplus(statuses);
+    await this.#recallSurplus(statuses);
     const isMember = (found: MembersBody) => found.members.some((member) => member.id === id);
     // A node with entries has been a member: its id is never added again.
     const mayJoin = lastIndex === 0 && !set.isSurplus(set.ordinal, this.#replicas ?? 0);
@@ -172,21 +184,47 @@ export class PodMembership {
   }
 
   /** Surplus pods that were killed before their removal still count towards the majority, and may have the only copies of entries. */
-  #reportMissingSurplus(statuses: readonly PodStatus[]): void {
-    const { log, runtime, server, set } = this.#options;
-    if (server.status.leader !== 0) this.#leaderSeenAt = runtime.now();
+  async #recallSurplus(statuses: readonly PodStatus[]): Promise<void> {
+    const { log, runtime, server } = this.#options;
+    // A pod that lags may not know that the others have completed the removal.
+    const views = [server.status, ...this.#discovery.ownPods(this.#ownView(), statuses)];
+    if (views.some(({ leader }) => leader !== 0)) this.#leaderSeenAt = runtime.now();
     if (runtime.now() - this.#leaderSeenAt < LEADERLESS_MS) return;
     const running = this.#runningIds(statuses);
     const missing = this.#surplus().filter(({ id }) => !running.includes(id));
     if (missing.length === 0) return;
     this.#leaderSeenAt = runtime.now();
-    const replicas =
-      1 + Math.max(...missing.map(({ address }) => set.ordinalOf(parseMemberAddress(address).raft) ?? 0));
+    if (await this.#revertScaleDown()) return;
+    const replicas = this.#replicasOfMembers();
     log.error(
       { event: "surplus-pods-needed", members: missing.map(({ id }) => id), replicas },
       "there is no leader, and pods that were scaled away are still members: " +
         `scale up to ${replicas} pods, wait until all are ready, and scale down again`,
     );
+  }
+
+  /**
+   * Scales up to the pods of all members, unless the number of pods has changed since it was read.
+   * @returns whether it did
+   */
+  async #revertScaleDown(minReplicas = 0): Promise<boolean> {
+    const { log, scale } = this.#options;
+    const wanted = this.#replicas ?? 0;
+    const replicas = Math.max(minReplicas, this.#replicasOfMembers());
+    if (wanted === 0 || replicas <= wanted || (await scale?.(wanted, replicas)) !== true) return false;
+    log.error(
+      { event: "scale-down-reverted", wanted, replicas },
+      `the scale-down to ${wanted} would leave no majority, so the StatefulSet has ${replicas} pods again: ` +
+        "wait until all are ready, and scale down again",
+    );
+    return true;
+  }
+
+  /** The number of pods that includes every member in this node's log. */
+  #replicasOfMembers(): number {
+    const { server, set } = this.#options;
+    const ordinals = server.node.members().map(({ address }) => set.ordinalOf(parseMemberAddress(address).raft) ?? 0);
+    return 1 + Math.max(0, ...ordinals);
   }
 
   async #removed(identity: bigint): Promise<void> {

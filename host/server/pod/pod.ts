@@ -2,7 +2,7 @@
  * A pod of a StatefulSet: the decision which node it is. It continues as the node on its volume, joins as a new node, or founds the cluster.
  *
  * An empty volume may also be a lost one. So only the first pod founds, once every other pod has said that it knows no cluster, and
- * only if the cluster marker names none.
+ * only if the cluster marker names none and no pod that was scaled away has a volume.
  */
 
 import type { Logger } from "#included/pino";
@@ -15,7 +15,7 @@ import { type ServerRuntime, sleep } from "../environment/runtime.js";
 import type { MemberSpec } from "../lifecycle/cluster-spec.js";
 import type { ClusterMarker } from "./cluster-marker.js";
 import { Discovery, type DiscoveryOptions, nameOf } from "./discovery.js";
-import { PodMembership, type PodServer, rivalError } from "./membership.js";
+import { PodMembership, type PodServer, rivalError, type ScalingOptions } from "./membership.js";
 import type { PodVolume, StoredNode } from "./volume.js";
 
 /** The time limit for each question before a pod with data starts, in ms. When all pods start at once, none has a leader. */
@@ -23,7 +23,13 @@ const START_QUESTION_MS = 1000;
 /** ms between two rounds of questions of a pod without data. */
 const POLL_MS = 500;
 
-export interface PodOptions extends DiscoveryOptions {
+/** The volume claim of a pod that was scaled away. */
+export interface DormantClaim {
+  readonly name: string;
+  readonly ordinal: number;
+}
+
+export interface PodOptions extends DiscoveryOptions, ScalingOptions {
   readonly volume: PodVolume;
   /** The address at which the pod reaches its own API. */
   readonly self: SocketAddress;
@@ -32,6 +38,11 @@ export interface PodOptions extends DiscoveryOptions {
   /** The number of pods to start with if Kubernetes does not say. */
   readonly defaultReplicas?: number | undefined;
   readonly marker?: ClusterMarker | undefined;
+  /**
+   * Asks Kubernetes for the claims of the pods beyond `replicas`: "forbidden" if there may be some and this pod may not look, and
+   * undefined without a response. Never rejects.
+   */
+  readonly dormantClaims?: ((replicas: number) => Promise<readonly DormantClaim[] | "forbidden" | undefined>) | undefined;
   /** Fills the directory of a new cluster's first node from a backup. */
   readonly restore?: ((data: string, member: MemberSpec) => Promise<void>) | undefined;
   readonly runtime: ServerRuntime;
@@ -101,7 +112,8 @@ export class Pod {
     const former = volume.formerCluster();
     let waitingFor = "";
     for (; !signal.aborted; await sleep(runtime, POLL_MS, signal)) {
-      const wanted = (await replicas()) ?? defaultReplicas;
+      const stated = await replicas();
+      const wanted = stated ?? defaultReplicas;
       if (wanted === undefined) {
         if (waitingFor !== "Kubernetes") {
           log.warn("waiting until that is known, as this pod has no data: let Kubernetes answer, or give --replicas");
@@ -121,7 +133,7 @@ export class Pod {
         waitingFor = plan.silent.join();
         continue;
       }
-      const obstacle = "found" in plan ? await marker?.checkBootstrap() : undefined;
+      const obstacle = "found" in plan ? await this.#checkBootstrap(stated) : undefined;
       if (obstacle !== undefined) {
         if (waitingFor !== obstacle) log.error({ event: "bootstrap-refused" }, `creating no cluster: ${obstacle}`);
         waitingFor = obstacle;
@@ -142,6 +154,30 @@ export class Pod {
       return this.#node({ id, data, origin, identity: former ?? NO_IDENTITY }, "join" in plan ? plan.join : others);
     }
     return undefined;
+  }
+
+  /**
+   * Why no cluster may be created, although no pod that responds knows one; undefined if one may.
+   * @param replicas the number of pods; undefined if Kubernetes does not say, and --replicas is the operator's word
+   */
+  async #checkBootstrap(replicas: number | undefined): Promise<string | undefined> {
+    const { dormantClaims, marker } = this.options;
+    const obstacle = await marker?.checkBootstrap();
+    if (obstacle !== undefined || replicas === undefined || dormantClaims === undefined) return obstacle;
+    const claims = await dormantClaims(replicas);
+    if (claims === undefined) return "Kubernetes does not say whether pods that were scaled away have volumes";
+    if (claims === "forbidden") {
+      if (marker !== undefined) return undefined;
+      return (
+        "the StatefulSet has been changed, so pods that were scaled away may have the data of a cluster. If they do, scale up to " +
+        "them. Otherwise let this pod's service account get persistentvolumeclaims, or delete the StatefulSet and create it again"
+      );
+    }
+    if (claims.length === 0) return undefined;
+    return (
+      "pods that were scaled away still have volumes, which may hold the data of a cluster. To keep it, scale up to " +
+      `${1 + Math.max(...claims.map(({ ordinal }) => ordinal))} pods. To give it up, delete the claims ${claims.map(({ name }) => name).join(", ")}`
+    );
   }
 
   /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond. */

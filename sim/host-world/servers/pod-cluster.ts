@@ -24,6 +24,8 @@ const API_FAILS_ONE_IN = 20;
 const MAX_RIVALRY_MS = 15_000;
 /** ms after which Kubernetes kills a pod that it has asked to stop. */
 const GRACE_MS = 40_000;
+/** Seconds after which a surplus pod reverts a scale-down, as the chart sets it. */
+const SCALE_DOWN_TIMEOUT_S = GRACE_MS / 2000;
 
 export class PodCluster extends SimCluster {
   #replicas = 0;
@@ -33,6 +35,10 @@ export class PodCluster extends SimCluster {
   #impostor: ServerHost | undefined;
   /** The text of the cluster marker. */
   #marker = "";
+  /** The ordinals of the pods that have a volume claim. */
+  readonly #claims = new Set<number>();
+  /** Whether the pods may not look for claims. */
+  #areClaimsHidden = false;
   /** The name of the backup in the StatefulSet's settings. */
   #backupName: string | undefined;
   /** Whether pod 0 cannot be scheduled at present. */
@@ -43,6 +49,7 @@ export class PodCluster extends SimCluster {
   protected deploy(size: number, backup: Backup | undefined): void {
     this.#backup = backup;
     this.#backupName = backup && `backup-${this.world.milliseconds}`;
+    this.#claims.clear();
     this.#scale(size);
   }
 
@@ -69,6 +76,7 @@ export class PodCluster extends SimCluster {
       this.addHost(pod, (process) => this.#runPod(process, pod));
     }
     for (const [ordinal, host] of this.hosts.entries()) {
+      if (ordinal < replicas) this.#claims.add(ordinal);
       if (ordinal < replicas && !(ordinal === 0 && this.#isFirstPodDown)) host.start();
       else host.retire();
     }
@@ -77,24 +85,20 @@ export class PodCluster extends SimCluster {
   async #rescale(replicas: number): Promise<void> {
     const before = this.#replicas;
     this.#scale(replicas);
-    await this.#finishScaling(before);
+    await this.#finishScaling(before, replicas);
   }
 
-  /** A surplus pod that crashes is not started again, and the others may need its vote. The operator scales back when a pod says so. */
-  async #finishScaling(before: number): Promise<void> {
-    const surplus = this.hosts.slice(this.#replicas, before);
-    for (const { process } of this.hosts) process?.events.clear();
-    const isDone = () => this.checkMembership() === undefined && surplus.every(({ process }) => process === undefined);
-    await this.until(() => isDone() || this.hosts.some(({ process }) => process?.events.has("surplus-pods-needed")));
-    if (isDone()) {
-      this.world.probe(this.#replicas < before ? "pods scaled down" : "pods scaled up");
-      return;
-    }
-    this.world.probe("scale-downs taken back");
-    this.#scale(before);
+  /** A surplus pod that crashes is not started again, and the others may need its vote. Then the pods must scale up by themselves. */
+  async #finishScaling(before: number, replicas: number): Promise<void> {
+    const haveStopped = () => this.hosts.slice(this.#replicas).every(({ process }) => process === undefined);
+    await this.until(() => this.checkMembership() === undefined && haveStopped());
+    if (this.#replicas === replicas) this.world.probe(replicas < before ? "pods scaled down" : "pods scaled up");
   }
 
-  /** One or two pods remain, which have no majority without pod 0. So the surplus pods must stay until it is back, or they are killed. */
+  /**
+   * One or two pods remain, which have no majority without pod 0. So the surplus pods must stay until it is back, or revert the
+   * scale-down before their grace ends. If they are killed earlier, a remaining pod must revert it.
+   */
   async #scaleDownWithoutFirstPod(): Promise<void> {
     const { random } = this.root;
     const before = this.#replicas;
@@ -105,14 +109,18 @@ export class PodCluster extends SimCluster {
     this.#isFirstPodDown = true;
     this.hosts[0]?.end("kill");
     this.#scale(replicas);
-    await this.world.sleep(outlastsGrace ? GRACE_MS : random.below(GRACE_MS));
-    const gone = surplus.find((host, at) => host.process === undefined && host.crashes === crashes[at]);
-    if (gone !== undefined) this.world.violate("scale-down", `node ${gone.id} stops, and leaves no majority behind`);
-    if (outlastsGrace) for (const host of surplus) host.end("kill");
-    this.world.probe(outlastsGrace ? "surplus pods killed" : "surplus pods that waited for pod 0");
+    await this.world.sleep(outlastsGrace ? GRACE_MS : random.below(GRACE_MS / 2));
+    const unharmed = surplus.filter((host, at) => host.state === "retired" && host.crashes === crashes[at]);
+    for (const { id, process } of unharmed) {
+      if (process === undefined) this.world.violate("scale-down", `node ${id} stops, and leaves no majority behind`);
+      else if (outlastsGrace) this.world.violate("scale-down", `the grace of node ${id} ends, and the others need it`);
+    }
+    const isCutShort = unharmed.length > 0 && random.oneIn(2);
+    if (isCutShort) for (const host of unharmed) host.end("kill");
+    this.world.probe(isCutShort ? "surplus pods killed" : "surplus pods that waited for pod 0");
     this.#isFirstPodDown = false;
-    this.#scale(replicas);
-    await this.#finishScaling(before);
+    this.#scale(this.#replicas);
+    await this.#finishScaling(before, replicas);
   }
 
   /** The pods that return find the volumes of removed nodes. */
@@ -137,24 +145,28 @@ export class PodCluster extends SimCluster {
   }
 
   /**
-   * Pod 0 loses its volume while the others are scaled away. It must not found a cluster while the marker is there. The operator
-   * scales up, or deletes the marker by mistake, so that pod 0 founds a cluster of the same name. Then the others return, and must
-   * keep their data, and the operator deletes the volume of pod 0, as its error says.
+   * Pod 0 loses its volume while the others are scaled away. It must not found a cluster while it sees the marker or their claims.
+   * The operator scales up, or takes both away by mistake, so that pod 0 founds a cluster of the same name. Then the others return,
+   * and must keep their data, and the operator deletes the volume of pod 0, as its error says.
    */
   async #foundByMistake(): Promise<void> {
+    const { random } = this.root;
     const replicas = this.#replicas;
     const first = this.hosts[0] as ServerHost;
     await this.until(() => this.#marker.startsWith(formatCluster(first.identity)));
     this.#scale(0);
     await this.until(() => this.hosts.every(({ process }) => process === undefined));
     first.loseVolume();
+    this.#areClaimsHidden = random.oneIn(2);
+    if (!this.#areClaimsHidden) this.#marker = "";
     this.#scale(1);
     await this.until(() => first.endpoint !== undefined || first.process?.events.has("bootstrap-refused") === true);
     if (first.endpoint !== undefined) this.world.violate("bootstrap", "pod 0 founds a cluster in place of a lost one");
-    this.world.probe("bootstraps refused");
-    if (this.root.random.oneIn(4)) return this.#scale(replicas);
+    this.world.probe(this.#areClaimsHidden ? "bootstraps refused" : "bootstraps refused for claims");
+    if (random.oneIn(4)) return this.#scale(replicas);
     this.#impostor = first;
     this.#marker = "";
+    this.#areClaimsHidden = true;
     await this.until(() => first.up?.node.isLeader === true && first.identity !== NO_IDENTITY);
     this.#scale(replicas);
     this.world.probe("clusters founded by mistake");
@@ -203,6 +215,18 @@ export class PodCluster extends SimCluster {
       volume: new PodVolume({ path: VOLUME_PATH, fileSystem, deleteTree: remove }),
       self: { host: name, port: HTTP_PORT },
       replicas: async () => (responds() ? this.#replicas : undefined),
+      scale: async (from, to) => {
+        if (!process.incarnation.alive || !responds() || this.#replicas !== from) return false;
+        this.world.probe(process.signal.aborted ? "scale-downs reverted in time" : "scale-downs reverted afterwards");
+        this.#scale(to);
+        return true;
+      },
+      scaleDownTimeout: SCALE_DOWN_TIMEOUT_S,
+      dormantClaims: async (replicas) => {
+        if (!responds()) return undefined;
+        const ordinals = [...this.#claims].filter((ordinal) => ordinal >= replicas);
+        return this.#areClaimsHidden ? "forbidden" : ordinals.map((ordinal) => ({ name: `data-${ordinal}`, ordinal }));
+      },
       marker: new ClusterMarker(markerStore, this.#backupName),
       restore: backup && ((data, member) => restoreBackup(process, backup, data, member)),
       runtime,

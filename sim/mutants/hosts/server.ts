@@ -70,6 +70,14 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_SERVERS,
   },
   {
+    name: "server-surplus-pod-outlasts-its-grace",
+    rule: "A surplus pod that the others still need reverts the scale-down before Kubernetes kills it.",
+    file: "host/server/pod/membership.ts",
+    text: "await this.#revertScaleDown(set.ordinal + 1);",
+    instead: "await undefined;",
+    ...FOUND_BY_SERVERS,
+  },
+  {
     name: "server-pod-deletes-good-copies",
     rule: "A pod believes only its own cluster that it was removed, and deletes only what that cluster has removed.",
     file: "host/server/pod/discovery.ts",

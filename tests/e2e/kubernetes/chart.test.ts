@@ -60,6 +60,42 @@ test("members follow the StatefulSet through scaling, an upgrade, a lost volume 
   expect(lost).toEqual([]);
 });
 
+test("a scale-down without the first pod is reverted, and no write is lost", async () => {
+  const release = await Release.install("replicas=3", "terminationGracePeriodSeconds=10", "storage.whenScaled=Delete");
+  const { plane, pods } = release;
+  const three = await release.voters(3);
+  const load = new Load(pods);
+  const resume = pods.suspend(0);
+  await release.set("upgrade", "replicas=1");
+  await eventually("three pods again", async () => {
+    const { stdout } = await plane.kubectl("get", "statefulset", NAME, "--output=jsonpath={.spec.replicas}");
+    return stdout === "3" || undefined;
+  });
+  resume();
+  expect(await release.voters(3)).toEqual(three);
+  await plane.kubectl("scale", "statefulset", NAME, "--replicas=1");
+  await release.voters(1);
+  expect((await load.stop()).lost).toEqual([]);
+});
+
+test("without the marker, the first pod creates no cluster beside the volumes of pods that were scaled away", async () => {
+  const release = await Release.install("replicas=3");
+  const { plane, pods } = release;
+  const before = await release.voters(3);
+  await release.set("upgrade", "replicas=0");
+  await eventually("no pods", async () => ((await release.podIds()).size === 0 ? true : undefined));
+  await plane.kubectl("delete", "pvc", `data-${NAME}-0`);
+  await plane.kubectl("annotate", "configmap", `${NAME}-cluster`, "metalraft/cluster-");
+  await release.set("upgrade", "replicas=1");
+  await eventually("the pod to refuse", () => {
+    const log = readFileSync(join(plane.directory, `${NAME}-0.log`), "utf8");
+    return log.includes(`delete the claims data-${NAME}-1, data-${NAME}-2`) || undefined;
+  });
+  expect(pods.ready).toEqual([]);
+  await release.set("upgrade", "replicas=3");
+  expect((await release.voters(3)).get(`${NAME}-1`)).toBe(before.get(`${NAME}-1`));
+});
+
 test("the only pod creates no cluster on a lost volume until the operator says so, also after an upgrade", async () => {
   const release = await Release.install("replicas=1");
   const { plane, pods } = release;

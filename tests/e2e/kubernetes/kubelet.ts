@@ -44,6 +44,7 @@ export class Kubelet {
   readonly #running = new Map<string, Running>();
   readonly #claims = new Set<string>();
   readonly #clients = new Set<string>();
+  readonly #suspended = new Set<number>();
   #ended: Promise<void> = Promise.resolve();
   #isStopping = false;
 
@@ -74,6 +75,13 @@ export class Kubelet {
   /** The pods that are ready now. */
   get ready(): readonly number[] {
     return [...this.#running.values()].filter(({ isReady }) => isReady).map(({ ordinal }) => ordinal);
+  }
+
+  /** Kills a pod's process, and starts no other until the returned function is called. */
+  suspend(ordinal: number): () => void {
+    this.#suspended.add(ordinal);
+    for (const running of this.#running.values()) if (running.ordinal === ordinal) running.process.kill("SIGKILL");
+    return () => void this.#suspended.delete(ordinal);
   }
 
   #host(ordinal: number): string {
@@ -117,6 +125,7 @@ export class Kubelet {
     }
     if (!(await this.#runAll(pod, pod.spec.initContainers ?? [], directories))) return;
     const ordinal = Number(name.split("-").at(-1));
+    if (this.#suspended.has(ordinal)) return;
     const [container] = pod.spec.containers;
     const asked = (container?.args ?? []).map((argument) => placed(argument, container?.volumeMounts, directories));
     // What the container's own network and service account would give it.

@@ -60,11 +60,11 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [
-      ["pods scaled down", "bootstraps refused", "clusters founded by mistake"],
+      ["pods scaled down", "bootstraps refused", "bootstraps refused for claims", "clusters founded by mistake"],
       "membership:10,kill",
       { deployment: "pods" },
     ],
-    [["surplus pods killed", "scale-downs taken back"], "membership:10", { deployment: "pods" }],
+    [["scale-downs reverted in time", "scale-downs reverted afterwards"], "membership:10", { deployment: "pods" }],
   ])("%j, with %s", expectToReach);
 });
 

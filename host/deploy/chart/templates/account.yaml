@@ -1,4 +1,5 @@
-# A pod asks how many pods there are to be, and keeps the marker of its cluster.
+# A pod asks how many pods there are to be, reverts a scale-down that would leave no majority, and keeps the marker of its cluster.
+# The first pod looks for the volumes of pods that were scaled away before it creates a cluster.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -17,6 +18,17 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets]
     resourceNames: [{{ include "metalraft.name" . }}]
+    verbs: [get]
+  - apiGroups: [apps]
+    resources: [statefulsets/scale]
+    resourceNames: [{{ include "metalraft.name" . }}]
+    verbs: [patch]
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    resourceNames:
+      {{- range untilStep 1 9 1 }}
+      - data-{{ include "metalraft.name" $ }}-{{ . }}
+      {{- end }}
     verbs: [get]
   - apiGroups: [""]
     resources: [configmaps]

@@ -121,8 +121,9 @@ spec:
             - {{ . | quote }}
             {{- end }}
           env:
-            # A variable, because the image of an older release would refuse the flag.
+            # Variables, because the image of an older release would refuse the flags.
             - { name: METALRAFT_CONFIG_MAP, value: {{ include "metalraft.name" . }}-cluster }
+            - { name: METALRAFT_SCALE_DOWN_TIMEOUT, value: {{ div (.Values.terminationGracePeriodSeconds | default 600) 2 | quote }} }
             {{- with concat (include "metalraft.userEnv" . | fromYamlArray) (.Values.env | default list) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { Pod } from "../../../../host/server/pod/pod.js";
+import { Pod, type PodOptions } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 /** The node of the only pod, whose volume has a directory with these files. */
-function chooseNode(files: Record<string, string>) {
+function chooseNode(files: Record<string, string>, options: Partial<PodOptions> = {}, stop = new AbortController()) {
   const path = temporaryDirectory();
   const directory = join(path, "3141592653");
   mkdirSync(directory);
@@ -27,12 +27,24 @@ function chooseNode(files: Record<string, string>) {
     replicas: async () => 1,
     runtime: SYSTEM_RUNTIME,
     log: pino({ enabled: false }),
+    ...options,
   });
-  return pod.chooseNode(new AbortController().signal);
+  return pod.chooseNode(stop.signal);
 }
 
 test.each(["", '{"clus'])("a pod founds no empty cluster beside a log whose node.json is %j", async (text) => {
   await expect(chooseNode({ "node.json": text, "wal-1.log": "" })).rejects.toThrow(/3141592653.*node\.json is damaged/);
+});
+
+test.each([
+  { claims: [{ name: "data-m-2", ordinal: 2 }], hint: /scale up to 3 pods.*delete the claims data-m-2/ },
+  { claims: "forbidden" as const, hint: /scale up to them.*get persistentvolumeclaims/ },
+  { claims: undefined, hint: /Kubernetes does not say/ },
+])("a lone pod without a marker founds no cluster if the dormant claims are $claims", async ({ claims, hint }) => {
+  const stop = new AbortController();
+  const log = pino({ level: "error" }, { write: (line) => stop.abort(line) });
+  expect(await chooseNode({}, { dormantClaims: async () => claims, log }, stop)).toBeUndefined();
+  expect(stop.signal.reason).toMatch(hint);
 });
 
 test("a pod that ended during its first start founds the cluster anew", async () => {
