@@ -48,6 +48,7 @@ export interface ClusterServicesOptions {
   readonly timeout: number;
   /** See {@link StoreServiceOptions}. */
   readonly passwords?: Passwords | undefined;
+  readonly budget?: StoreServiceOptions["budget"];
   readonly historyBytes: number;
   readonly quotaBytes: number;
   readonly watchProgressInterval: number;

@@ -47,6 +47,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly boards?: BoardPlan | undefined;
   /** Overrides of the core's memory plan. */
   readonly capacity?: Partial<Capacity> | undefined;
+  /** The total for the memory that is held for clients; by default, see service/limits.ts. */
+  readonly clientBytes?: number | undefined;
   /** Hashes passwords; by default at a cost that suits hashes on a disk. */
   readonly passwords?: Passwords | undefined;
   /** Whether the explorer's page is served at /. */

@@ -4,6 +4,7 @@
  */
 
 import { reasonOf } from "../base/fs-errors.js";
+import { MemoryBudget } from "../base/memory-budget.js";
 import { KvMachine, type KvResult } from "../kv/machine.js";
 import { SLABS } from "../kv/mvcc/slabs.js";
 import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
@@ -277,7 +278,7 @@ export class Server {
   }
 
   #createServices(): ClusterServices {
-    const { cluster, join, passwords, tracing } = this.#config;
+    const { clientBytes, cluster, join, passwords, tracing } = this.#config;
     return new ClusterServices({
       node: this.node,
       machine: this.#machine,
@@ -291,6 +292,7 @@ export class Server {
       tracer: tracing?.tracer,
       usersMemory: this.#persistence.usersMemory,
       passwords,
+      budget: clientBytes === undefined ? undefined : new MemoryBudget(clientBytes),
       timeout: this.#tuning.requestTimeout,
       watchProgressInterval: this.#tuning.watchProgressInterval,
       historyBytes: this.#tuning.historyBytes,

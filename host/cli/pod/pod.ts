@@ -30,7 +30,14 @@ import { UsageError } from "../process/output.js";
 import { allInterfaces, checkPorts } from "../process/ports.js";
 import { liveAsProcess, type ProcessContext, serveUntilStopped } from "../serve/run-node.js";
 import { serveProbes } from "./early-probes.js";
-import { claimsReader, configMapMarker, findKubernetes, type KubernetesAccess, replicasReader, scaler } from "./kubernetes.js";
+import {
+  claimsReader,
+  configMapMarker,
+  findKubernetes,
+  type KubernetesAccess,
+  replicasReader,
+  scaler,
+} from "./kubernetes.js";
 
 const EXAMPLES = `
 The chart in host/deploy/chart runs this command; docs/guide/kubernetes.md describes it. The first pod creates the cluster once all others

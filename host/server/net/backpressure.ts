@@ -1,18 +1,27 @@
-/** Backpressure: writing to slow readers, and the limits on the memory and time that they may cost. */
+/**
+ * Backpressure: request bodies and responses are charged to the clients' budget from their first byte. A large one waits for room before
+ * it is read or made, and a slow client may hold up the others for only a moment.
+ */
 
 import type { Writable } from "node:stream";
-import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
+import { type MemoryBudget, SMALL_BYTES, type Transfer } from "../../base/memory-budget.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { HttpResponse } from "./http/message.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;
-/** A response may hold this much for any time, as a watch of a paused client does. */
-const FREE_BYTES = 64 << 10;
-/** ms after which a larger backlog is charged to the budget. Fast readers are done by then, and are never refused. */
-export const SLOW_READER_MS = 1000;
-/** ms after that until the response is broken off, so that others get its memory. */
+/** Unsent bytes that are not charged, as the stream itself takes more: short responses are sent even when the budget is used up. */
+export const FREE_RESPONSE_BYTES = 4 << 10;
+/** Bytes of a large body that must arrive before it gets room for the rest: announcing a length alone holds up nobody. */
+const DEPOSIT_BYTES = 16 << 10;
+/** ms after which a transfer makes way for those that wait. */
+export const SLOW_CLIENT_MS = 1000;
+/** The same for a request that has arrived. Only a call that waits for others, such as `Lock`, takes longer. */
+const SLOW_REQUEST_MS = 5000;
+/** ms without progress after which a large response is broken off, so that others get its memory. */
 export const STALLED_READER_MS = 60_000;
+/** ms that a transfer waits for room: less than a request may take to arrive. */
+export const MAX_WAIT_MS = 20_000;
 
 export interface ClientResources {
   /** The total for all that is held for clients. */
@@ -20,71 +29,181 @@ export interface ClientResources {
   readonly runtime: Pick<Runtime, "after">;
 }
 
-/** The writing side of a response over a socket. */
-export class Outbox {
-  readonly #reservation: Reservation;
-  #retained = 0;
+/** {@link Transfer.acquire}, with a time limit. */
+function acquire(transfer: Transfer, bytes: number, { runtime }: ClientResources): boolean | Promise<boolean> {
+  const isGranted = transfer.acquire(bytes);
+  if (typeof isGranted === "boolean") return isGranted;
+  return isGranted.finally(runtime.after(MAX_WAIT_MS, () => transfer.cancel()));
+}
+
+/** The memory of a request's body or message, from its first byte until {@link release}. */
+export class Inbox {
+  #transfer: Transfer | undefined;
+  #arrived = 0;
+  /** The size that the transfer was granted for the whole body; 0 if it holds only what has arrived. */
+  #granted = 0;
+  /** With so many bytes, the body asks for room for the rest. */
+  #deposit = DEPOSIT_BYTES;
   #cancelTimer: (() => void) | undefined;
 
-  /** @param evict breaks the response off, because its reader is too slow */
+  constructor(private readonly resources: ClientResources) {}
+
+  /**
+   * Charges a part of a body. Read no more of it until this has resolved.
+   * @param expected the length of the whole body, at most
+   * @returns false if there is no room
+   */
+  grow(arrived: number, expected: number): boolean | Promise<boolean> {
+    this.#arrived = arrived;
+    if (arrived <= this.#granted) return true;
+    this.#transfer ??= this.resources.budget.transfer();
+    const transfer = this.#transfer;
+    if (expected <= SMALL_BYTES || arrived >= expected) return transfer.resize(arrived);
+    if (!transfer.linger(arrived)) return false;
+    if (arrived < this.#deposit) return true;
+    const isGranted = acquire(transfer, expected, this.resources);
+    const begin = (hasRoom: boolean) => hasRoom && this.#begin(transfer, expected);
+    return typeof isGranted === "boolean" ? begin(isGranted) : isGranted.then(begin);
+  }
+
+  /**
+   * The body has arrived, and takes so many bytes from now on.
+   * @returns false if there is no room
+   */
+  complete(bytes: number): boolean {
+    this.#cancelTimer?.();
+    if (this.#granted > 0 && bytes > 0) this.#lingerLater(bytes);
+    this.#granted = 0;
+    this.#deposit = DEPOSIT_BYTES;
+    if (bytes > 0) this.#transfer ??= this.resources.budget.transfer();
+    return this.#transfer?.resize(bytes) ?? true;
+  }
+
+  release(): void {
+    this.complete(0);
+    this.#transfer?.release();
+  }
+
+  #lingerLater(bytes: number): void {
+    this.#cancelTimer = this.resources.runtime.after(SLOW_REQUEST_MS, () => {
+      if (this.#transfer?.linger(bytes) === false) this.#lingerLater(bytes);
+    });
+  }
+
+  #begin(transfer: Transfer, expected: number): true {
+    this.#granted = expected;
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.resources.runtime.after(SLOW_CLIENT_MS, () => {
+      this.#granted = 0;
+      this.#deposit = this.#arrived + DEPOSIT_BYTES;
+      if (!transfer.linger(this.#arrived)) transfer.resize(this.#arrived);
+    });
+    return true;
+  }
+}
+
+/** The writing side of a response over a socket. A response for which there is no room is broken off. */
+export abstract class Outbox {
+  #transfer: Transfer | undefined;
+  #retained = 0;
+  #charged = 0;
+  /** The size with which the response last fitted among the lasting reservations. */
+  #lasting = 0;
+  #hasProgressed = false;
+  #stalledMs = 0;
+  #cancelTimer: (() => void) | undefined;
+
   constructor(
     private readonly sink: Writable,
     private readonly resources: ClientResources,
-    private readonly evict: () => void,
-  ) {
-    this.#reservation = new Reservation(resources.budget);
-  }
+  ) {}
+
+  abstract readonly closed: boolean;
+
+  abstract destroy(): void;
 
   /** @returns false if the writer should wait for {@link drained} */
   write(chunk: Uint8Array | string): boolean {
-    const hasRoom = this.sink.write(chunk);
-    if (!hasRoom) this.#monitor();
-    return hasRoom;
+    return !this.#charge(chunk.length) || this.sink.write(chunk, this.#onFlushed());
   }
 
   end(chunk?: Uint8Array | string): void {
-    this.sink.end(chunk);
-    this.#monitor();
+    this.#retained = 0;
+    if (this.#charge(chunk?.length ?? 0)) this.sink.end(chunk, this.#onFlushed());
   }
 
-  /** States how many bytes the writer keeps in memory besides those written. */
-  retain(bytes: number): void {
-    this.#retained = bytes;
+  /** See {@link HttpResponse.retain}. */
+  retain(bytes: number): Promise<void> | undefined {
+    const hold = (hasRoom: boolean) => {
+      this.#retained = hasRoom ? bytes : 0;
+      if (bytes > this.#charged) this.#lasting = 0;
+      if (hasRoom) this.#charge(0);
+      else if (!this.closed) this.destroy();
+      return undefined;
+    };
+    const isGranted = bytes <= FREE_RESPONSE_BYTES || this.closed || acquire(this.#open(), bytes, this.resources);
+    return typeof isGranted === "boolean" ? hold(isGranted) : isGranted.then(hold);
   }
 
   /** Resolves when the client has read on, or has disconnected. */
   drained(): Promise<void> {
-    return new Promise((resolve) => (this.sink.destroyed ? resolve() : this.#onProgress(resolve)));
-  }
-
-  #onProgress(listener: () => void): void {
-    const done = () => {
-      this.sink.off("drain", done).off("close", done);
-      listener();
-    };
-    this.sink.on("drain", done).on("close", done);
-  }
-
-  get #backlog(): number {
-    return this.sink.writableLength + this.#retained;
-  }
-
-  #monitor(): void {
-    if (this.#cancelTimer !== undefined || this.#backlog <= FREE_BYTES || this.sink.destroyed) return;
-    const { runtime } = this.resources;
-    const evict = () => {
-      this.#reservation.release();
-      this.evict();
-    };
-    this.#cancelTimer = runtime.after(SLOW_READER_MS, () => {
-      if (this.#reservation.resize(this.#backlog)) this.#cancelTimer = runtime.after(STALLED_READER_MS, evict);
-      else evict();
+    return new Promise((resolve) => {
+      const done = () => {
+        this.sink.off("drain", done).off("close", done);
+        resolve();
+      };
+      if (this.sink.destroyed) resolve();
+      else this.sink.on("drain", done).on("close", done);
     });
-    this.#onProgress(() => {
+  }
+
+  #open(): Transfer {
+    if (this.#transfer !== undefined) return this.#transfer;
+    const transfer = this.resources.budget.transfer();
+    this.#transfer = transfer;
+    this.sink.once("close", () => {
+      this.#cancelTimer?.();
+      transfer.release();
+    });
+    return transfer;
+  }
+
+  /** @returns false if the response was broken off, because there is no room for so many more bytes */
+  #charge(more: number): boolean {
+    const backlog = Math.max(this.#retained, this.sink.writableLength + more);
+    const bytes = backlog > FREE_RESPONSE_BYTES ? backlog : 0;
+    if (bytes === this.#charged || this.closed) return true;
+    if (!this.#open().resize(bytes)) {
+      this.destroy();
+      return false;
+    }
+    this.#charged = bytes;
+    if (bytes > 0) this.#cancelTimer ??= this.resources.runtime.after(SLOW_CLIENT_MS, () => this.#checkProgress());
+    else {
       this.#cancelTimer?.();
       this.#cancelTimer = undefined;
-      this.#reservation.release();
-    });
+      this.#lasting = 0;
+    }
+    return true;
+  }
+
+  #onFlushed(): (() => void) | undefined {
+    if (this.#charged === 0) return undefined;
+    return () => {
+      this.#hasProgressed = true;
+      this.#charge(0);
+    };
+  }
+
+  #checkProgress(): void {
+    if (this.closed) return;
+    this.#stalledMs = this.#hasProgressed || this.sink.writableLength === 0 ? 0 : this.#stalledMs + SLOW_CLIENT_MS;
+    this.#hasProgressed = false;
+    if (this.#open().linger(this.#charged)) this.#lasting = this.#charged;
+    const isUnwanted =
+      this.#charged > this.#lasting || (this.#stalledMs > STALLED_READER_MS && this.#charged > SMALL_BYTES);
+    if (this.#stalledMs > 0 && isUnwanted) this.destroy();
+    else this.#cancelTimer = this.resources.runtime.after(SLOW_CLIENT_MS, () => this.#checkProgress());
   }
 }
 

@@ -42,7 +42,9 @@ export interface PodOptions extends DiscoveryOptions, ScalingOptions {
    * Asks Kubernetes for the claims of the pods beyond `replicas`: "forbidden" if there may be some and this pod may not look, and
    * undefined without a response. Never rejects.
    */
-  readonly dormantClaims?: ((replicas: number) => Promise<readonly DormantClaim[] | "forbidden" | undefined>) | undefined;
+  readonly dormantClaims?:
+    | ((replicas: number) => Promise<readonly DormantClaim[] | "forbidden" | undefined>)
+    | undefined;
   /** Fills the directory of a new cluster's first node from a backup. */
   readonly restore?: ((data: string, member: MemberSpec) => Promise<void>) | undefined;
   readonly runtime: ServerRuntime;

@@ -8,7 +8,6 @@ import { Call } from "../../net/grpc/call.js";
 import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../net/grpc/deadline.js";
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
-import { HttpError } from "../../net/http/http-error.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
 import type { HttpResponse } from "../../net/http/message.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
@@ -62,7 +61,7 @@ export class JsonGateway {
   }
 
   async #serve(context: RequestContext, prefix: string): Promise<BufferedResponse> {
-    const { caller, deadline, response, target } = context;
+    const { caller, response, target } = context;
     const method = this.#methods.get(target.path.slice(prefix.length));
     if (method === undefined) return gatewayError(new RpcError(Code.NOT_FOUND, "Not Found"));
     const { headers } = context.request;
@@ -71,31 +70,29 @@ export class JsonGateway {
     const { runtime } = this.#options;
     const timeout = timeoutOf(headers);
     const stated = timeout === undefined ? undefined : context.started + timeout;
+    const body = await context.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
+    const { deadline } = context;
     const earliest = method.kind === "unary" ? Math.min(deadline, stated ?? deadline) : stated;
     const call = new Call({ caller, deadline: earliest, requiresLeader: false, response });
+    const expire = () => call.end(DEADLINE_EXCEEDED);
     const cancelTimer =
-      timeout === undefined ? undefined : runtime.after(Math.ceil(timeout), () => call.end(DEADLINE_EXCEEDED));
+      stated === undefined ? undefined : runtime.after(Math.max(0, Math.ceil(stated - runtime.now())), expire);
     try {
-      const body = await context.readBody({ what: "the JSON", maxBytes: this.#options.maxBytes });
       const request = requestOf(method, body);
       if (stated !== undefined && runtime.now() >= stated) throw DEADLINE_EXCEEDED;
       if (method.kind === "unary") {
         const result = await method.run(request, call);
-        if (isLong(method.response, result)) {
-          return await longJsonResponse(
-            longJson(method.response, result),
-            response,
-            {},
-            retainedBytes(method.response, result),
-          );
-        }
+        const retained = retainedBytes(method.response, result);
+        context.end();
+        if (isLong(method.response, result))
+          return await longJsonResponse(longJson(method.response, result), response, {}, retained);
+        await response.retain(retained);
         return jsonResponse(200, encodeJson(method.response, result));
       }
+      context.end();
       this.#streaming.add(call);
       return await this.#stream(method, request, call, response);
     } catch (error) {
-      // The body could not be read: that is answered as on all paths.
-      if (error instanceof HttpError) throw error;
       return gatewayError(this.#options.errorOf(error));
     } finally {
       cancelTimer?.();
@@ -117,9 +114,10 @@ export class JsonGateway {
         if (one instanceof FanOut) throw new TypeError("a call with one request has no fan-out");
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/json" });
         const isLongMessage = isLong(method.response, one);
-        response.retain(isLongMessage ? CHUNK_BYTES + retainedBytes(method.response, one) : 0);
+        await response.retain((isLongMessage ? CHUNK_BYTES : 0) + retainedBytes(method.response, one));
         if (isLongMessage) await writePieces(response, longLine(method.response, one));
         else if (!write({ result: encodeJson(method.response, one) })) await response.drained();
+        await response.retain(0);
       }
     } catch (error) {
       failure = this.#options.errorOf(error);

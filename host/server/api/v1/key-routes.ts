@@ -49,25 +49,30 @@ export function keyRoutes(options: KeyRoutesOptions): Route[] {
   ];
 }
 
+/** The response to a read, or a wait for room for its value. The key is read again after that. */
+type Read = BufferedResponse | { readonly room: Promise<void> };
+
 class KeyReads {
   constructor(private readonly options: KeyRoutesOptions) {}
 
   async get(context: RequestContext): Promise<BufferedResponse> {
     const key = keyOf(context.target.path, ANY_LENGTH);
     const consistency = consistencyOf(context.target.query);
-    if (consistency === "local") {
-      await this.#admitReader(context, key);
-      return this.#local(key);
+    if (consistency !== "local" && context.hasUnreadBody)
+      await context.readBody({ what: "the body of a read", maxBytes: 0 });
+    for (;;) {
+      const read = await (consistency === "local" ? this.#local(context, key) : this.#read(context, key, consistency));
+      if (!("room" in read)) return read;
+      await context.waitForRoom(read.room);
     }
-    if (context.hasUnreadBody) await context.readBody({ what: "the body of a read", maxBytes: 0 });
-    return this.#read(context, key, consistency);
   }
 
   /**
    * From this node's state machine as it is. The headers say how far it has applied, and how long ago the node heard
    * from a leader.
    */
-  #local(key: string): BufferedResponse {
+  async #local(context: RequestContext, key: string): Promise<Read> {
+    await this.#admitReader(context, key);
     if (isWitness(this.options.node)) {
       const message = "this node is a witness, which has no state: ask another, or without consistency=local";
       throw new HttpError(409, "no state", message, true);
@@ -80,15 +85,11 @@ class KeyReads {
       const message = "this node has not caught up with a leader since its start, and may lack the key: ask another";
       throw new HttpError(503, "not ready", message, true, headers);
     }
-    return valueResponse(key, entry, headers);
+    return valueResponse(context, key, entry, headers);
   }
 
   /** From any node that has the state, once the leader has said how far it must have applied. */
-  async #read(
-    context: RequestContext,
-    key: string,
-    consistency: Exclude<Consistency, "local">,
-  ): Promise<BufferedResponse> {
+  async #read(context: RequestContext, key: string, consistency: Exclude<Consistency, "local">): Promise<Read> {
     const { router, node } = this.options;
     const kind = consistency === "lease" ? "lease" : "index";
     const outcome = await router.run({
@@ -96,7 +97,7 @@ class KeyReads {
         if (!node.tryRead(kind)) await node.read(kind);
         const permitted = this.#admitReader(context, key);
         if (permitted instanceof Promise) await permitted;
-        return valueResponse(key, this.#entry(key), this.#applied());
+        return valueResponse(context, key, this.#entry(key), this.#applied());
       },
       isDoneHere: () => keepsState(node) && (!node.isCorrupt || node.isLeader),
       effect: "none",
@@ -131,12 +132,15 @@ class KeyReads {
 }
 
 function valueResponse(
+  { response }: RequestContext,
   key: string,
   entry: KvEntry | undefined,
   headers: Readonly<Record<string, string>>,
-): BufferedResponse {
+): Read {
   if (entry === undefined)
     throw new HttpError(404, "not found", `there is no key ${JSON.stringify(key)}`, true, headers);
+  const room = response.retain(entry.value.length);
+  if (room !== undefined) return { room };
   const index = String(entry.modIndex);
   const own = {
     "content-type": "application/octet-stream",

@@ -141,6 +141,7 @@ async function transactRichly(
   refuseIdempotencyKey(context);
   const { caller, deadline, signal } = context;
   const done = await withStore(() => store.txn(request, { caller, deadline, signal }));
+  context.end();
   return longJsonResponse(resultJson(done, request, done.header.revision), context.response);
 }
 

@@ -128,7 +128,7 @@ async function revoke(
 }
 
 async function put({ maxCommandBytes, store }: LeaseRoutesOptions, context: RequestContext): Promise<BufferedResponse> {
-  const { caller, deadline, signal, target } = context;
+  const { target } = context;
   expectParameters(target.query, []);
   refuseIdempotencyKey(context);
   const slash = target.path.indexOf("/", PREFIX.length);
@@ -136,6 +136,7 @@ async function put({ maxCommandBytes, store }: LeaseRoutesOptions, context: Requ
   const lease = leaseOf(target.path.slice(0, slash));
   const key = Buffer.from(keyOf(KEY_PREFIX + target.path.slice(slash + 1)));
   const value = await context.readBody({ what: "the value", maxBytes: maxCommandBytes });
+  const { caller, deadline, signal } = context;
   const { header } = await withStore(() => store.put({ key, value, lease }, { caller, deadline, signal }));
   return jsonResponse(200, { revision: header.revision });
 }

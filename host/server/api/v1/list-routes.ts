@@ -186,7 +186,10 @@ async function tellAll(store: StoreService, stream: WatchStream, response: HttpR
   try {
     for (let message = await stream.next(); message !== undefined; message = await stream.next()) {
       // For a slow reader, the store keeps the events until a compaction.
+      const events = message.kind === "events" ? message.events : [];
+      await response.retain(events.reduce((longest, { kv }) => Math.max(longest, kv.dataBytes), 0));
       await writePieces(response, joined(textsOf(message)));
+      await response.retain(0);
       if (message.kind === "canceled") break;
     }
   } finally {

@@ -104,6 +104,13 @@ export class FrameReader {
     return this.#end - this.#start;
   }
 
+  /** The length of the frame that is arriving, with its head; 0 until the head has arrived. */
+  get expected(): number {
+    if (this.held < HEAD_BYTES) return 0;
+    const digits = this.#buffer.subarray(this.#start + 1, this.#start + HEAD_BYTES);
+    return HEAD_BYTES + digits.reduce((sum, byte) => sum * 256 + byte, 0);
+  }
+
   push(chunk: Uint8Array): void {
     const { held } = this;
     if (held === 0) {
@@ -111,7 +118,9 @@ export class FrameReader {
       return;
     }
     if (this.#end + chunk.length > this.#buffer.length) {
-      const larger = Buffer.allocUnsafe(2 * held + chunk.length);
+      const larger = Buffer.allocUnsafe(
+        Math.max(held + chunk.length, Math.min(2 * held + chunk.length, this.expected)),
+      );
       larger.set(this.#buffer.subarray(this.#start, this.#end));
       [this.#buffer, this.#start, this.#end] = [larger, 0, held];
     }
@@ -125,8 +134,8 @@ export class FrameReader {
    */
   next(): Uint8Array | undefined {
     if (this.held < HEAD_BYTES) return undefined;
-    const [flag = 0, ...digits] = this.#buffer.subarray(this.#start, this.#start + HEAD_BYTES);
-    const length = digits.reduce((sum, byte) => sum * 256 + byte);
+    const flag = this.#buffer[this.#start] ?? 0;
+    const length = this.expected - HEAD_BYTES;
     if (flag > 1) throw new RpcError(Code.INTERNAL, `grpc: received unexpected payload format ${flag}`);
     if (flag === 1 && !this.isGzip) {
       throw new RpcError(

@@ -61,7 +61,7 @@ export class GrpcServer {
   /** Serves a call. */
   handle(request: Http2Request, response: Http2Response): void {
     const { headers, socket, url } = request;
-    const stream = new GrpcStream(request, response, this.#budget);
+    const stream = new GrpcStream(request, response, { budget: this.#budget, runtime: this.#runtime });
     const method = this.#methods.get(url);
     const invalid = checkCall(request);
     if (invalid !== undefined) stream.reject(...invalid);
@@ -100,13 +100,22 @@ export class GrpcServer {
     onResponded?.(method.path, stream.code, (this.#runtime.now() - begun) / 1000);
   }
 
-  async #serveUnary({ request, response, run }: Unary, stream: GrpcStream, call: Call): Promise<void> {
+  async #serveUnary(method: Unary, stream: GrpcStream, call: Call): Promise<void> {
+    try {
+      await stream.respond(method.response, await this.#run(method, stream, call));
+    } catch (error) {
+      stream.end(this.#options.errorOf(error));
+    }
+  }
+
+  /** The request is charged for as long as its handler holds it, even if the client has gone. */
+  async #run({ request, run }: Unary, stream: GrpcStream, call: Call) {
     try {
       const message = decode(request, await stream.onlyMessage(this.#options.maxMessageBytes));
       this.#checkDeadline(call);
-      await stream.respond(response, await run(message, call));
-    } catch (error) {
-      stream.end(this.#options.errorOf(error));
+      return await run(message, call);
+    } finally {
+      stream.release();
     }
   }
 
@@ -124,6 +133,7 @@ export class GrpcServer {
       if (!stream.hasEnded) stream.end(call.reason ?? this.#options.errorOf(error));
     } finally {
       this.#streaming.delete(call);
+      stream.release();
     }
   }
 

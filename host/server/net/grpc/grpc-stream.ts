@@ -1,8 +1,8 @@
 /** The messages and the status of one gRPC call on its HTTP/2 stream (gRPC's PROTOCOL-HTTP2). */
 
 import type { DescMessage } from "#included/protobuf";
-import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
-import { writePieces } from "../backpressure.js";
+import { Reservation } from "../../../base/memory-budget.js";
+import { type ClientResources, Inbox, writePieces } from "../backpressure.js";
 import { HttpError } from "../http/http-error.js";
 import { FREE_REQUEST_BYTES, type Http2Request, type Http2Response } from "../http2/stream.js";
 import type { Fields } from "../protobuf/codec.js";
@@ -17,6 +17,7 @@ export type Status = Pick<RpcError, "code" | "message">;
 export const OK: Status = { code: Code.OK, message: "" };
 
 export class GrpcStream {
+  readonly #inbox: Inbox;
   #status: Status | undefined;
   /** Whether a part of a message has been written, or the client does not read. */
   #isWriting = false;
@@ -24,8 +25,10 @@ export class GrpcStream {
   constructor(
     private readonly request: Http2Request,
     private readonly response: Http2Response,
-    private readonly budget: MemoryBudget,
-  ) {}
+    private readonly resources: ClientResources,
+  ) {
+    this.#inbox = new Inbox(resources);
+  }
 
   /** Whether nothing more can be sent. */
   get hasEnded(): boolean {
@@ -38,82 +41,65 @@ export class GrpcStream {
   }
 
   /**
-   * The messages of the request, as they arrive.
+   * The messages of the request, as they arrive. Each is charged to the budget until the next one is asked for.
    * @throws {RpcError} if one is malformed, too long or cut off, or there is no room for it
    */
-  async *messages(maxBytes: number): AsyncGenerator<Uint8Array, void> {
-    const { body, headers } = this.request;
-    const reader = new FrameReader(maxBytes, headers["grpc-encoding"] === "gzip");
-    const reservation = new Reservation(this.budget);
+  messages(maxBytes: number): AsyncGenerator<Uint8Array, void> {
     // A generator that its handler abandons never reaches `finally`.
-    this.response.once("close", () => reservation.release());
-    try {
-      for (let chunk = await body.read(); chunk !== undefined; chunk = await body.read()) {
-        reader.push(chunk);
-        if (!reservation.resize(reader.held > FREE_REQUEST_BYTES ? reader.held : 0)) throw noRoom();
-        for (let message = reader.next(); message !== undefined; message = reader.next()) yield message;
-        if (reader.held === 0) reservation.release();
-      }
-    } catch (error) {
-      reservation.release();
-      throw error instanceof HttpError ? readError(error) : error;
-    }
-    if (reader.held > 0) throw cutOff();
+    this.response.once("close", () => this.release());
+    return this.#read(maxBytes, false);
   }
 
-  /** The only message of a request. It counts once the request has ended: until then it may turn out to be malformed. */
+  /**
+   * The only message of a request. It counts once the request has ended: until then it may turn out to be malformed.
+   * It is charged to the budget until {@link release}.
+   */
   async onlyMessage(maxBytes: number): Promise<Uint8Array> {
-    const reservation = new Reservation(this.budget);
     let only: Uint8Array | undefined;
-    try {
-      for await (const message of this.messages(maxBytes)) {
-        if (only !== undefined) throw new RpcError(Code.INTERNAL, "grpc: this method takes one request, and got more");
-        if (message.length > FREE_REQUEST_BYTES && !reservation.resize(message.length)) throw noRoom();
-        only = message;
-      }
-    } finally {
-      reservation.release();
+    for await (const message of this.#read(maxBytes, true)) {
+      if (only !== undefined) throw tooMany();
+      only = message;
     }
     if (only === undefined) throw cutOff();
     return only;
   }
 
+  /** The request's messages are no longer needed. */
+  release(): void {
+    this.#inbox.release();
+  }
+
   /** Sends the only response, and ends the call. */
   async respond(type: DescMessage, message: Fields): Promise<void> {
-    if (!isLong(type, message)) this.end(OK, frameOf(type, message));
-    else {
+    if (isLong(type, message)) {
       await this.send(type, message);
       this.end(OK);
+      return;
     }
+    const room = this.response.retain(retainedBytes(type, message));
+    if (room !== undefined) await room;
+    this.end(OK, frameOf(type, message));
   }
 
   /** Sends a response, as fast as the client reads it. */
   async send(type: DescMessage, message: Fields | FanOut<Fields>): Promise<void> {
-    const { budget, response } = this;
+    const { response } = this;
     const isFanOut = message instanceof FanOut;
     const common = isFanOut ? message.common : message;
-    if (!isLong(type, common)) {
-      // Events do not wait for long work.
-      for (const frame of isFanOut ? framesOf(type, message) : [frameOf(type, message)]) {
-        if (!this.#begin()) return;
-        if (!response.write(frame)) await response.drained();
+    const room = response.retain(retainedBytes(type, common));
+    if (room !== undefined) await room;
+    try {
+      if (isLong(type, common)) await this.#sendLong(type, message);
+      else {
+        // Events do not wait for long work.
+        for (const frame of isFanOut ? framesOf(type, message) : [frameOf(type, message)]) {
+          if (!this.#begin()) return;
+          if (!response.write(frame)) await response.drained();
+        }
       }
       this.#isWriting = false;
-      return;
-    }
-    // The encoded message is only a cache, so it leaves room for what has to be held.
-    const cache = new Reservation(budget);
-    const mayKeep = (bytes: number) => budget.held < budget.limit / 2 && cache.resize(bytes);
-    const options = { slicer: response.slicer, mayKeep, onDropped: () => cache.release() };
-    try {
-      const pieces = await (isFanOut ? piecesOfFanOut(type, message, options) : piecesOfFrame(type, message, options));
-      if (!this.#begin()) return;
-      response.retain(retainedBytes(type, common));
-      await writePieces(response, pieces);
-      this.#isWriting = false;
     } finally {
-      response.retain(0);
-      cache.release();
+      void response.retain(0);
     }
   }
 
@@ -142,6 +128,51 @@ export class GrpcStream {
     this.response.endWithHead({ ...HEADERS, ":status": httpStatus, ...allow, ...trailersOf(status) });
   }
 
+  /** @param isUnary the first message stays charged, so no second one is read */
+  async *#read(maxBytes: number, isUnary: boolean): AsyncGenerator<Uint8Array, void> {
+    const { body, headers } = this.request;
+    const reader = new FrameReader(maxBytes, headers["grpc-encoding"] === "gzip");
+    const inbox = this.#inbox;
+    const charged = (bytes: number) => (bytes > FREE_REQUEST_BYTES ? bytes : 0);
+    let isComplete = false;
+    try {
+      for (let chunk = await body.read(); chunk !== undefined; chunk = await body.read()) {
+        reader.push(chunk);
+        for (let message = reader.next(); message !== undefined; message = reader.next()) {
+          if (!inbox.complete(charged(message.length + reader.held))) throw noRoom();
+          yield message;
+          isComplete = isUnary;
+          if (!isUnary) inbox.complete(charged(reader.held));
+        }
+        if (charged(reader.held) === 0) continue;
+        if (isComplete) throw tooMany();
+        if (!(await inbox.grow(reader.held, reader.expected))) throw noRoom();
+      }
+    } catch (error) {
+      throw error instanceof HttpError ? readError(error) : error;
+    } finally {
+      if (!isUnary) inbox.release();
+    }
+    if (reader.held > 0) throw cutOff();
+  }
+
+  async #sendLong(type: DescMessage, message: Fields | FanOut<Fields>): Promise<void> {
+    const { response } = this;
+    const { budget } = this.resources;
+    if (this.hasEnded) return;
+    // The encoded message is only a cache, so it leaves room for what has to be held.
+    const cache = new Reservation(budget);
+    const mayKeep = (bytes: number) => budget.held < budget.limit / 2 && cache.resize(bytes);
+    const options = { slicer: response.slicer, mayKeep, onDropped: () => cache.release() };
+    try {
+      const isFanOut = message instanceof FanOut;
+      const pieces = await (isFanOut ? piecesOfFanOut(type, message, options) : piecesOfFrame(type, message, options));
+      if (this.#begin()) await writePieces(response, pieces);
+    } finally {
+      cache.release();
+    }
+  }
+
   /** @returns whether a message may be written */
   #begin(): boolean {
     if (this.hasEnded) return false;
@@ -153,6 +184,10 @@ export class GrpcStream {
 
 function cutOff(): RpcError {
   return new RpcError(Code.INTERNAL, "grpc: the request ended before its message did");
+}
+
+function tooMany(): RpcError {
+  return new RpcError(Code.INTERNAL, "grpc: this method takes one request, and got more");
 }
 
 function noRoom(): RpcError {

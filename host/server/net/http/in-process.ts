@@ -4,6 +4,9 @@ import { EventEmitter } from "node:events";
 import type { TimeSlicer } from "../../../base/time-slicer.js";
 import type { BodyReader, HttpResponse, RequestHandler } from "./message.js";
 
+/** A body arrives in chunks of this size, as it does over a socket. */
+const CHUNK_BYTES = 64 << 10;
+
 export interface LocalRequest {
   readonly method: string;
   /** Path and query. */
@@ -51,8 +54,13 @@ export function requestInProcess(
 
 function readerOf(body: Uint8Array | string): BodyReader | undefined {
   if (body.length === 0) return undefined;
-  const chunks = [Buffer.from(body)];
-  return { read: async () => chunks.pop(), discard: async () => undefined };
+  let rest = Buffer.from(body);
+  const read = async () => {
+    const chunk = rest.subarray(0, CHUNK_BYTES);
+    rest = rest.subarray(CHUNK_BYTES);
+    return chunk.length === 0 ? undefined : chunk;
+  };
+  return { read, discard: async () => undefined };
 }
 
 class CollectedResponse extends EventEmitter implements HttpResponse {
@@ -85,8 +93,8 @@ class CollectedResponse extends EventEmitter implements HttpResponse {
     // Writes never wait.
   }
 
-  retain(): void {
-    // The client never stalls.
+  retain(): undefined {
+    // The client takes each byte at once.
   }
 
   end(chunk?: Uint8Array | string): void {

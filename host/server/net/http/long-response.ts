@@ -4,8 +4,8 @@ import { joined, sendPieces } from "../backpressure.js";
 import type { HttpResponse } from "./message.js";
 import { type BufferedResponse, jsonResponse } from "./response.js";
 
-/** The memory that a page of keys holds while it is sent. */
-const USUAL_RETAINED_BYTES = 1 << 20;
+/** The memory that a page of keys holds while it is sent: the longest value. */
+const USUAL_RETAINED_BYTES = 2 << 20;
 
 /**
  * Returns a short response for the caller to send. Sends a long one itself, as fast as the client reads it, and returns it without a body.
@@ -19,6 +19,7 @@ export async function longJsonResponse(
   retained = USUAL_RETAINED_BYTES,
 ): Promise<BufferedResponse> {
   const { headers, status } = jsonResponse(200, {}, more);
+  await response.retain(retained);
   const pieces = joined(texts);
   const [first, second] = [pieces.next(), pieces.next()];
   if (first.done === true || second.done === true) return { status, headers, body: `${first.value ?? ""}\n` };
@@ -26,7 +27,6 @@ export async function longJsonResponse(
     yield* taken;
     yield* pieces;
   }
-  response.retain(retained);
   response.writeHead(status, { "cache-control": "no-store", ...headers });
   await sendPieces(response, all(first.value, second.value), "\n");
   return { status, headers, body: "" };

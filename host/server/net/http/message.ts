@@ -40,8 +40,11 @@ export interface HttpResponse {
   write(chunk: Uint8Array | string): boolean;
   /** Resolves when the client has read on, or has disconnected. */
   drained(): Promise<void>;
-  /** States how many bytes the writer keeps in memory for this response. A stalled client is charged for them. */
-  retain(bytes: number): void;
+  /**
+   * Reserves the most that the writer will keep in memory from now on, its unsent bytes included. Call it before those are made.
+   * @returns a promise if the writer has to wait for room. If there is none, the response is broken off
+   */
+  retain(bytes: number): Promise<void> | undefined;
   end(chunk?: Uint8Array | string): void;
   /** Breaks it off, so that the client does not take a part for the whole. */
   destroy(): void;

@@ -1,6 +1,7 @@
 /** Reads the body of a request. One that is too long is refused as soon as that is known, and is never buffered. */
 
-import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
+import { SMALL_BYTES } from "../../../base/memory-budget.js";
+import { type ClientResources, Inbox } from "../backpressure.js";
 import { noRoom, tooLarge } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
 
@@ -13,14 +14,16 @@ export interface BodyLimits {
 
 /** The body of one request. It is charged to the budget until {@link release}. */
 export class RequestBody {
-  readonly #reservation: Reservation;
+  readonly #inbox: Inbox;
   #isUnread: boolean;
 
+  /** @param waitFor awaits room in the budget */
   constructor(
     private readonly request: HttpRequest,
-    private readonly budget: MemoryBudget,
+    private readonly resources: ClientResources,
+    private readonly waitFor: (room: Promise<boolean>) => Promise<boolean>,
   ) {
-    this.#reservation = new Reservation(budget);
+    this.#inbox = new Inbox(resources);
     this.#isUnread = request.body !== undefined;
   }
 
@@ -36,20 +39,23 @@ export class RequestBody {
   async read({ maxBytes, what }: BodyLimits): Promise<Buffer> {
     const { body, headers } = this.request;
     if (body === undefined || !this.#isUnread) return Buffer.alloc(0);
-    if (Number(headers["content-length"]) > maxBytes) throw tooLarge(what, maxBytes);
+    const stated = Number(headers["content-length"] ?? 0);
+    if (stated > maxBytes) throw tooLarge(what, maxBytes);
     const chunks: Uint8Array[] = [];
     let length = 0;
     for (let chunk = await body.read(); chunk !== undefined; chunk = await body.read()) {
       length += chunk.length;
       if (length > maxBytes) throw tooLarge(what, maxBytes);
-      if (!this.#reservation.resize(length)) throw noRoom(this.budget.held);
+      const room = this.#inbox.grow(length, stated || (length > SMALL_BYTES ? maxBytes : length));
+      if (!(typeof room === "boolean" ? room : await this.waitFor(room))) throw noRoom(this.resources.budget.held);
       chunks.push(chunk);
     }
     this.#isUnread = false;
-    return Buffer.concat(chunks, length);
+    this.#inbox.complete(length);
+    return Buffer.concat(chunks.splice(0), length);
   }
 
   release(): void {
-    this.#reservation.release();
+    this.#inbox.release();
   }
 }

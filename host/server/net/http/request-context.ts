@@ -10,8 +10,8 @@ import { splitTarget, type Target } from "./request-target.js";
 
 export interface RequestContextOptions {
   readonly budget: MemoryBudget;
-  /** The monotonic clock; by default the process's. */
-  readonly runtime?: Pick<ServerRuntime, "now"> | undefined;
+  /** The monotonic clock and the timers; by default the process's. */
+  readonly runtime?: Pick<ServerRuntime, "after" | "now"> | undefined;
   /** The time limit, in ms. */
   readonly timeout: number;
   /** Rejects if the caller may not use the resource; returns no promise if the resource needs no check. */
@@ -27,12 +27,14 @@ export class RequestContext {
   readonly target: Target;
   /** Id of the node that forwarded it; undefined if it came from a client. */
   readonly forwardedBy: string | undefined;
-  /** The deadline for the response, by the runtime's `now()`. */
-  readonly deadline: number;
   /** The credentials that the client presents. */
   readonly caller: Caller;
   readonly #body: RequestBody;
   readonly #admit: RequestContextOptions["admit"];
+  readonly #runtime: Pick<ServerRuntime, "now">;
+  /** When the node that forwarded the request gives up. */
+  readonly #statedDeadline: number;
+  #ownDeadline: number;
   #gone: AbortController | undefined;
 
   constructor(
@@ -47,9 +49,11 @@ export class RequestContext {
     this.url = url;
     this.target = splitTarget(url);
     this.forwardedBy = this.header(FORWARDED_HEADER);
-    this.deadline = this.started + Math.min(timeout, statedTimeout(this.header(TIMEOUT_HEADER)));
+    this.#runtime = runtime;
+    this.#statedDeadline = this.started + statedTimeout(this.header(TIMEOUT_HEADER));
+    this.#ownDeadline = this.started + timeout;
     this.caller = callerOf(request.socket, request.headers, request.address);
-    this.#body = new RequestBody(request, budget);
+    this.#body = new RequestBody(request, { budget, runtime }, (room) => this.waitForRoom(room));
     this.#admit = admit;
   }
 
@@ -60,6 +64,19 @@ export class RequestContext {
    */
   admit(): Promise<void> | undefined {
     return this.#admit?.();
+  }
+
+  /** The deadline for the response, by the runtime's `now()`. It moves when the request waits for room. */
+  get deadline(): number {
+    return Math.min(this.#ownDeadline, this.#statedDeadline);
+  }
+
+  /** Waits for room in the clients' budget. That time does not count against the request's time limit. */
+  async waitForRoom<Result>(room: Promise<Result>): Promise<Result> {
+    const begun = this.#runtime.now();
+    const result = await room;
+    this.#ownDeadline += this.#runtime.now() - begun;
+    return result;
   }
 
   /**
@@ -111,7 +128,7 @@ export class RequestContext {
     return this.#body.read(limits);
   }
 
-  /** The request has been answered. */
+  /** The body is no longer needed. Call it before the response waits for room, which the bodies may take. */
   end(): void {
     this.#body.release();
   }

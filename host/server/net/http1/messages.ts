@@ -108,7 +108,7 @@ export class Http1Response extends Outbox implements HttpResponse {
     private readonly response: ServerResponse,
     resources: ClientResources,
   ) {
-    super(response, resources, () => response.destroy());
+    super(response, resources);
     response.once("close", () => {
       this.closed = true;
     });
@@ -127,6 +127,7 @@ export class Http1Response extends Outbox implements HttpResponse {
   }
 
   destroy(): void {
+    this.closed = true;
     this.response.destroy();
   }
 }

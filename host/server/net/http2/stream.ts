@@ -10,8 +10,10 @@ import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
 import { LINGER_MS } from "../timeouts.js";
 import { destroySoon } from "./destroy.js";
 
-/** Bytes that a client may send ahead on one stream. */
-export const STREAM_WINDOW = 1 << 20;
+/** Bytes that a client may send ahead on one stream. Each request that waits for room holds them, so this is the protocol's default. */
+export const STREAM_WINDOW = 65_535;
+/** Unread bytes at which a stream is paused. */
+const PAUSE_BYTES = 16 << 10;
 /** Unread bytes of a request that are not charged: short requests are served even when the budget is used up. */
 export const FREE_REQUEST_BYTES = 1 << 10;
 
@@ -32,8 +34,8 @@ export interface Http2Request extends HttpRequest {
 }
 
 /**
- * The data of a request. It is taken from Node at once, so that the budget sees it. The stream is paused only behind a
- * full window, so the bytes that wait in Node are never more than those charged here.
+ * The data of a request. It is taken from Node at once, so that the budget sees it. A paused stream is also charged
+ * for the window that may then wait in Node.
  */
 export class Http2Body implements BodyReader {
   readonly #chunks: Uint8Array[] = [];
@@ -98,12 +100,14 @@ export class Http2Body implements BodyReader {
   #add(chunk: Buffer): void {
     if (this.#failure !== undefined) return;
     this.#bytes += chunk.length;
-    if (this.#bytes > FREE_REQUEST_BYTES && !this.#reservation.resize(this.#bytes)) {
+    // A short request is not refused for the window's sake.
+    const pauses = this.#bytes > PAUSE_BYTES && this.#reservation.resize(this.#bytes + STREAM_WINDOW);
+    if (!pauses && this.#bytes > FREE_REQUEST_BYTES && !this.#reservation.resize(this.#bytes)) {
       this.#drop(noRoom(this.resources.budget.held));
       return;
     }
     this.#chunks.push(chunk);
-    if (this.#bytes >= STREAM_WINDOW) this.stream.pause();
+    if (pauses) this.stream.pause();
     this.#wake?.();
   }
 
@@ -116,7 +120,7 @@ export class Http2Body implements BodyReader {
   }
 
   #empty(): void {
-    if (this.#bytes >= STREAM_WINDOW) this.stream.resume();
+    if (this.#bytes > PAUSE_BYTES) this.stream.resume();
     this.#bytes = 0;
     this.#reservation.release();
   }
@@ -134,7 +138,7 @@ export class Http2Response extends Outbox implements HttpResponse {
   #isBrokenOff = false;
 
   constructor(stream: ServerHttp2Stream, { body }: Http2Request, resources: ClientResources) {
-    super(stream, resources, () => stream.destroy(new Error("the client reads too slowly")));
+    super(stream, resources);
     this.#stream = stream;
     this.#body = body;
   }

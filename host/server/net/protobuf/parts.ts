@@ -13,6 +13,9 @@ const ITEM_WEIGHT = 512;
 const SHORT_WEIGHT = 200 * ITEM_WEIGHT;
 /** The memory of an item in a result of the store. Its key and value stay in the store. */
 const ITEM_BYTES = 64;
+/** A longer list is not searched for its longest value, and is taken to have the longest that the store accepts. */
+const MAX_SEARCHED_ITEMS = 1024;
+const MAX_VALUE_BYTES = 2 << 20;
 /** A part ends with the item that brings it to this weight: a fraction of a millisecond. */
 const PART_WEIGHT = 32 << 10;
 
@@ -31,9 +34,27 @@ export function isLong(type: DescMessage, message: Fields): boolean {
   return messageWeight(type, message, SHORT_WEIGHT) > SHORT_WEIGHT;
 }
 
-/** About how much memory a long message holds while it is sent: its lists, and the part that is being written. */
+/** About how much memory a message holds while it is sent. A long one holds its lists, and the part that is being written. */
 export function retainedBytes(type: DescMessage, message: Fields): number {
-  return SHORT_WEIGHT + ITEM_BYTES * countItems(type, message);
+  const weight = messageWeight(type, message, SHORT_WEIGHT);
+  if (weight <= SHORT_WEIGHT) return weight;
+  return SHORT_WEIGHT + ITEM_BYTES * countItems(type, message) + longestValue(type, message);
+}
+
+function longestValue({ fields }: DescMessage, message: Fields): number {
+  const { dataBytes } = message;
+  if (typeof dataBytes === "number") return dataBytes;
+  let longest = 0;
+  for (const field of fields) {
+    const value = isDelimited(field) ? message[field.localName] : undefined;
+    const items = value === undefined ? [] : field.fieldKind === "list" ? (value as unknown[]) : [value];
+    if (items.length > MAX_SEARCHED_ITEMS) return MAX_VALUE_BYTES;
+    for (const item of items) {
+      const bytes = field.message ? longestValue(field.message, item as Fields) : (item as Uint8Array | string).length;
+      if (bytes > longest) longest = bytes;
+    }
+  }
+  return longest;
 }
 
 /** The items of long lists count as one each, so that counting takes no time. */

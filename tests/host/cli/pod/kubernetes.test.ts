@@ -13,7 +13,10 @@ const log = pino({ enabled: false });
 
 async function apiServer(respond: (path: string, patch: unknown) => readonly [status: number, body?: object]) {
   const server = createServer(async (request, response) => {
-    const [status, body = {}] = respond(request.url ?? "", request.method === "PATCH" ? await json(request) : undefined);
+    const [status, body = {}] = respond(
+      request.url ?? "",
+      request.method === "PATCH" ? await json(request) : undefined,
+    );
     response.writeHead(status).end(JSON.stringify(body));
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
