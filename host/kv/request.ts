@@ -98,6 +98,13 @@ export function isRequest(bytes: Uint8Array): boolean {
   return bytes[0] === FORMAT;
 }
 
+/** Whether the bytes are the request that turns users on. Other kinds are not decoded. */
+export function enablesAuth(bytes: Uint8Array): boolean {
+  if (!isRequest(bytes) || KINDS[bytes[1] ?? 0] !== "rules") return false;
+  const { asked } = decodeRequest(bytes);
+  return asked.kind === "rules" && asked.change.kind === "enable";
+}
+
 /** @throws {StoreRequestError} if a number is out of its range */
 export function encodeRequest(asked: StoreRequest, requestId: RequestId): Uint8Array {
   const writer = new RequestWriter();

@@ -8,8 +8,9 @@ import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
+import { AuthActivation, type UsersMemory } from "./auth/auth-activation.js";
 import type { Passwords } from "./auth/passwords.js";
-import { RemoteAuthorizer, type UsersMemory } from "./auth/remote-authorizer.js";
+import { RemoteAuthorizer } from "./auth/remote-authorizer.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
 import type { ClusterRecord } from "./cluster/cluster-record.js";
@@ -72,22 +73,8 @@ export class ClusterServices {
   readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterServicesOptions) {
-    const {
-      client,
-      cluster,
-      credentials,
-      join,
-      kind,
-      record,
-      machine,
-      node,
-      onRemoved,
-      runtime,
-      timeout,
-      tracer,
-      usersMemory,
-      ...limits
-    } = options;
+    const { client, cluster, credentials, join, kind, record, machine, node, runtime, timeout, tracer } = options;
+    const { budget, historyBytes, onRemoved, passwords, quotaBytes, usersMemory, watchProgressInterval } = options;
     const forwarder = new Forwarder(node.status.id, node.maxCommandBytes + RESPONSE_OVERHEAD_BYTES, {
       client,
       credentials,
@@ -104,7 +91,18 @@ export class ClusterServices {
     const withoutVersions = kind.checkFeature("revisions");
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
     const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;
-    const backend = new NodeBackend({ node, machine, router, runtime, isRemoved, checkVersion, isVersionPending });
+    const authStore = () => machine.space.authStore;
+    const activation = new AuthActivation({ node, forwarder, memory: usersMemory, authStore });
+    const backend = new NodeBackend({
+      node,
+      machine,
+      router,
+      activation,
+      runtime,
+      isRemoved,
+      checkVersion,
+      isVersionPending,
+    });
     if (withoutVersions === undefined) {
       const version = () => machine.space.clusterVersion;
       const take = (request: Uint8Array) => backend.take(guarded(request, guardOf(machine.space.authStore)));
@@ -131,7 +129,8 @@ export class ClusterServices {
         join,
         runtime,
         memory: usersMemory,
-        authStore: () => machine.space.authStore,
+        activation,
+        authStore,
         refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
           backend.read("linearizable", { deadline, givesUp, signal }),
       });
@@ -148,20 +147,13 @@ export class ClusterServices {
       });
     }
     const remoteAuthorizer = this.#remoteAuthorizer;
+    const limits = { budget, historyBytes, passwords, quotaBytes, watchProgressInterval };
     this.service = new StoreService({ machine, backend, runtime, timeout, remoteAuthorizer, ...limits });
     const { maxCommandBytes } = node;
-    this.routes =
-      withoutVersions !== undefined
-        ? []
-        : storeRoutes({
-            node,
-            backend,
-            router,
-            maxCommandBytes,
-            access: this.service.access,
-            leaseLeft: (id) => this.service.leaseLeft(id),
-            remoteAuthorizer,
-          });
+    const { access } = this.service;
+    const leaseLeft = (id: bigint) => this.service.leaseLeft(id);
+    const routes = storeRoutes({ node, backend, router, maxCommandBytes, access, leaseLeft, remoteAuthorizer });
+    this.routes = withoutVersions === undefined ? [...routes, activation.route] : [];
   }
 
   /** Call this when the node has read its log. */

@@ -9,7 +9,7 @@ import type { Storage } from "../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
-import type { UsersMemory } from "./auth/remote-authorizer.js";
+import type { UsersMemory } from "./auth/auth-activation.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
 import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-record.js";
 import type { ServerConfig } from "./config.js";
@@ -135,6 +135,9 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
       },
       keep: (present) => {
         hasUsers = present;
+      },
+      record: async () => {
+        hasUsers = true;
       },
     },
     stats: () => ({ syncs: 0, bytes: 0 }),

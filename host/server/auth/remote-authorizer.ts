@@ -2,8 +2,8 @@
  * Authorization on a node whose auth store may be out of date: a witness, a node that joins, one that has started and
  * not caught up yet, and one that was removed. The members with a current auth store decide for it.
  *
- * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster that had no users when this
- * node last knew: operators need the status of a node without a quorum. A witness knows only what it has been told since its start.
+ * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster without users: operators need
+ * the status of a node without a quorum. No cluster gets users before its members have recorded that (auth-activation.ts).
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -19,18 +19,13 @@ import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { ACCESS_PATH } from "../net/http/forwarded-paths.js";
 import type { CallOptions } from "./access-control.js";
-
-/** The fact that a node keeps across restarts. */
-export interface UsersMemory {
-  /** Whether the cluster had users when this node last knew. */
-  readonly hasUsers: boolean;
-  keep(hasUsers: boolean): void;
-}
+import type { AuthActivation, UsersMemory } from "./auth-activation.js";
 
 export interface RemoteAuthorizerOptions {
-  readonly node: Pick<RaftNode<unknown>, "configuration" | "roles" | "status">;
+  readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
-  readonly memory: UsersMemory;
+  readonly memory: Pick<UsersMemory, "hasUsers" | "keep">;
+  readonly activation: Pick<AuthActivation, "settle">;
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
   /** This node's auth store. */
@@ -61,6 +56,8 @@ export class RemoteAuthorizer {
   #wasToldOpen = false;
   /** This node was no member when it started, so it has never known whether there are users. */
   #isNew = false;
+  /** This node was no voter when it started, and has had no leader since. An activation may have missed it. */
+  #isUnprepared = false;
   #catchingUp: Promise<void> | undefined;
 
   constructor(private readonly options: RemoteAuthorizerOptions) {
@@ -70,28 +67,35 @@ export class RemoteAuthorizer {
 
   /** Whether this node's auth store may be out of date. */
   get isDoubtful(): boolean {
-    return !this.#isCaughtUp || isWitness(this.options.node);
+    const { authStore, memory, node } = this.options;
+    const mayMissUsers = memory.hasUsers && !authStore().isEnabled && !node.isLeader;
+    return mayMissUsers || !this.#isCaughtUp || isWitness(this.options.node);
   }
 
   /** Call this when the node has read its log. */
   started(): void {
-    this.#isNew = this.options.node.roles() === 0;
+    const roles = this.options.node.roles();
+    this.#isNew = roles === 0;
+    this.#isUnprepared = (roles & MemberRole.VOTER) === 0;
   }
 
   /** Call this when the node follows another leader, or leads. */
   leaderChanged(): void {
-    const { memory, node } = this.options;
-    if (!this.isDoubtful || node.status.leader === 0) return;
+    const { activation, memory, node } = this.options;
+    if (node.status.leader === 0) return;
+    if (this.#isUnprepared) memory.keep(true);
+    this.#isUnprepared = false;
+    void activation.settle();
     void this.#catchUp();
-    // Otherwise a witness that nobody has asked would not remember the users once the others are down.
+    // Otherwise a witness that nobody has asked would not know that there are no users once the others are down.
     if (isWitness(node) && !memory.hasUsers) void this.#ask([], {});
   }
 
   /** Call this when the auth store has changed. */
   changed(): void {
-    const { memory, authStore } = this.options;
-    // Entries from before a restart are applied again: their lack of users is no news.
-    if (authStore().isEnabled || !this.isDoubtful) memory.keep(authStore().isEnabled);
+    const { activation, authStore, memory } = this.options;
+    if (authStore().isEnabled) memory.keep(true);
+    else void activation.settle();
   }
 
   /** Call this when the node was removed from the cluster: it hears of no further changes. */
@@ -130,7 +134,7 @@ export class RemoteAuthorizer {
     );
   }
 
-  /** A voter from before this start has applied the users, unless it is a witness. A node with an empty log has nothing to show. */
+  /** A voter from before this start would have a record of users. A node with an empty log has nothing to show. */
   #assumesNoUsers(): boolean {
     const { memory, node, authStore } = this.options;
     if (memory.hasUsers || authStore().isEnabled) return false;
@@ -190,7 +194,7 @@ export class RemoteAuthorizer {
     // A caller with credentials is allowed with and without users.
     if (!this.isDoubtful || (!isRefused && (authorization !== undefined || certified !== undefined))) return;
     this.#wasToldOpen = !isRefused;
-    this.options.memory.keep(isRefused);
+    if (isRefused) this.options.memory.keep(true);
   }
 
   /** Rejects if the member cannot tell. */

@@ -1,12 +1,12 @@
 /**
- * The file `users` in a data directory, which exists while the cluster has users. A restarted node that finds it lets
+ * The file `users` in a data directory, which exists while the cluster may have users. A restarted node that finds it lets
  * nobody in before it knows the users again.
  */
 
 import { join } from "node:path";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import type { UsersMemory } from "../auth/remote-authorizer.js";
+import type { UsersMemory } from "../auth/auth-activation.js";
 import { readIfThere } from "./data-dir.js";
 
 const TEXT = "This cluster has users: until this node knows them again, it lets nobody in.\n";
@@ -35,6 +35,13 @@ export class UsersFile implements UsersMemory {
     this.#hasUsers = hasUsers;
     const write = () => (hasUsers ? this.#create() : this.fileSystem.remove(this.#file));
     this.#writing = this.#writing.then(write).catch(this.onError);
+  }
+
+  record(): Promise<void> {
+    this.#hasUsers = true;
+    const written = this.#writing.then(() => this.#create());
+    this.#writing = written.catch(this.onError);
+    return written;
   }
 
   /** Resolves when the last change has been written. */

@@ -6,9 +6,11 @@
 import { StoreError, type StoreErrorName } from "../../kv/errors.js";
 import { guarded, unguarded } from "../../kv/guard.js";
 import type { KvMachine, KvResult } from "../../kv/machine.js";
+import { enablesAuth } from "../../kv/request.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { encodeEnvelope } from "../../session/envelope.js";
 import { LogClock } from "../../session/log-clock.js";
+import type { AuthActivation } from "../auth/auth-activation.js";
 import { nodeCaller } from "../auth/tokens.js";
 import { ClusterError, type ClusterErrorCode, WRITE_HINT } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, question } from "../cluster/forwarder.js";
@@ -29,6 +31,7 @@ export interface NodeBackendOptions {
   readonly machine: KvMachine;
   readonly router: LeaderRouter;
   readonly runtime?: ServerRuntime | undefined;
+  readonly activation?: Pick<AuthActivation, "run"> | undefined;
   /** Whether this node was removed from the cluster. */
   readonly isRemoved: () => boolean;
   /** Why requests of a cluster version cannot be carried out; undefined if they can. */
@@ -110,9 +113,11 @@ export class NodeBackend implements StoreBackend {
 
   /** Puts a request, with its guard if it has one, into the log, on the leader. */
   take(request: Uint8Array): Promise<KvResult> {
-    const time = this.stamp();
+    const { activation, node } = this.#options;
     const { entry: command, revision } = unguarded(request);
-    return this.#options.node.propose(guarded(encodeEnvelope({ kind: "plain", time, command }), revision));
+    const propose = () =>
+      node.propose(guarded(encodeEnvelope({ kind: "plain", time: this.stamp(), command }), revision));
+    return activation !== undefined && enablesAuth(command) ? activation.run(propose) : propose();
   }
 
   async read(kind: "linearizable" | "lease", limits: CallLimits): Promise<void> {
@@ -183,6 +188,8 @@ function codeOf(code: ClusterErrorCode): StoreErrorName {
     case "not ready":
     case "transferring":
       return "ErrLeaderChanged";
+    case "no quorum":
+      return "ErrNotCapable";
     case "busy":
       return "ErrTooManyRequests";
     case "too large":

@@ -8,6 +8,7 @@ import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
+import { Flooder } from "./clients/flooder.js";
 import { Intruder } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
 import { PasswordGuesser } from "./clients/password-guesser.js";
@@ -140,6 +141,7 @@ export abstract class SimCluster {
       if (up === undefined || first?.up === undefined) return "a member is down, or nobody leads";
       if (up.status.applied !== first.up.status.lastIndex) return `node ${id} has not applied the whole log`;
       if (first.up.status.applied !== up.status.applied) return "the leader has not applied the whole log";
+      if (up.store.budget.waiting > 0) return `requests wait for memory at node ${id}`;
       if (isWitness(up.node)) continue;
       if (!up.store.isReady) return `node ${id} is not ready`;
       if (process?.machine?.space.clusterVersion !== CLUSTER_VERSION)
@@ -228,12 +230,26 @@ export abstract class SimCluster {
       ["enable", {}],
     ];
     for (const [path, body] of steps) {
+      if (path === "enable" && this.root.random.oneIn(2)) await this.#enableWithoutMember();
       await this.root.retry(async () => {
         const outcome = await this.root.request("POST", `/v3/auth/${path}`, { body: JSON.stringify(body) });
         if (outcome.kind !== "answer") return undefined;
         return outcome.response.status === 200 || outcome.response.body.includes("already exists") || undefined;
       });
     }
+  }
+
+  /** A member that is down could not learn of the users, and would let strangers in when it starts alone. */
+  async #enableWithoutMember(): Promise<void> {
+    await this.settled();
+    const { wanted } = this;
+    const absent = wanted[this.root.random.below(wanted.length)] as ServerHost;
+    absent.retire();
+    absent.end("kill");
+    const response = await this.root.etcd("auth/enable", {});
+    if (response !== undefined) this.world.violate("users", `users are turned on while node ${absent.id} is down`);
+    this.world.probe("users refused without a member");
+    absent.start();
   }
 
   #startClients(): void {
@@ -250,6 +266,7 @@ export abstract class SimCluster {
       ...some(plan.watchers, WatchClient),
       ...some(plan.lessees, LeaseClient),
       ...some(plan.lockers, LockClient),
+      ...(plan.clients > 0 ? [new Flooder(parts(plan.users ? APP : undefined), targets, plan.users)] : []),
       ...(plan.users
         ? [new Intruder(parts(undefined), targets, applied), new PasswordGuesser(parts(undefined), targets)]
         : []),

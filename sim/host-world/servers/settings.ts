@@ -37,6 +37,8 @@ export interface ServerWorldSettings extends WorldSettings {
 
 /** The servers' time limit for a request, in ms. */
 export const REQUEST_TIMEOUT_MS = 2000;
+/** The servers' total for the memory of clients. */
+export const CLIENT_BYTES = 8 << 20;
 /** How much faster or slower than time a machine's clock runs, at most. */
 export const MAX_DRIFT = 0.025;
 export const RAFT_PORT = 8201;

@@ -60,6 +60,11 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [
+      ["users refused without a member", "calls without a login limited", "large requests that waited for room"],
+      "kill",
+      { users: true },
+    ],
+    [
       ["pods scaled down", "bootstraps refused", "bootstraps refused for claims", "clusters founded by mistake"],
       "membership:10,kill",
       { deployment: "pods" },

@@ -16,6 +16,9 @@ import { Code, RpcError } from "../../net/grpc/status.js";
 import { destroySoon } from "../../net/http2/destroy.js";
 import { type DraftOf, decode, type Fields } from "../../net/protobuf/codec.js";
 
+/** Requests that wait for the server count, too. Above its default of 10, Node resets the calls whose responses arrive. */
+const MAX_SESSION_MB = 4096;
+
 type RequestOf<Type extends DescMethod> = DraftOf<Type["input"]>;
 type ResponseOf<Type extends DescMethod> = MessageShape<Type["output"]>;
 
@@ -45,7 +48,7 @@ export class GrpcClient {
    */
   constructor(url: string, tls: SecureClientSessionOptions = {}, headers: Readonly<Record<string, string>> = {}) {
     this.#headers = headers;
-    this.#session = connect(url, tls);
+    this.#session = connect(url, { maxSessionMemory: MAX_SESSION_MB, ...tls });
     // Calls in flight get the error, and so do later ones.
     this.#session.on("error", (error) => {
       this.#loss = error.message;

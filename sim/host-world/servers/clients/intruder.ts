@@ -10,6 +10,13 @@ const AGREED: readonly [string, string, string?][] = [
   ["PUT", "/v1/kv/intruded", "intruder"],
   ["POST", "/v3/kv/range", JSON.stringify({ key: base64("k0") })],
   ["GET", "/v1/backup"],
+  ["POST", "/v3/maintenance/snapshot", "{}"],
+  [
+    "POST",
+    "/v3/cluster/member/add",
+    JSON.stringify({ peerURLs: ["http://intruder:1", "http://intruder:2"], isLearner: true }),
+  ],
+  ["POST", "/v1/transfer", "{}"],
 ];
 /** Requests that a member answers alone. */
 const LOCAL: readonly [string, string, string?][] = [
@@ -39,11 +46,14 @@ export class Intruder extends Workload {
     const isLocal = this.random.oneIn(2);
     const requests = isLocal ? LOCAL : AGREED;
     const [method, target, body = ""] = requests[this.random.below(requests.length)] as (typeof requests)[number];
-    // A member that lags may not have heard of the users.
+    // A new leader may not have applied the users yet, and a node with an empty log has nothing to show.
     const { applied, lastIndex } = endpoint.server.status;
     const isUpToDate = lastIndex > 0 && applied >= this.enabledAt;
-    const mustKnow = !isLocal || this.#informed.has(endpoint) || isUpToDate;
+    const wasInformed = this.#informed.has(endpoint);
+    const wasReady = endpoint.server.store.isReady;
     const outcome = await this.api.request(method, target, { host, body });
+    const isRestarted = lastIndex > 0 && !wasReady && !endpoint.server.store.isReady;
+    const mustKnow = !isLocal || wasInformed || isUpToDate || isRestarted;
     if (outcome.kind !== "answer") return;
     const { status } = outcome.response;
     if (status === 401) {

@@ -1,15 +1,16 @@
 /** Nodes that do not know the users of their cluster let nobody in who is not one of them. */
 
 import { existsSync } from "node:fs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { EMPTY_AUTH_STORE } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
+import type { Server } from "../../../../host/server/server.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { Nodes, places } from "../service/nodes.js";
+import { type NodePlace, Nodes, places } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";
 
 async function ask(port: number, method: string, path: string, headers: Readonly<Record<string, string>> = {}) {
@@ -18,8 +19,8 @@ async function ask(port: number, method: string, path: string, headers: Readonly
 }
 
 /** Gives a cluster the users root and ann. */
-async function addUsers(nodes: Nodes): Promise<void> {
-  const { users } = [...nodes.running.values()][0]?.store ?? { users: undefined };
+async function addUsers(nodes: Nodes, id = [...nodes.running.keys()][0] ?? 0): Promise<void> {
+  const { users } = nodes.running.get(id)?.store ?? { users: undefined };
   await eventually("the members to agree", async () => {
     try {
       await users?.change({ kind: "addUser", user: "root", password: ROOT_PASSWORD });
@@ -90,7 +91,7 @@ test("a node that starts again without the others shows strangers nothing of an 
   expect(await ask(port, "GET", path)).toMatchObject({ status: 200, text: "secret" });
 });
 
-test("a node that starts alone trusts neither the rules of its snapshot, nor their absence", async () => {
+test("users are turned on only with all members, and a node that starts alone does not trust its snapshot", async () => {
   const members = await places(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
@@ -109,16 +110,55 @@ test("a node that starts alone trusts neither the rules of its snapshot, nor the
   await Promise.all(
     [...nodes.running.values()].map((node) => eventually("the version", () => node.identity || undefined)),
   );
-  await missing(() => addUsers(nodes));
+  await missing(() => expect(addUsers(nodes)).rejects.toThrow(/node 1 cannot record that there are users.*start it/));
   expect(await ask(port, "GET", path)).toMatchObject({ status: 503 });
   expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 200 });
 
   for (const id of [2, 3]) await nodes.start(id);
-  await nodes.leader();
+  await eventually("users", () =>
+    nodes.running
+      .get(2)
+      ?.store.users.change({ kind: "enable" })
+      .catch(() => undefined),
+  );
   const remove = () =>
     nodes.running.get(2)?.store.users.change({ kind: "deleteUser", user: "ann" }, { caller: AS_ROOT });
   await missing(() => eventually("a leader", () => remove()?.catch(() => undefined)));
   expect(await ask(port, "GET", "/v1/status", basic("ann"))).toMatchObject({ status: 503 });
+});
+
+test("a member that never applies the entry which turns users on refuses strangers, also after a restart", async () => {
+  const members = await places(3);
+  const nodes = new Nodes(members);
+  for (const { id } of members) await nodes.start(id);
+  const leader = await nodes.leader();
+  const { node } = nodes.running.get(leader) as Server;
+  const { http: port, id } = members.find((member) => member.id !== leader) as NodePlace;
+  const propose = node.propose.bind(node);
+  vi.spyOn(node, "propose").mockImplementation(async (...args) => {
+    if (existsSync(`${nodes.directory}/${id}/users`) && nodes.running.has(id)) await nodes.stop(id);
+    return propose(...args);
+  });
+  await addUsers(nodes, leader);
+  await nodes.stopAll();
+  await nodes.start(id);
+  expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 503 });
+});
+
+test("after a refused attempt to turn users on, a member shows its status again when it is alone", async () => {
+  const members = await places(3);
+  const nodes = new Nodes(members);
+  for (const { id } of members) await nodes.start(id);
+  await eventually("the version", () => nodes.running.get(3)?.identity || undefined);
+  await nodes.stop(3);
+  await expect(addUsers(nodes)).rejects.toMatchObject({ code: "ErrNotCapable" });
+  await eventually(
+    "the records to go",
+    () => ![1, 2].some((id) => existsSync(`${nodes.directory}/${id}/users`)) || undefined,
+  );
+  await nodes.stopAll();
+  await nodes.start(1);
+  expect(await ask(members[0]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 200 });
 });
 
 test("a learner that has not caught up lets the leader decide, and decides itself from then on", async () => {
@@ -139,6 +179,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   const unknown = new RemoteAuthorizer({
     node: {
       status: { id: 2, leader: 1 } as NodeStatus,
+      isLeader: false,
       roles: () => roles,
       configuration: () => ({ index: 1, committed: true, joint: false, pending: false, members }) as never,
     },
@@ -157,6 +198,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       },
     },
     memory,
+    activation: { settle: async () => memory.keep(false) },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: () => caughtUp,
   });
@@ -189,11 +231,13 @@ test.each([
   const witness = new RemoteAuthorizer({
     node: {
       status: { id: 2, leader: 0, lastIndex: 7 } as NodeStatus,
+      isLeader: false,
       roles: () => roles,
       configuration: () => ({ index: 7, committed: true, joint: false, pending: false, members }) as never,
     },
     forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
     memory: { hasUsers: false, keep: () => undefined },
+    activation: { settle: async () => undefined },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: async () => undefined,
   });

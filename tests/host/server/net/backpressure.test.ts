@@ -1,21 +1,51 @@
-/** Backpressure: the limits on slow readers. */
+/** Backpressure: the memory of bodies and responses, and the limits on slow clients. */
 
 import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { Outbox, SLOW_READER_MS, STALLED_READER_MS, sendPieces } from "../../../../host/server/net/backpressure.js";
+import {
+  Inbox,
+  MAX_WAIT_MS,
+  Outbox,
+  SLOW_CLIENT_MS,
+  STALLED_READER_MS,
+  sendPieces,
+} from "../../../../host/server/net/backpressure.js";
 import { requestInProcess } from "../../../../host/server/net/http/in-process.js";
 import type { RequestHandler } from "../../../../host/server/net/http/message.js";
 
 const MIB = 1 << 20;
 
-function stalled(budget: MemoryBudget, bytes: number) {
-  const sink = new PassThrough();
-  const outbox = new Outbox(sink, { budget, runtime: SYSTEM_RUNTIME }, () => sink.destroy());
-  outbox.write(Buffer.alloc(bytes));
-  return { outbox, sink };
+/** A response whose client reads nothing until the test resumes it. */
+class Response extends Outbox {
+  constructor(
+    budget: MemoryBudget,
+    readonly client = new PassThrough(),
+  ) {
+    super(client, { budget, runtime: SYSTEM_RUNTIME });
+  }
+
+  get closed(): boolean {
+    return this.client.destroyed;
+  }
+
+  destroy(): void {
+    this.client.destroy();
+  }
+}
+
+function stalled(budget: MemoryBudget, bytes: number): Response {
+  const response = new Response(budget);
+  response.write(Buffer.alloc(bytes));
+  return response;
+}
+
+/** Lets time pass, and streams close. */
+async function pass(ms: number): Promise<void> {
+  await vi.advanceTimersByTimeAsync(ms);
+  await new Promise(setImmediate);
 }
 
 function stopTime(): void {
@@ -23,24 +53,72 @@ function stopTime(): void {
   onTestFinished(() => void vi.useRealTimers());
 }
 
-test("slow readers are charged, and those that do not fit are disconnected", async () => {
-  stopTime();
+test("a response is charged from its first byte until it is read, and is broken off if it does not fit", async () => {
   const budget = new MemoryBudget(4 * MIB);
   const readers = [1, 2, 3, 4].map(() => stalled(budget, MIB));
-  expect(budget.held).toBe(0);
-  vi.advanceTimersByTime(SLOW_READER_MS);
-  expect([budget.held, ...readers.map(({ sink }) => sink.destroyed)]).toEqual([3 * MIB, false, false, false, true]);
-  readers[0]?.sink.resume();
-  await readers[0]?.outbox.drained();
-  expect(budget.held).toBe(2 * MIB);
+  expect([budget.held, ...readers.map(({ closed }) => closed)]).toEqual([3 * MIB, false, false, false, true]);
+  readers[0]?.client.resume();
+  await vi.waitFor(() => expect(budget.held).toBe(2 * MIB));
+  for (const reader of readers) reader.destroy();
 });
 
-test("a stalled reader loses its response and its reservation, unless it holds little", () => {
+test("a stalled reader loses its response and its reservation, unless it holds little", async () => {
   stopTime();
   const budget = new MemoryBudget();
-  const readers = [stalled(budget, MIB), stalled(budget, 32 << 10)];
-  vi.advanceTimersByTime(SLOW_READER_MS + STALLED_READER_MS);
-  expect([budget.held, ...readers.map(({ sink }) => sink.destroyed)]).toEqual([0, true, false]);
+  const readers = [stalled(budget, MIB), stalled(budget, 64 << 10)];
+  await pass(SLOW_CLIENT_MS + STALLED_READER_MS);
+  expect([budget.held, ...readers.map(({ closed }) => closed)]).toEqual([64 << 10, true, false]);
+});
+
+test("large responses take turns, and stalled readers hold up the others for a moment, until they fill their share", async () => {
+  stopTime();
+  const budget = new MemoryBudget(8 * MIB);
+  const begun: Response[] = [];
+  for (let count = 0; count < 12; count++) {
+    const response = new Response(budget);
+    void Promise.resolve(response.retain(MIB)).then(() => {
+      begun.push(response);
+      response.write(Buffer.alloc(MIB));
+    });
+  }
+  await pass(0);
+  expect([begun.length, budget.held]).toEqual([2, 2 * MIB]);
+  expect(new Response(budget).retain(32 << 10), "a small one does not queue").toBeUndefined();
+  for (let second = 0; second < 10; second++) {
+    await pass(SLOW_CLIENT_MS);
+    expect(budget.held).toBeLessThanOrEqual(7 * MIB);
+  }
+  expect([begun.length, begun.filter(({ closed }) => !closed).length]).toEqual([12, 5]);
+});
+
+test("a body gets room for its rest only after a part has arrived, and loses that if it stalls", async () => {
+  stopTime();
+  const budget = new MemoryBudget(8 * MIB);
+  const inbox = () => new Inbox({ budget, runtime: SYSTEM_RUNTIME });
+  const [announced, slow, next] = [inbox(), inbox(), inbox()];
+  expect([announced.grow(100, 2 * MIB), budget.held]).toEqual([true, 100]);
+  announced.release();
+  expect([slow.grow(20_000, 2 * MIB), budget.held]).toEqual([true, 2 * MIB]);
+  const room = next.grow(20_000, 2 * MIB);
+  await pass(SLOW_CLIENT_MS - 1);
+  expect(budget.waiting).toBe(1);
+  await pass(1);
+  expect([await room, budget.held]).toEqual([true, 2 * MIB + 20_000]);
+  for (const one of [slow, next]) one.release();
+  expect(budget.held).toBe(0);
+});
+
+test("a wait for room ends with its client, or after a time limit", async () => {
+  stopTime();
+  const budget = new MemoryBudget(8 * MIB);
+  await budget.transfer().acquire(2 * MIB);
+  const gone = new Response(budget);
+  const waits = [gone.retain(MIB), new Inbox({ budget, runtime: SYSTEM_RUNTIME }).grow(20_000, MIB)];
+  gone.destroy();
+  await waits[0];
+  expect(budget.waiting).toBe(1);
+  await pass(MAX_WAIT_MS);
+  expect([await waits[1], budget.waiting]).toEqual([false, 0]);
 });
 
 test("a response whose next piece fails is broken off", async () => {

@@ -33,6 +33,7 @@ export interface NodesOptions {
   readonly witnesses?: readonly number[];
   /** In ms. */
   readonly requestTimeout?: number;
+  readonly clientBytes?: number;
 }
 
 export class Nodes extends InProcessCluster<Server> {
@@ -88,6 +89,7 @@ export class Nodes extends InProcessCluster<Server> {
       quiesceRounds: 0,
       historyBytes: 1 << 20,
       quotaBytes: 1 << 30,
+      clientBytes: this.options.clientBytes,
     });
     if (node.credentials !== undefined) identifyAs(node.credentials);
     await node.start();

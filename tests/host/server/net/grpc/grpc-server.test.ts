@@ -174,7 +174,10 @@ test("requests that have not arrived completely share a budget, which short ones
   const { open } = await serve(200_000, budget);
   const long = frameOf(RangeRequestSchema, { key: Buffer.alloc(140_000) });
   const [first, second, third] = [open({ ":path": ECHO }), open(), open()];
-  for (const stream of [first, second]) await send(stream, long.subarray(0, -10));
+  for (const [before, stream] of [first, second].entries()) {
+    await send(stream, long.subarray(0, -10));
+    await expect.poll(() => budget.held, { timeout: 60_000 }).toBe((before + 1) * (long.length - 10));
+  }
   third.write(long.subarray(0, -10));
   expect(await statusOf(third)).toBe(Code.RESOURCE_EXHAUSTED);
   const rest = budget.limit - budget.held;

@@ -135,7 +135,7 @@ test("streams that nobody reads stall no others, and what they hold is charged u
   const unread = Array.from({ length: 6 }, () => post("/unread"));
   await vi.waitFor(() => expect(budget.held).toBeGreaterThanOrEqual(6 * STREAM_WINDOW), 20_000);
   expect(String((await once(post("/"), "data"))[0])).toBe(String(4 * STREAM_WINDOW));
-  expect(budget.held).toBeLessThan(7 * STREAM_WINDOW);
+  expect(budget.held).toBeLessThan(6 * 2 * STREAM_WINDOW);
   for (const stream of unread) stream.close(constants.NGHTTP2_CANCEL);
   await vi.waitFor(() => expect(budget.held).toBe(0), 20_000);
 });

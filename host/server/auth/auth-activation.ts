@@ -1,0 +1,158 @@
+/**
+ * The activation of users. A node that restarts alone cannot ask whether its cluster has users, so it must have recorded that before.
+ * The leader therefore proposes to turn users on only once every member has durably recorded that there may be some.
+ *
+ * A node deletes its record only on the leader's word that there are no users, and that no activation is in flight. An activation is
+ * bound to its leader's term, so none that is older than this word can still take effect.
+ */
+
+import type { AuthStore } from "../../kv/auth/auth-store.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import { ClusterError } from "../cluster/cluster-error.js";
+import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
+import { httpAddressOf } from "../cluster/served-node.js";
+import type { MemberResponse } from "../environment/member-client.js";
+import { ACCESS_PATH, USERS_PATH } from "../net/http/forwarded-paths.js";
+import { unavailable } from "../net/http/http-error.js";
+import { jsonResponse } from "../net/http/response.js";
+import type { Route } from "../net/http/route.js";
+
+/** The fact that a node keeps across restarts. */
+export interface UsersMemory {
+  /** Whether the cluster may have users. */
+  readonly hasUsers: boolean;
+  keep(hasUsers: boolean): void;
+  /** Keeps that there may be users, and resolves when that survives a power failure. */
+  record(): Promise<void>;
+}
+
+export interface AuthActivationOptions {
+  readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "read" | "status">;
+  readonly forwarder: Pick<Forwarder, "send">;
+  readonly memory: UsersMemory;
+  /** This node's auth store. */
+  readonly authStore: () => AuthStore;
+}
+
+/** The time limit for a member's response, in ms. It may have to write to its disk. */
+const RESPONSE_MS = 1500;
+/** The response of a release without {@link USERS_PATH}. */
+const NOT_FOUND = 404;
+
+export class AuthActivation {
+  /** For the other members. */
+  readonly route: Route = {
+    name: "users-record",
+    path: USERS_PATH,
+    // Where there are users, a record changes nothing. Where there are none, everybody may do everything.
+    access: "everybody",
+    methods: {
+      GET: async () => jsonResponse(200, { open: await this.#isOpen() }),
+      POST: async () => {
+        if (!(await this.#record())) throw unavailable("not ready", "this node cannot write to its data directory");
+        return jsonResponse(200, { id: this.options.node.status.id });
+      },
+    },
+  };
+  /** The activations that this node is carrying out. */
+  #inFlight = 0;
+  /** The end of the log after the last one. An entry with an unknown outcome lies before it. */
+  #proposed = { term: 0, index: 0 };
+  /** How often this node was told to record. A leader's word from before the last time is void. */
+  #records = 0;
+  #isSettling = false;
+
+  constructor(private readonly options: AuthActivationOptions) {}
+
+  /**
+   * Proposes the entry that turns users on, once every member has recorded it. Call it on the leader.
+   * @throws {ClusterError} if a member has not
+   */
+  async run<Result>(propose: () => Promise<Result>): Promise<Result> {
+    const { authStore, node } = this.options;
+    const { term } = node.status;
+    this.#inFlight++;
+    try {
+      const ids = node.configuration().members.map(({ id }) => id);
+      const recorded = await Promise.all(ids.map((id) => this.#recordAt(id)));
+      const missing = ids.filter((_, at) => !recorded[at]);
+      if (node.status.term !== term) throw new ClusterError("not ready", "the leader has changed");
+      // The members of a cluster that has users have recorded them before.
+      if (missing.length > 0 && !authStore().isEnabled) {
+        const problem = `node ${missing.join(", ")} cannot record that there are users, and would let strangers in when it is alone`;
+        throw new ClusterError("no quorum", `${problem}: start it, or remove it from the cluster`);
+      }
+      return await propose();
+    } finally {
+      this.#inFlight--;
+      this.#proposed = { term: node.status.term, index: node.status.lastIndex };
+    }
+  }
+
+  /** Deletes this node's record if the leader says that there are no users. Never rejects. */
+  async settle(): Promise<void> {
+    const { authStore, memory, node } = this.options;
+    if (this.#isSettling || !memory.hasUsers || authStore().isEnabled || node.status.leader === 0) return;
+    const records = this.#records;
+    this.#isSettling = true;
+    const isOpen = await (node.isLeader ? this.#isOpen() : this.#askLeader());
+    this.#isSettling = false;
+    if (isOpen && records === this.#records && !authStore().isEnabled) memory.keep(false);
+  }
+
+  /** Whether this node leads a cluster that has no users, and is not getting any. */
+  async #isOpen(): Promise<boolean> {
+    const { authStore, node } = this.options;
+    if (!node.isLeader || authStore().isEnabled) return false;
+    const { term } = node.status;
+    try {
+      await node.read("index");
+    } catch {
+      return false;
+    }
+    const isUndecided = this.#proposed.term === term && node.status.applied < this.#proposed.index;
+    return node.status.term === term && this.#inFlight === 0 && !isUndecided && !authStore().isEnabled;
+  }
+
+  async #askLeader(): Promise<boolean> {
+    const { leader } = this.options.node.status;
+    // Without an HTTP address for each member, a cluster cannot get users.
+    if (httpAddressOf(this.options.node, leader) === undefined)
+      return this.options.node.configuration().members.some(({ id }) => id === leader);
+    const response = await this.#send(leader, question(USERS_PATH));
+    if (response?.status !== NOT_FOUND) return fieldOf(response, "open") === true;
+    // A leader of an older release prepares nobody. The first release has no users at all.
+    const status = (await this.#send(leader, question(ACCESS_PATH)))?.status;
+    return status === 200 || status === NOT_FOUND;
+  }
+
+  /** @returns whether the member has recorded it, or runs an older release, which cannot */
+  async #recordAt(id: number): Promise<boolean> {
+    if (id === this.options.node.status.id) return await this.#record();
+    const response = await this.#send(id, { ...question(USERS_PATH), method: "POST" });
+    return response?.status === NOT_FOUND || fieldOf(response, "id") === id;
+  }
+
+  #record(): Promise<boolean> {
+    this.#records++;
+    return this.options.memory.record().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  async #send(id: number, request: ForwardedRequest): Promise<MemberResponse | undefined> {
+    const address = httpAddressOf(this.options.node, id);
+    const outcome = address && (await this.options.forwarder.send(address, request, RESPONSE_MS));
+    return outcome?.kind === "answer" ? outcome.response : undefined;
+  }
+}
+
+/** A field of a successful response; undefined for any other. */
+function fieldOf(response: MemberResponse | undefined, name: string): unknown {
+  try {
+    return response?.status === 200 ? JSON.parse(response.body.toString())[name] : undefined;
+  } catch {
+    return undefined;
+  }
+}

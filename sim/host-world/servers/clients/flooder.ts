@@ -1,0 +1,66 @@
+/** A client that asks one member for more memory than it has for clients: with large requests at once, or with many open calls. */
+
+import { MAX_UNCHECKED_CALLS } from "../../../../host/server/api/etcd/services/memory-guard.js";
+import { ApiClient, base64 } from "../api-client.js";
+import type { Addressee, Endpoint } from "../context.js";
+import { CLIENT_BYTES } from "../settings.js";
+import { Workload, type WorkloadParts } from "./workload.js";
+
+/** A read that white space makes long. */
+const LARGE_READ = JSON.stringify({ key: base64("k0") }).padEnd(CLIENT_BYTES / 14);
+/** Together they are longer than the total. */
+const LARGE_READS = 16;
+const WATCH = JSON.stringify({ create_request: { key: base64("k0") } });
+/** A flood costs as much time as many other requests, so it is rare. */
+const FLOODS_ONE_IN = 40;
+
+export class Flooder extends Workload {
+  /** @param hasUsers then it also opens calls without a login */
+  constructor(
+    parts: WorkloadParts,
+    private readonly members: () => readonly Addressee[],
+    private readonly hasUsers: boolean,
+  ) {
+    super(parts);
+  }
+
+  protected async operate(): Promise<void> {
+    const members = this.members();
+    const host = members[this.random.below(Math.max(1, members.length))];
+    const endpoint = host?.endpoint;
+    if (host === undefined || endpoint === undefined || !this.random.oneIn(FLOODS_ONE_IN)) return;
+    if (this.hasUsers && this.random.oneIn(3)) await this.#openCalls(host);
+    else await this.#sendLargeReads(host, endpoint);
+  }
+
+  async #sendLargeReads(host: Addressee, { server }: Endpoint): Promise<void> {
+    const read = async () => {
+      const headers = { "content-length": LARGE_READ.length };
+      const outcome = await this.api.request("POST", "/v3/kv/range", { host, headers, body: LARGE_READ });
+      // A paused server gets the requests of several floods at once.
+      const isRefused = outcome.kind === "answer" && outcome.response.body.includes("as much as is allowed");
+      if (isRefused && !this.world.settings.faults.has("pause"))
+        this.world.violate("memory", `node ${host.id} refuses a large request that could wait`);
+      if (server.store.budget.waiting > 0) this.world.probe("large requests that waited for room");
+    };
+    await Promise.all(Array.from({ length: LARGE_READS }, read));
+  }
+
+  /** Watches without a login, which stay open until the client gives up. Only so many may be served unchecked. */
+  async #openCalls(host: Addressee): Promise<void> {
+    const stranger = new ApiClient(this.world, this.members, undefined);
+    const staysOpen = async () => {
+      let isServed = false;
+      const onChunk = (chunk: Uint8Array) => {
+        isServed ||= Buffer.from(chunk).includes('"canceled":true');
+      };
+      const outcome = await stranger.request("POST", "/v3/watch", { host, body: WATCH, onChunk });
+      return isServed && outcome.kind === "unknown" && outcome.reason.startsWith("no answer");
+    };
+    const calls = await Promise.all(Array.from({ length: MAX_UNCHECKED_CALLS + 8 }, staysOpen));
+    const open = calls.filter(Boolean).length;
+    if (open > MAX_UNCHECKED_CALLS)
+      this.world.violate("users", `node ${host.id} keeps ${open} calls without a login open`);
+    if (open > 0) this.world.probe("calls without a login limited");
+  }
+}
