@@ -14,8 +14,9 @@ const ERASE = ["\b", "\u007f"];
 export async function askPassword(prompt: string, hint: string): Promise<string> {
   const { stdin } = process;
   if (!stdin.isTTY) throw new UsageError(`there is no terminal to ask for the password: ${hint}`);
-  process.stderr.write(prompt);
+  // The echo goes off first: a program answers the prompt at once.
   stdin.setRawMode(true);
+  process.stderr.write(prompt);
   stdin.setEncoding("utf8");
   try {
     const typed = await readLine(stdin);
