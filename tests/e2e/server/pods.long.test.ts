@@ -1,6 +1,6 @@
 /** `metalraft pod`: the members of a cluster follow the pods of a StatefulSet. The test plays Kubernetes. */
 
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { eventually, runCli } from "../../support/processes/harness.js";
@@ -55,15 +55,14 @@ test("pods with data start without Kubernetes, and one without answers its probe
   await pods.put(1, "written", "without Kubernetes");
 });
 
-test("a pod that nobody has added yet ends at once", async () => {
+test("a pod that nobody has added yet ends without trying to leave", async () => {
   const pods = await PodCluster.create();
   pods.start(1, "--replicas", "2");
   await eventually("the node to wait", async () => (await pods.ask(1, "/readyz")).includes("no leader") || undefined);
   // By then it has asked in vain.
   await new Promise((resolve) => setTimeout(resolve, 2000));
-  const asked = performance.now();
   await pods.end(1);
-  expect(performance.now() - asked).toBeLessThan(5000);
+  expect(readFileSync(pods.logFile(1), "utf8")).not.toMatch(/leaving the cluster|could not leave/);
 });
 
 test("a new cluster begins with the state of a backup", async () => {
