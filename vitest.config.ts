@@ -35,6 +35,7 @@ const exclude = [
   ...configDefaults.exclude,
   "tests/sim/explorer/browser/**",
   "tests/e2e/etcd/**",
+  "tests/e2e/guide/**",
   "tests/e2e/kubernetes/**",
   "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
@@ -43,7 +44,8 @@ const common = {
   pool: "forks" as const,
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
-  setupFiles: ["tests/support/held-output.ts"],
+  setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts"],
+  expect: { poll: { timeout: TIMEOUT / 3 } },
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },
 };

@@ -4,6 +4,7 @@ import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { snippet } from "../e2e/guide/snippets.js";
 import { compiled, makeProject, ROOT } from "../support/processes/example.js";
 import { ExampleCluster } from "../support/processes/example-cluster.js";
 import { freePort } from "../support/processes/ports.js";
@@ -34,6 +35,24 @@ it("the job queue passes its simulation", async () => {
   }
   const report = await run(directory, process.execPath, ["--test", "--test-reporter=tap", "machine.test.mjs"]);
   expect(report).toMatch(/^# pass 1$/m);
+});
+
+it.each([
+  { program: process.execPath, driver: "better-sqlite3", imported: "Database" },
+  { program: RUNTIMES["Node 24"], driver: "node:sqlite", imported: "{ DatabaseSync as Database }" },
+  { program: RUNTIMES.Bun, driver: "bun:sqlite", imported: "{ Database }" },
+])("$driver: the guide's machine keeps its rows over a restart", async ({ driver, imported, program }) => {
+  const directory = makeProject(installed("better-sqlite3"));
+  const source = `
+    import ${imported} from "${driver}";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    ${snippet("embedding", "sqliteStore")}
+    const replica = await startReplica(jobs, { data: "data" });
+    await replica.commands.push("a job");
+    await replica.stop();
+    console.log(new Database("data/machine/state.db").prepare("SELECT * FROM jobs").all().length);`;
+  writeFileSync(join(directory, "jobs.mjs"), source);
+  for (const rows of ["1", "2"]) expect(await run(directory, program, ["jobs.mjs"])).toBe(rows);
 });
 
 it.each([

@@ -128,14 +128,22 @@ async function kubernetesIsMissing() {
   return together([await missingOf([promtool]), await missingOfConda("kubernetes", programs, packages)]);
 }
 
+/** etcd, its client and openssl, from Debian. */
+async function etcdTools() {
+  const { responds } = await import("../packages.mjs");
+  return [
+    { name: "etcd", isThere: () => responds("etcd"), packages: ["etcd-server"] },
+    { name: "etcdctl", isThere: () => responds("etcdctl", "version"), packages: ["etcd-client"] },
+    { name: "openssl", isThere: () => responds("openssl", "version"), packages: ["openssl"] },
+  ];
+}
+
 async function etcdClientsAreMissing() {
   const { responds, missingOf } = await import("../packages.mjs");
   const { missingOfConda } = await import("../conda.mjs");
   const { POSTGRES } = await import("../postgres.mjs");
   const debian = await missingOf([
-    { name: "etcd", isThere: () => responds("etcd"), packages: ["etcd-server"] },
-    { name: "etcdctl", isThere: () => responds("etcdctl", "version"), packages: ["etcd-client"] },
-    { name: "openssl", isThere: () => responds("openssl", "version"), packages: ["openssl"] },
+    ...(await etcdTools()),
     { name: "patroni", isThere: () => responds("patroni"), packages: ["patroni"] },
     POSTGRES,
   ]);
@@ -163,6 +171,31 @@ async function compileFirmware() {
   const { buildFirmware } = await import("../firmware.mjs");
   const outcomes = await buildFirmware();
   return sum(outcomes.map(({ name, ok, output }) => verdict(ok, `${name}:\n${output}`)));
+}
+
+/** The firmware that stands for the guide's boards. */
+async function guideImages() {
+  const { IMAGES } = await import("../firmware.mjs");
+  return IMAGES.filter(({ name }) => name === "posix-fast");
+}
+
+async function guideToolsAreMissing() {
+  const { responds, missingOf } = await import("../packages.mjs");
+  const { missing } = await import("../firmware.mjs");
+  const debian = await missingOf([
+    ...(await etcdTools()),
+    { name: "curl", isThere: () => responds("curl"), packages: ["curl"] },
+    { name: "script", isThere: () => responds("script"), packages: ["bsdutils"] },
+  ]);
+  return together([debian, await missing(await guideImages())]);
+}
+
+/** @returns {Promise<Tally>} */
+async function runGuide(/** @type {Extent} */ extent) {
+  const { buildFirmware } = await import("../firmware.mjs");
+  const failed = (await buildFirmware(await guideImages())).find(({ ok }) => !ok);
+  if (failed !== undefined) return verdict(false, failed.output);
+  return runVitest(extent, "--config", "tests/e2e/guide/vitest.config.ts");
 }
 
 /** @returns {Promise<Tally>} */
@@ -246,6 +279,15 @@ export const PARTS = [
     isLong: true,
     missing: etcdClientsAreMissing,
     run: runEtcdClients,
+  },
+  {
+    name: "guide",
+    title: "the guide's commands and programs, from its pages",
+    cores: 2,
+    after: ["firmware"],
+    isLong: true,
+    missing: guideToolsAreMissing,
+    run: runGuide,
   },
   {
     name: "runtimes",

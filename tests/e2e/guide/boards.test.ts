@@ -1,0 +1,129 @@
+/** The guide's commands and programs for boards. The boards are the firmware as processes. */
+
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { Board, type BoardOptions } from "../../support/processes/board.js";
+import { ROOT } from "../../support/processes/example.js";
+import { eventually } from "../../support/processes/harness.js";
+import { Reader } from "./reader.js";
+import { commands, snippet } from "./snippets.js";
+
+const THREE_BOARDS = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
+
+/** Starts the board at 192.168.1.2N. Without members, it waits to be added. */
+async function startBoard(reader: Reader, id: number, options: Partial<BoardOptions> = {}): Promise<Board> {
+  const { cluster = 1n, flags = [], members } = options;
+  const board = new Board({
+    id,
+    cluster,
+    port: await reader.port(`192.168.1.2${id}:7400`),
+    flash: join(reader.directory, `${id}.flash`),
+    flags: ["--election-timeout", "3000", ...flags],
+    ...(members === undefined ? {} : { members: await reader.localized(members) }),
+  });
+  await board.start();
+  return board;
+}
+
+async function startBoards(
+  reader: Reader,
+  ids: readonly number[],
+  members: string,
+  ...flags: string[]
+): Promise<Board[]> {
+  const boards: Board[] = [];
+  for (const id of ids) boards.push(await startBoard(reader, id, { members, flags }));
+  return boards;
+}
+
+/** Types a line on each board's console, until the leader takes it. */
+async function onLeader(reader: Reader, boards: readonly Board[], line: string): Promise<void> {
+  const local = await reader.localized(line);
+  const isTaken = async () => {
+    for (const board of boards) if ((await board.ask(local)).startsWith("ok")) return true;
+    return undefined;
+  };
+  await eventually(line, isTaken, { pause: 200 });
+}
+
+/** Waits until a server takes requests. */
+async function ready(reader: Reader, address: string): Promise<void> {
+  const url = await reader.localized(`http://${address}/readyz`);
+  await eventually(url, async () => (await fetch(url)).ok || undefined);
+}
+
+test("a window into a cluster of boards, and its administration", async () => {
+  const reader = new Reader();
+  const boards = await startBoards(reader, [1, 2, 3], THREE_BOARDS);
+  await onLeader(reader, boards, "put greeting hello");
+  await reader.type(...commands("firmware", "--listen 192.168.1.10:7400"));
+  await onLeader(reader, boards, /metalraft>(.*)/.exec(snippet("firmware", "metalraft>learner"))?.[1] ?? "");
+  await ready(reader, "192.168.1.10:8080");
+  await reader.type(...commands("firmware", "good morning"));
+  await startBoard(reader, 5);
+  await reader.type(...commands("firmware", "metalraft promote 4"));
+  expect(await reader.type("metalraft status --node 192.168.1.10:8080")).toContain("node 4 leads");
+});
+
+test("both kinds from the start, and a server that continues without its boards", async () => {
+  const reader = new Reader();
+  const members = "1=192.168.1.10:7400,http=192.168.1.10:8080,2=192.168.1.22:7400,3=192.168.1.23:7400";
+  const boards = await startBoards(reader, [2, 3], members);
+  await reader.type(...commands("firmware", "--member 1="));
+  await reader.type("metalraft put large value --node 192.168.1.10:8080");
+  await eventually("the server's copy", async () => {
+    const copy = await fetch(await reader.localized("http://192.168.1.10:8080/v1/kv/large?consistency=local"));
+    return copy.ok || undefined;
+  });
+  await reader.stopServers();
+  for (const board of boards) await board.kill();
+
+  await reader.type(...commands("firmware", "metalraft recover"), ...commands("firmware", "/v1/kv/filler"));
+  const board = await startBoard(reader, 5, { cluster: 2n });
+  await reader.type("metalraft add 5=192.168.1.25:7400,board --node 192.168.1.10:8080");
+  expect(await board.ask("get filler")).toMatch(/^value \d+ \.$/);
+  expect(await board.status()).toMatchObject({ installs: 1, keys: 1 });
+});
+
+test("from boards to servers", async () => {
+  const reader = new Reader();
+  const boards = await startBoards(reader, [1, 2, 3], THREE_BOARDS);
+  await onLeader(reader, boards, "put greeting hello");
+  const [{ line } = { line: "" }] = commands("firmware", "--listen 10.0.0.4:7400");
+  for (const id of ["4", "5", "6"]) await reader.type(line.replace(/\b4\b/g, id));
+  await onLeader(reader, boards, "add 4 10.0.0.4:7400,http=10.0.0.4:8080");
+  await ready(reader, "10.0.0.4:8080");
+  await reader.type(...commands("firmware", "metalraft replace 2"));
+  for (const board of boards) await board.kill();
+  expect(await reader.type("metalraft get greeting --node 10.0.0.6:8080")).toContain("hello");
+});
+
+test("a server with certificates and a key for datagrams", async () => {
+  const reader = new Reader();
+  const [{ line } = { line: "" }] = commands("security", "--transport udp");
+  const own = "--id 1 --cluster 0x1 --data data/1 --member 1=10.0.0.1:7400,http=10.0.0.1:8080";
+  await reader.type("metalraft certs --node 1=10.0.0.1", line.replace("...", own));
+  await reader.type("metalraft put a 1 --certs certs --node 10.0.0.1:8080");
+});
+
+test("one .wasm file in Node, in the simulator and among boards", async () => {
+  const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
+  reader.write("counter.ts", snippet("wasm-machines", "// counter.ts"));
+  const [, build = ""] = commands("wasm-machines", "machine build");
+  await reader.type(build);
+  const members = 'const members = { 1: "10.0.0.1:7001" };';
+  const rest = "console.log(await replica.queries.query()); await replica.stop();";
+  const [inNode, simulated] = [snippet("wasm-machines", "startReplica("), snippet("wasm-machines", "simulate(")];
+  expect(await reader.run(members, inNode, rest, simulated)).toBe("5");
+
+  const boards = await startBoards(
+    reader,
+    [1, 2, 3],
+    THREE_BOARDS,
+    "--machine",
+    join(reader.directory, "counter.wasm"),
+  );
+  await onLeader(reader, boards, "learner 4 192.168.1.10:7400");
+  await reader.run(snippet("wasm-machines", "startBoardMember("), "await member.stop();");
+  expect(await boards[0]?.ask("query")).toBe("value 5");
+});

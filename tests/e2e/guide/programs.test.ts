@@ -1,0 +1,111 @@
+/** The guide's programs, as their pages have them. A test supplies the names that a fragment takes for granted. */
+
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { compiled, ROOT } from "../../support/processes/example.js";
+import { Reader } from "./reader.js";
+import { snippet } from "./snippets.js";
+
+const START = 'import { startReplica } from "metalraft";';
+/** Defines `bank`, and imports `defineMachine`. */
+const BANK = compiled("bank", "machine");
+/** Defines `Bank` and `transfer`. */
+const RAW_BANK = `import { transfer } from "./node_modules/metalraft/docs/examples/bank.mjs";
+  const decoder = new TextDecoder();
+  ${snippet("embedding", "export class Bank")}`;
+
+test("embedding.md: a durable cluster", async () => {
+  const [counter = ""] = snippet("embedding", 'name: "counter"').split("const replica");
+  const rest = `
+    const second = await startReplica(counter, { id: 2, data: "data/2", members });
+    await replica.commands.add(5);
+    console.log(await second.queries.count());
+    await Promise.all([replica.stop(), second.stop()]);`;
+  expect(await new Reader().run(counter, snippet("embedding", "10.0.0.3:7001"), rest)).toMatch(/^5$/m);
+});
+
+test("embedding.md: commands, queries, joining and leaving", async () => {
+  const first = `
+    const first = await startReplica(bank, { id: 1, data: "data/1", address: "10.0.0.1:7001" });
+    const { signal } = new AbortController();`;
+  const calls = `{ const replica = first; ${snippet("embedding", 'consistency: "local"')} }`;
+  const rest = 'console.log(await first.queries.balance("ada")); await first.stop();';
+  const joining = snippet("embedding", "replica.leave()");
+  expect(await new Reader().run(START, BANK, first, calls, joining, rest)).toMatch(/^100$/m);
+});
+
+test("embedding.md: the leader's work", async () => {
+  const before = `
+    import { setInterval } from "node:timers/promises";
+    const replica = await startReplica(bank);
+    const sweep = (token) => { console.log("swept", token > 0); void replica.stop(); };`;
+  expect(await new Reader().run(START, BANK, before, snippet("embedding", "whileLeader"))).toBe("swept true");
+});
+
+test("embedding.md: an upgrade, member by member", async () => {
+  const before = `
+    const bankV1 = bank;
+    const transfer = (state, { amount }) => (state.fees += amount / 100);
+    const collectFees = (state) => state.fees;`;
+  const upgrade = `
+    const members = { 1: "10.0.0.1:7001", 2: "10.0.0.2:7001", 3: "10.0.0.3:7001" };
+    const start = (machine, id) => startReplica(machine, { id, data: "data/" + id, members, onNotice() {} });
+    const replicas = await Promise.all([1, 2, 3].map((id) => start(bankV1, id)));
+    const pay = () => replicas[0].commands.transfer({ from: "treasury", to: "ada", amount: 100 });
+    for (const id of [1, 2, 3]) {
+      console.log((await pay()).ok, replicas[0].version);
+      await replicas[id - 1].stop();
+      replicas[id - 1] = await start(bankV2, id);
+    }
+    console.log(await replicas[0].commands.collectFees(), await pay(), replicas[0].version);
+    await Promise.all(replicas.map((replica) => replica.stop()));`;
+  const printed = await new Reader().run(START, BANK, before, snippet("embedding", "bankV2"), upgrade);
+  expect(printed).toBe("true 1\ntrue 1\ntrue 1\n0 1 2");
+});
+
+test("embedding.md: a RaftNode's machine in a test cluster, and peer requests", async () => {
+  const imports = 'import { RequestKind } from "metalraft"; import { RealTimeCluster } from "metalraft/sim";';
+  const [handle, request] = snippet("embedding", "node.requests.handle").split("\n");
+  const rest = `
+    await cluster.restart(leader);
+    const next = await cluster.until("a leader", () => cluster.leader());
+    await cluster.until("the money", () => cluster.get(next).machine.accounts.get("ada") === 100);
+    { const { node } = cluster.get(2); ${handle} }
+    { const { node } = cluster.get(1); ${request} console.log(response.join()); }
+    await cluster.stop();`;
+  const printed = await new Reader().run(imports, RAW_BANK, snippet("embedding", "new RealTimeCluster"), rest);
+  expect(printed).toMatch(/^3,2,1$/m);
+});
+
+test("groups.md: a host of groups", async () => {
+  const before = `
+    const members = [{ id: 1 }];
+    const command = Uint8Array.of(1);
+    class MyMachine { apply() { console.log("applied"); } snapshot() { return command; } restore() {} }`;
+  expect(await new Reader().run(before, snippet("groups", "new GroupHost"), "await host.stop();")).toBe("applied");
+});
+
+test("etcd.md: a server in a test, and a member of a cluster", async () => {
+  const reader = new Reader({ etcd3: join(ROOT, "node_modules/etcd3") });
+  const use = 'await client.put("a").value("1"); console.log(await client.get("a").string()); client.close();';
+  const inTest = snippet("etcd", "new Etcd3").replace("// ...", use);
+  expect(await reader.run('import { Etcd3 } from "etcd3";', inTest)).toBe("1");
+
+  const second = 'const second = await startServer({ cluster: "demo", id: 2, data: "data/2", members });';
+  const member = snippet("etcd", "server.ready()").replace("await server.ready()", `${second}\n$&`);
+  const rest = 'console.log("ready"); await Promise.all([server.stop(), second.stop()]);';
+  expect(await reader.run('import { startServer } from "metalraft/server";', member, rest)).toBe("ready");
+});
+
+test("security.md: a transport with TLS", async () => {
+  const reader = new Reader();
+  await reader.type("metalraft certs --node 1=10.0.0.1");
+  const rest = `
+    import { MemoryStorage, RaftNode, RealTimers } from "metalraft";
+    const parts = { transport, storage: new MemoryStorage(), timers: new RealTimers(), machine: { apply() {} } };
+    const node = new RaftNode({ cluster: 0x5eedn, id: 1, members: [{ id: 1 }], ...parts });
+    await node.start();
+    console.log("listens");
+    await node.stop();`;
+  expect(await reader.run(snippet("security", "new Credentials"), rest)).toBe("listens");
+});
