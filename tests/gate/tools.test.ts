@@ -8,12 +8,11 @@ import { wasMoved } from "../../host/tools/firmware.mjs";
 import { type LockedPackage, lacking } from "../../host/tools/install.mjs";
 import { hideDecorators, showDecorators } from "../../host/tools/lint/assembly-format.mjs";
 import { withLock } from "../../host/tools/lock.mjs";
-import { ROOT } from "../../host/tools/process.mjs";
 import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude } from "../../host/tools/testing/test.mjs";
-import { filesToRepeat, readVitest } from "../../host/tools/testing/vitest.mjs";
+import { readVitest } from "../../host/tools/testing/vitest.mjs";
 
 describe("as-pect's summary", () => {
   const summary = (passed: number, tests: number) =>
@@ -61,42 +60,6 @@ describe("vitest's report", () => {
     expect(readVitest(undefined, 0)).toEqual({ passed: 0, failed: 1 });
     expect(readVitest(report(0, 0, []), 0)).toMatchObject({ passed: 0, failed: 1 });
     expect(readVitest(report(1, 0, [file("passed", "passed")]), 1)).toMatchObject({ passed: 1, failed: 1 });
-  });
-});
-
-describe("files that run once more", () => {
-  const failed = (...names: string[]) =>
-    JSON.stringify({
-      testResults: [
-        {
-          name: join(ROOT, "tests/e2e/good.test.ts"),
-          status: "passed",
-          assertionResults: [{ status: "passed" }],
-        },
-        ...names.map((name) => ({
-          name: join(ROOT, name),
-          status: "failed",
-          assertionResults: [{ status: "failed" }],
-        })),
-      ],
-    });
-  const [serve, board, page] = [
-    "tests/e2e/server/serve.test.ts",
-    "tests/firmware/board.test.ts",
-    "tests/sim/explorer/browser/live.test.ts",
-  ];
-
-  it("are the few with real processes", () => {
-    expect(filesToRepeat(failed())).toEqual([]);
-    expect(filesToRepeat(failed(serve, board, page))).toEqual([serve, board, page]);
-  });
-
-  it("are none if anything else failed, many did, or one cannot be loaded", () => {
-    expect(filesToRepeat(failed(serve, "tests/host/node/node.test.ts"))).toEqual([]);
-    expect(filesToRepeat(failed(serve, board, page, "tests/e2e/cli/users.test.ts"))).toEqual([]);
-    const unloaded = { name: join(ROOT, serve), status: "failed", assertionResults: [] };
-    expect(filesToRepeat(JSON.stringify({ testResults: [unloaded] }))).toEqual([]);
-    expect(filesToRepeat(undefined)).toEqual([]);
   });
 });
 
