@@ -1,4 +1,9 @@
-/** Joining and leaving. A replica asks the leader to change the members, and repeats the request until the change is complete. */
+/**
+ * Joining and leaving. A replica asks the leader to change the members, and repeats the request until the change is complete.
+ *
+ * A copy of a request may arrive at any later time, when it would undo a later change. So each request names the configuration that the
+ * leader last reported, and changes no newer one.
+ */
 
 import { MemberRole } from "../../core/abi.js";
 import {
@@ -24,8 +29,15 @@ interface JoinRequest {
   readonly release: Release;
 }
 
-/** Without a field, the request is to be repeated. */
+interface Guard {
+  /** See {@link Response.base}. Undefined before the first response. */
+  readonly base: number | undefined;
+}
+
+/** Without `isDone` or `refusal`, the request is to be repeated. */
 interface Response {
+  /** The index of the leader's committed configuration, if the request named an older one. */
+  readonly base?: number;
   /** The leader has done its part. */
   readonly isDone?: boolean;
   /** Why it never will. */
@@ -47,10 +59,12 @@ export class Membership {
   constructor(context: ClusterContext, versions: Versions) {
     this.#context = context;
     this.#versions = versions;
-    serve<JoinRequest, Response>(context, RequestKind.JOIN, (request, from) =>
-      this.#asLeader(() => this.#add(from, request)),
+    serve<JoinRequest & Guard, Response>(context, RequestKind.JOIN, (request, from) =>
+      this.#asLeader(async () => this.#checkBase(request) ?? this.#add(from, request)),
     );
-    serve<undefined, Response>(context, RequestKind.LEAVE, (_, from) => this.#asLeader(() => this.#remove(from)));
+    serve<Guard, Response>(context, RequestKind.LEAVE, (request, from) =>
+      this.#asLeader(async () => this.#checkBase(request) ?? this.#remove(from)),
+    );
   }
 
   get isVoter(): boolean {
@@ -68,9 +82,11 @@ export class Membership {
     admit: (peer: NodeId) => Promise<boolean>,
   ): Promise<void> {
     const { node } = this.#context;
-    await this.#pursue("join", contact, limits, async (peer) => {
+    await this.#pursue("join", contact, limits, async (peer, base) => {
       if (this.isVoter && !node.status.changePending) return true;
-      return (await admit(peer)) ? ask<Response>(this.#context, peer, RequestKind.JOIN, request) : undefined;
+      return (await admit(peer))
+        ? ask<Response>(this.#context, peer, RequestKind.JOIN, { ...request, base })
+        : undefined;
     });
   }
 
@@ -79,11 +95,11 @@ export class Membership {
     const { id, node } = this.#context;
     const other = node.members().find((member) => member.id !== id && (member.roles & MemberRole.VOTER) !== 0);
     if (other === undefined) throw new BadChangeError(`member ${id} is the only voter, so it cannot leave: stop it`);
-    await this.#pursue("leave", other, limits, async (peer) => {
+    await this.#pursue("leave", other, limits, async (peer, base) => {
       // A leader removes itself. Two that first handed over could pass the leadership back and forth for ever.
       const response = await (node.isLeader
         ? this.#asLeader(() => this.#remove(id))
-        : ask<Response>(this.#context, peer, RequestKind.LEAVE, undefined));
+        : ask<Response>(this.#context, peer, RequestKind.LEAVE, { base }));
       return response?.isDone === true || response;
     });
   }
@@ -93,15 +109,17 @@ export class Membership {
     verb: string,
     first: Member,
     { signal, timeout }: ChangeLimits,
-    attempt: (peer: NodeId) => Promise<Response | true | undefined>,
+    attempt: (peer: NodeId, base: Guard["base"]) => Promise<Response | true | undefined>,
   ): Promise<void> {
     const { heartbeat, id, node, runtime, transport } = this.#context;
     let target = first;
+    let base: Guard["base"];
     for (let deadline = runtime.now() + timeout, round = 0; ; round++) {
       // The node forgets a peer when a change commits, and may never have had this one.
       transport.addPeer(target.id, target.address);
-      const response = await attempt(target.id);
+      const response = await attempt(target.id, base);
       if (response === true) return;
+      base = response?.base ?? base;
       if (response?.refusal !== undefined) throw new BadChangeError(`member ${id} cannot ${verb}: ${response.refusal}`);
       if (response?.isDone === true) deadline = runtime.now() + timeout;
       await pause(runtime, heartbeat / 2, this.#context.signal);
@@ -136,6 +154,12 @@ export class Membership {
         error instanceof BadChangeError || error instanceof BadConfigurationError || error instanceof NoVoterError;
       return isFinal ? { refusal: error.message } : {};
     }
+  }
+
+  /** @returns the response to a request that may be older than the configuration */
+  #checkBase({ base }: Guard): Response | undefined {
+    const { index } = this.#context.node.configuration();
+    return base !== undefined && base >= index ? undefined : { base: index };
   }
 
   async #add(id: NodeId, { address, release }: JoinRequest): Promise<Response> {

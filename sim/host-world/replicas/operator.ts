@@ -68,7 +68,7 @@ export class ReplicaOperator implements ChaosOperator {
     }
   }
 
-  /** The member leaves, or the leader removes it. A late copy of its request to join may add a member again that has left. */
+  /** The member leaves, or the leader removes it. */
   async #remove({ id, up }: MemberHost): Promise<void> {
     try {
       if (up !== undefined) return await up.leave();

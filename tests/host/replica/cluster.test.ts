@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import type { ChangeEvent, LeaderEvent } from "../../../host/index.js";
+import { isPacket } from "../../../host/transport/requests/format.js";
 import { journal } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
 
@@ -40,6 +41,24 @@ describe("joining and leaving", () => {
     await expect(cluster.start(journal, follower.id, { contact: leader.id })).rejects.toMatchObject({
       name: "LostDataError",
     });
+  });
+
+  it("late copies of its requests do not add a replica again that has left", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader] = await cluster.startAll(journal);
+    const requests: [number, Uint8Array][] = [];
+    cluster.drops = (from, to, bytes) => {
+      if (from === 4 && isPacket(bytes)) requests.push([to, new Uint8Array(bytes)]);
+      return false;
+    };
+    const joined = await cluster.start(journal, 4, { contact: leader.id });
+    await cluster.settle(joined.leave());
+    for (const [to, bytes] of requests) {
+      cluster.deliver(to, bytes);
+      await cluster.sleep(100);
+      expect(leader.node.roles(4)).toBe(0);
+    }
+    expect(requests.length).toBeGreaterThan(2);
   });
 
   it("joining ends when no leader responds", async () => {

@@ -103,6 +103,11 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
     return replicas.sort((one, other) => Number(other.isLeader) - Number(one.isLeader)) as [One, One, One];
   }
 
+  /** Delivers a message that was sent earlier. */
+  deliver(to: number, bytes: Uint8Array): void {
+    this.#stations.get(to)?.message(bytes);
+  }
+
   setTimeOfDay(ms: number): void {
     vi.setSystemTime(ms);
   }
