@@ -4,12 +4,14 @@
  * The leader names an index that no member can have passed: the end of its log. Each member hashes its state as of that index. The leader
  * sends the result to all. A member that differs from a majority is an outlier, and serves no reads until it agrees in a later round.
  * It notes that on its disk, because its state usually survives a restart, and the leader may not know.
+ *
+ * A board, or a release without comparisons, leads no rounds. A member whose leader does not respond leads a round itself.
  */
 
 import { createSha256 } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, Role } from "../../core/abi.js";
-import { decodeConfiguration } from "../../core/configuration.js";
+import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import type { LogRepair } from "../../traits/repair.js";
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -26,6 +28,9 @@ const BYTES_PER_MS = 1000;
 const IDLE_PER_COST = 100;
 /** For a member that has just started, a round may come this much sooner. */
 const HASTE = 16;
+/** A follower expects a round within this many intervals, and a little later for each member before it. */
+const PATIENCE = 1.25;
+const PATIENCE_PER_RANK = 0.25;
 /** The time limit of a round in ms, to which the time for hashing at the slowest expected rate is added. */
 const TIMEOUT_MS = 3000;
 const MIN_BYTES_PER_MS = 4000;
@@ -47,8 +52,8 @@ export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 type Request =
   | { readonly get: "digest"; readonly index: number; readonly timeout: number }
-  /** From a member that has just started. */
-  | { readonly get: "result" }
+  /** From a member that has just started, or that has not heard of a round for long. */
+  | { readonly get: "result"; readonly isOverdue?: boolean }
   /** `compared` are the members that took part. */
   | { readonly get: "nothing"; readonly result: Corruption; readonly compared?: readonly NodeId[] };
 
@@ -137,53 +142,89 @@ export class StateComparison {
     this.#isBusy = true;
     try {
       if (core.role === Role.LEADER) await this.#lead();
-      else if (!this.#hasResult && core.applied === core.commit)
-        this.#adopt(await this.#ask(core.leader, { get: "result" }));
+      else if (core.applied === core.commit) await this.#follow();
     } finally {
       this.#isBusy = false;
     }
   }
 
   async #lead(): Promise<void> {
-    const { context, handOver, stateBytes } = this.#options;
-    const { core, id } = context;
-    const bytes = Math.max(this.#bytes, stateBytes());
-    const paced = Math.max(bytes / BYTES_PER_MS, this.#cost * IDLE_PER_COST);
-    const interval = this.#isRoundWanted ? paced / HASTE : Math.max(INTERVAL_MS, paced);
-    const { members } = decodeConfiguration(core.configuration);
-    const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
-    if (context.now() - this.#lastRound >= interval && (holders.length > 1 || this.result !== NO_CORRUPTION)) {
-      this.#isRoundWanted = false;
-      const request = {
-        get: "digest",
-        index: core.last,
-        timeout: Math.ceil(TIMEOUT_MS + bytes / MIN_BYTES_PER_MS + 2 * this.#cost),
-      } as const;
-      const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
-      const digests = await Promise.all(holders.map(ask));
-      this.#lastRound = context.now();
-      const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
-      // The only state is the right one.
-      const before = holders.length > 1 ? this.result : NO_CORRUPTION;
-      const result = compareDigests(before, request.index, new Map(responses), holders);
-      const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
-      this.#adopt(result, compared);
-      for (const member of members)
-        if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared });
-    }
+    const { context, handOver } = this.#options;
+    const interval = this.#isRoundWanted ? this.#pace() / HASTE : Math.max(INTERVAL_MS, this.#pace());
+    if (context.now() - this.#lastRound >= interval) await this.#round();
     // Its responses to writes and its snapshots come from the wrong state.
-    if (this.isOutlier && core.role === Role.LEADER) await handOver();
+    if (this.isOutlier && context.core.role === Role.LEADER) await handOver();
+  }
+
+  /** Asks the leader for the result, after the start and when a round is overdue. */
+  async #follow(): Promise<void> {
+    const { context } = this.#options;
+    const { core, id } = context;
+    const rank = this.#members().findIndex((member) => member.id === id);
+    const patience = (PATIENCE + PATIENCE_PER_RANK * rank) * Math.max(INTERVAL_MS, this.#pace());
+    if (this.#hasResult && context.now() - this.#lastRound < patience) return;
+    const { leader } = core;
+    const lastRound = this.#lastRound;
+    const result = await this.#ask(leader, { get: "result", isOverdue: this.#hasResult });
+    // The result of a round that has ended meanwhile is newer.
+    if (!context.running || this.#lastRound !== lastRound) return;
+    if (result !== undefined) {
+      this.#lastRound = context.now();
+      this.#adopt(result);
+    } else if (core.leader === leader && rank >= 0) await this.#round();
+  }
+
+  /** The shortest time between two rounds that the size of the state allows, in ms. */
+  #pace(): number {
+    return Math.max(this.#size() / BYTES_PER_MS, this.#cost * IDLE_PER_COST);
+  }
+
+  #size(): number {
+    return Math.max(this.#bytes, this.#options.stateBytes());
+  }
+
+  #members(): readonly MemberInfo[] {
+    const { core } = this.#options.context;
+    return core.members === 0 ? [] : decodeConfiguration(core.configuration).members;
+  }
+
+  async #round(): Promise<void> {
+    const { context } = this.#options;
+    const { core, id } = context;
+    const isLeader = core.role === Role.LEADER;
+    const members = this.#members();
+    const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
+    if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return;
+    this.#isRoundWanted &&= !isLeader;
+    const request = {
+      get: "digest",
+      index: core.last,
+      timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.#cost),
+    } as const;
+    const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
+    const digests = await Promise.all(holders.map(ask));
+    this.#lastRound = context.now();
+    const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
+    // The only state is the right one.
+    const before = holders.length > 1 ? this.result : NO_CORRUPTION;
+    const result = compareDigests(before, request.index, new Map(responses), holders);
+    const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
+    this.#adopt(result, compared);
+    // A follower that has compared nothing may be cut off, and know less than the others.
+    if (!isLeader && compared.length === 0) return;
+    for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared });
   }
 
   async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
     const { core, running } = this.#options.context;
     if (!running) throw new Error("the node is not running");
     if (request.get === "result") {
-      this.#isRoundWanted ||= core.rolesOf(from) !== 0;
+      this.#isRoundWanted ||= request.isOverdue !== true && core.rolesOf(from) !== 0;
       return encodeJson(this.result);
     }
-    if (from !== core.leader) throw new Error(`node ${from} is not the leader`);
+    if (from !== core.leader && core.rolesOf(from) === 0) throw new Error(`node ${from} is not a member`);
     if (request.get === "digest") return encodeJson((await this.#digest(request)) ?? "");
+    this.#lastRound = this.#options.context.now();
     this.#adopt(request.result, request.compared);
     return encodeJson(null);
   }

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import { CorruptError } from "../../../../host/index.js";
 import { compareDigests } from "../../../../host/node/repair/state-comparison.js";
+import { isPacket } from "../../../../host/transport/requests/format.js";
 import { DiskCluster, type DiskClusterOptions } from "./disk-cluster.js";
 
 const COMPARED: DiskClusterOptions = { more: (machine) => ({ comparedState: () => machine.snapshot() }) };
@@ -74,6 +75,22 @@ test("the odd one out serves no reads after a restart of all members, until it a
   await cluster.stop(3);
   await cluster.start(3);
   expect(cluster.member(3).node.isCorrupt).toBe(false);
+});
+
+test("members compare their states under a leader that does not, as a board does not", async () => {
+  const cluster = await DiskCluster.with(5, { ...COMPARED, size: 4 });
+  const [mute] = await cluster.roles();
+  cluster.network.filter = (from, to, bytes) => !isPacket(bytes) || (from !== mute && to !== mute);
+  const others = cluster.ids.filter((id) => id !== mute);
+  const outliersOf = (id: number) => `${cluster.member(id).node.health.corruption?.outliers ?? []}`;
+  const odd = others[0] as number;
+  const [right = ""] = cluster.member(odd).machine.applied.splice(2, 1, "wrong");
+  await cluster.sleep(70_000);
+  expect(others.map(outliersOf)).toEqual(others.map(() => `${odd}`));
+  await expect(cluster.member(odd).node.read("index")).rejects.toThrow(CorruptError);
+  cluster.member(odd).machine.applied[2] = right;
+  await cluster.sleep(70_000);
+  expect([cluster.leaderNow, ...others.map(outliersOf)]).toEqual([mute, "", "", ""]);
 });
 
 test("a round judges only the members that took part", () => {
