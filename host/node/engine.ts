@@ -342,6 +342,7 @@ export class Engine<Result> implements NodeContext {
           damaged: (error) => void this.healer.found(error),
         });
         this.#isStorageOpen = true;
+        for (const file of recovered.repaired ?? []) this.healer.repairedCopy(file);
         const opened = timers.now();
         this.#expectWanted();
         const notice = (what: NodeNotice) => this.notice(what);

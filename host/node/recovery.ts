@@ -67,7 +67,7 @@ export async function chooseSnapshot<Loaded>(
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       damages.push(error.message);
-      if (error.cause !== undefined) unread ??= error;
+      if (error.cause !== undefined && !(error instanceof DamageError)) unread ??= error;
     }
   }
   if (recovered.compacted > 0) {

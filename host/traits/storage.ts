@@ -49,6 +49,8 @@ export interface Recovered {
   readonly entriesFrom?: (index: number) => Iterable<EntryRun>;
   /** Index of the last entry; 0 when the log is empty. */
   readonly lastIndex: number;
+  /** The damaged files that were written again from a second copy while the storage was opened. */
+  readonly repaired?: readonly string[];
 }
 
 /** The callbacks for a storage's events between calls. */

@@ -7,7 +7,7 @@ import { allowManyListeners } from "../../base/system.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import type { LogRepair } from "../../traits/repair.js";
-import type { DamageError, StorageError } from "../../traits/storage.js";
+import { type DamageError, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { NodeContext } from "../context.js";
@@ -209,7 +209,8 @@ export class Healer {
     if (!context.running || this.#live === undefined) return true;
     if (this.#live.isDamaged) this.#schedule(0);
     return this.#live.scrubChunk().catch((error: unknown) => {
-      context.fail(`node ${context.id} stopped while it checked its data`, error);
+      // The next pass tries again.
+      if (!(error instanceof StorageError)) context.fail(`node ${context.id} stopped while it checked its data`, error);
       return true;
     });
   }

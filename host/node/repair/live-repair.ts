@@ -162,7 +162,7 @@ export class LiveRepair implements Holdings {
     if (witness || store === undefined || !snapshots.kept.includes(index))
       throw new Error(`snapshot ${index} is not here`);
     return readChunk(store, index, offset).catch((error: unknown) => {
-      if (error instanceof DamageError) this.found(error, index);
+      if (error instanceof DamageError && snapshots.kept.includes(index)) this.found(error, index);
       throw error;
     });
   }
@@ -197,7 +197,7 @@ export class LiveRepair implements Holdings {
           yield;
         }
       } catch (error) {
-        if (!(error instanceof StorageError)) throw error;
+        if (!(error instanceof DamageError)) throw error;
         if (isKept()) this.found(error, index);
       }
     }

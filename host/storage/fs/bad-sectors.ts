@@ -4,7 +4,8 @@
  */
 
 import { codeOf } from "../../base/fs-errors.js";
-import type { WalFile } from "./file-system.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
+import type { FileSystem, WalFile } from "./file-system.js";
 
 /** The system's cache reads and writes whole pages, so a bad sector takes its page with it. */
 export const PAGE_BYTES = 4096;
@@ -21,6 +22,24 @@ export interface SectorRead {
 /** Whether the error, or its cause, is an I/O error of the disk. */
 export function isIoError(error: unknown): boolean {
   return codeOf(error) === "EIO" || (error instanceof Error && isIoError(error.cause));
+}
+
+/**
+ * Opens a file that holds stored data, for reading.
+ * @throws {DamageError} if it is gone, or opening it fails with an I/O error twice
+ */
+export function openStored(fs: FileSystem, name: string): WalFile {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return fs.open(name, "read");
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      const { cause } = error;
+      if (codeOf(cause) === "ENOENT") throw new DamageError(`${name} is missing`, name);
+      if (!isIoError(cause)) throw error;
+      if (attempt === 2) throw new DamageError(`the disk cannot open ${name} (EIO)`, name, undefined, { cause });
+    }
+  }
 }
 
 export function describeBadSector(offset: number): string {

@@ -1,8 +1,8 @@
-/** Small files that are replaced as a whole. */
+/** Files that are replaced as a whole. */
 
 import { dirname } from "node:path";
 import { CheckedFileSystem } from "./checked-file-system.js";
-import type { FileSystem } from "./file-system.js";
+import type { FileSystem, WalFile } from "./file-system.js";
 import { NodeFileSystem } from "./node-file-system.js";
 
 /**
@@ -11,12 +11,21 @@ import { NodeFileSystem } from "./node-file-system.js";
  * disk.
  * @throws {StorageError} that says what to do
  */
-export async function replaceFile(file: string, text: string, fileSystem?: FileSystem): Promise<void> {
+export function replaceFile(file: string, text: string, fileSystem?: FileSystem): Promise<void> {
   const fs = new CheckedFileSystem(fileSystem ?? new NodeFileSystem());
+  return replaceFileWith(fs, file, (opened) => opened.write(new TextEncoder().encode(text), 0));
+}
+
+/** Like {@link replaceFile}, with the contents that a function writes. */
+export async function replaceFileWith(
+  fs: FileSystem,
+  file: string,
+  write: (opened: WalFile) => Promise<void>,
+): Promise<void> {
   const unfinished = `${file}.new`;
   const opened = fs.open(unfinished, "create");
   try {
-    await opened.write(new TextEncoder().encode(text), 0);
+    await write(opened);
     await opened.sync();
   } finally {
     opened.close();

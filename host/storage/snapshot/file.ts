@@ -1,6 +1,6 @@
 /** One snapshot's file, open for reading. Whatever is read was checked. */
 
-import { describeBadSector, readSectors } from "../fs/bad-sectors.js";
+import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import {
   BLOCK_BYTES,
@@ -27,11 +27,11 @@ export class SnapshotFile {
   ) {}
 
   /**
-   * @param index that of its name; any unless stated.
+   * @param index that of its name, in a store. Without it, the file is a backup of any index
    * @throws {StorageError} if it cannot be opened, or its header is damaged
    */
   static open(fs: FileSystem, name: string, index?: number): SnapshotFile {
-    const file = fs.open(name, "read");
+    const file = index === undefined ? fs.open(name, "read") : openStored(fs, name);
     try {
       const header = new Uint8Array(SNAPSHOT_HEADER_BYTES);
       const length = readAll(file, name, header, 0);

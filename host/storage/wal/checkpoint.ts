@@ -11,8 +11,10 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
-import { PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
-import type { FileSystem } from "../fs/file-system.js";
+import { DamageError } from "../../traits/storage.js";
+import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
+import { replaceFileWith } from "../fs/replace-file.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";
 
@@ -34,8 +36,7 @@ export interface Checkpoint {
   readonly lastTerm: number;
 }
 
-export async function writeCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
-  const { lastTerm, number, offset, salt, state } = checkpoint;
+function encodeCheckpoint({ lastTerm, number, offset, salt, state }: Checkpoint): Uint8Array {
   // Whole pages: to write a part of a bad one, the system would have to read it.
   const bytes = new Uint8Array(SLOTS.length * PAGE_BYTES);
   const view = new DataView(bytes.buffer);
@@ -43,10 +44,19 @@ export async function writeCheckpoint(fs: FileSystem, directory: string, checkpo
   putInteger(view, LAST_TERM, lastTerm);
   view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
   bytes.copyWithin(SLOTS[1], 0, SLOT_BYTES);
+  return bytes;
+}
+
+/** Writes a new file in place of one that cannot be written to. */
+export function replaceCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
+  return replaceFileWith(fs, `${directory}/${CHECKPOINT_NAME}`, (file) => file.write(encodeCheckpoint(checkpoint), 0));
+}
+
+export async function writeCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
   const exists = fs.list(directory).includes(CHECKPOINT_NAME);
   const file = fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
   try {
-    await file.write(bytes, 0);
+    await file.write(encodeCheckpoint(checkpoint), 0);
     await file.sync();
   } finally {
     file.close();
@@ -58,7 +68,13 @@ export async function writeCheckpoint(fs: FileSystem, directory: string, checkpo
 export function readCheckpoint(fs: FileSystem, directory: string): { checkpoint?: Checkpoint; isIntact: boolean } {
   if (!fs.list(directory).includes(CHECKPOINT_NAME)) return { isIntact: false };
   const name = `${directory}/${CHECKPOINT_NAME}`;
-  const file = fs.open(name, "read");
+  let file: WalFile;
+  try {
+    file = openStored(fs, name);
+  } catch (error) {
+    if (error instanceof DamageError) return { isIntact: false };
+    throw error;
+  }
   const found: Checkpoint[] = [];
   try {
     for (const at of SLOTS) {

@@ -5,6 +5,7 @@
 
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import { DamageError, type EntryRun, StorageError } from "../../traits/storage.js";
+import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { both, type Prefetcher } from "../fs/prefetcher.js";
 import { Batch, SHARED_RECORD_BYTES } from "./batch.js";
@@ -135,7 +136,7 @@ export class LogReader {
   private loadRecord(segment: Segment, offset: number): number {
     if (segment !== this.segment) {
       this.close();
-      this.file = this.fs.open(segment.file, "read");
+      this.file = openStored(this.fs, segment.file);
       this.segment = segment;
       this.window.use(this.file);
     }

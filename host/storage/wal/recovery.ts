@@ -5,7 +5,7 @@
  */
 
 import { DamageError, StorageError } from "../../traits/storage.js";
-import { describeBadSector, readSectors } from "../fs/bad-sectors.js";
+import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { readCheckpoint } from "./checkpoint.js";
 import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
@@ -48,7 +48,7 @@ export async function recover(fs: FileSystem, directory: string): Promise<Recove
   let recovered: RecoveredLog | undefined;
   for (const [i, header] of headers.entries()) {
     const segment = new Segment(directory, header.number, header.salt);
-    const file = fs.open(segment.file, "read");
+    const file = openStored(fs, segment.file);
     try {
       window.use(file);
       replay.begin(segment, header.state);
@@ -127,16 +127,20 @@ async function readHeaders(fs: FileSystem, directory: string, known: number): Pr
 
 export async function readHeader(fs: FileSystem, directory: string, number: number): Promise<SegmentHeader> {
   const name = segmentFile(directory, number);
+  const header = await readFileHeader(fs, name);
+  if (header.number === number) return header;
+  const what = describeDamage(name, 0, `it is segment ${header.number} under a wrong name`);
+  throw new StorageError(`${what}. Move it out of the folder.`, name, 0);
+}
+
+export async function readFileHeader(fs: FileSystem, name: string): Promise<SegmentHeader> {
   await fs.prefetch?.(name, 0, SEGMENT_HEADER_BYTES);
-  const file = fs.open(name, "read");
+  const file = openStored(fs, name);
   try {
     const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
     const { badSectors, length } = readSectors(file, bytes, 0, fs.sectorBytes);
     if (badSectors[0] !== undefined) throw damage(name, 0, describeBadSector(badSectors[0]));
-    const header = decodeSegmentHeader(bytes.subarray(0, length), name);
-    if (header.number === number) return header;
-    const what = describeDamage(name, 0, `it is segment ${header.number} under a wrong name`);
-    throw new StorageError(`${what}. Move it out of the folder.`, name, 0);
+    return decodeSegmentHeader(bytes.subarray(0, length), name);
   } finally {
     file.close();
   }

@@ -1,6 +1,7 @@
 /** Reads the segments of an open log through, a slice at a time, so that damage is found while other copies exist. */
 
-import { type DamageError, StorageError } from "../../traits/storage.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
+import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { damage } from "./errors.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
@@ -52,7 +53,7 @@ export class Scrubber {
     let file: WalFile | undefined;
     try {
       // Without a file, the window finds nothing, and every record is reported.
-      file = attempt(() => this.fs.open(segment.file, "read"));
+      file = attempt(() => openStored(this.fs, segment.file), DamageError);
       this.#window.use(file);
       if (from === 0) this.#verifyHeader(segment);
       let offset = Math.max(from, SEGMENT_HEADER_BYTES);
@@ -60,18 +61,21 @@ export class Scrubber {
       return offset;
     } finally {
       this.#window.use(undefined);
-      attempt(() => file?.close());
+      attempt(() => file?.close(), StorageError);
     }
   }
 
   #verifyHeader({ durable, file, salt }: Segment): void {
-    const header = attempt(() => decodeSegmentHeader(this.#window.copy(0, SEGMENT_HEADER_BYTES, durable), file));
+    const header = attempt(
+      () => decodeSegmentHeader(this.#window.copy(0, SEGMENT_HEADER_BYTES, durable), file),
+      StorageError,
+    );
     if (header?.salt !== salt) this.found(damage(file, 0, "the segment header is bad or cannot be read"));
   }
 
   /** @returns the offset of the next record that can be found */
   #verifyRecord({ durable, file, index, salt }: Segment, offset: number): number {
-    const at = attempt(() => locateRecord(this.#window, offset, durable, salt)) ?? -1;
+    const at = attempt(() => locateRecord(this.#window, offset, durable, salt), StorageError) ?? -1;
     if (at >= 0) return offset + recordSize(this.#window.view, at);
     const slot = index.findOffset(offset);
     const hasEntries = slot < index.count && index.offset(slot) === offset;
@@ -88,12 +92,12 @@ function reachOf({ durable, index }: Segment, offset: number): number {
   return Math.min(durable, (slot < index.count ? index.offset(slot) : durable) + WINDOW_BYTES);
 }
 
-/** A file that cannot be opened or read is as lost as one with wrong bytes. */
-function attempt<T>(read: () => T): T | undefined {
+/** Undefined after an error of this class: a file that is gone or cannot be read is as lost as one with wrong bytes. */
+function attempt<T>(read: () => T, expected: typeof StorageError): T | undefined {
   try {
     return read();
   } catch (error) {
-    if (error instanceof StorageError) return undefined;
+    if (error instanceof expected) return undefined;
     throw error;
   }
 }

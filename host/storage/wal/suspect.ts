@@ -6,7 +6,7 @@
 import { concat } from "../../base/bytes.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { SuspectRecord } from "../../traits/repair.js";
-import { PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
+import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
 
@@ -23,7 +23,7 @@ export interface RecordLocation {
 
 /** The bytes at a location; zeros where the file has none. */
 export function readLocation(fs: FileSystem, { file, offset, size }: RecordLocation): Uint8Array {
-  const opened = fs.open(file, "read");
+  const opened = openStored(fs, file);
   try {
     const bytes = new Uint8Array(size);
     readSectors(opened, bytes, offset, fs.sectorBytes);

@@ -6,11 +6,17 @@
  * clean and reports the error once; the next fsync succeeds although the data is not on the disk (the PostgreSQL
  * "fsyncgate" of 2018; Rebello et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). The node must
  * stop. Its recovery reads what is there and writes the last batch again.
+ *
+ * An I/O error may also be one bad sector: a write to a part of a page reads the rest. So a node that repairs damage gives up that file,
+ * and writes the batch from memory to a new one. Only an error there is a failure.
  */
 
-import { StorageError } from "../../traits/storage.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
+import { isIoError } from "../fs/bad-sectors.js";
 import type { FileSystem, FolderLock, WalFile } from "../fs/file-system.js";
-import { type Checkpoint, writeCheckpoint } from "./checkpoint.js";
+import type { Batch } from "./batch.js";
+import { type Checkpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
@@ -34,6 +40,8 @@ export interface WriterEvents {
   durable(sequence: number): void;
   /** A write or sync failed; called once. */
   failed(error: Error): void;
+  /** A file took no write, and a new one has taken it. Without this method, that is a failure. */
+  damaged?: ((error: DamageError) => void) | undefined;
   /** A segment is about to be removed. */
   removing(segment: Segment): void;
 }
@@ -50,6 +58,8 @@ export class Writer {
   private running: Promise<void> | undefined;
   /** The mark after the last batch, which may still be in flight. */
   private mark: Promise<void> = Promise.resolve();
+  /** A write to the active segment has failed, so the next batch begins a new one. */
+  private isAbandoned = false;
   private removal: Promise<void> = Promise.resolve();
   /** The log before the first write of the collecting batch. */
   private state: LogState;
@@ -192,21 +202,44 @@ export class Writer {
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
-    const { active, file } = this;
-    const offset = active.end;
-    batch.seal(active.salt, offset, active.durable);
-    await Promise.all([file.write(batch.bytes.subarray(0, batch.end), offset), this.mark]);
-    // A failed mark has left a hole before this batch.
+    if (!this.isAbandoned) await this.write(batch).catch((error: unknown) => this.abandon(error));
+    await this.mark;
+    if (this.isAbandoned && this.failure === undefined) {
+      await this.roll(before);
+      await this.write(batch);
+    }
     if (this.failure !== undefined) return;
-    await file.sync();
-    await this.confirm();
 
-    active.adopt(batch, offset);
+    const { active } = this;
+    active.adopt(batch, active.end);
     batch.reset();
     this.reached = this.checkpointOf(state, lastTerm);
     // A vote counts only when it has two copies. The checkpoint speaks for one segment only.
     const isNew = state.term !== before.term || state.vote !== before.vote || active.number !== this.saved?.number;
     if (isNew) await this.save(this.reached);
+  }
+
+  /** Makes a batch durable at the end of the active segment. */
+  private async write(batch: Batch): Promise<void> {
+    const { active, file } = this;
+    batch.seal(active.salt, active.end, active.durable);
+    await Promise.all([file.write(batch.bytes.subarray(0, batch.end), active.end), this.mark]);
+    // A failed mark has left a hole before this batch.
+    if (this.failure !== undefined || this.isAbandoned) return;
+    await file.sync();
+    await this.confirm();
+  }
+
+  /** A write to the active segment has failed. */
+  private abandon(error: unknown): void {
+    if (this.isSurvivable(error)) {
+      this.isAbandoned = true;
+      this.events.damaged?.(asDamage(error));
+    } else this.fail(error);
+  }
+
+  private isSurvivable(error: unknown): error is StorageError {
+    return this.events.damaged !== undefined && error instanceof StorageError && isIoError(error);
   }
 
   /**
@@ -262,7 +295,13 @@ export class Writer {
     this.candidate = undefined;
     const written = this.saving.then(async () => {
       await this.confirm();
-      await writeCheckpoint(fs, directory, checkpoint);
+      try {
+        await writeCheckpoint(fs, directory, checkpoint);
+      } catch (error) {
+        if (!this.isSurvivable(error)) throw error;
+        await replaceCheckpoint(fs, directory, checkpoint);
+        this.events.damaged?.(asDamage(error));
+      }
     });
     this.saving = written.catch(() => undefined);
     return written;
@@ -285,6 +324,7 @@ export class Writer {
     this.file = await createSegment(options.fs, options.folder, header);
     this.active = new Segment(options.folder, header.number, salt);
     this.log.index.segments.push(this.active);
+    this.isAbandoned = false;
     // If this fails, the new segment is the one that remains to be closed.
     full.close();
   }
@@ -293,9 +333,10 @@ export class Writer {
    * the batch is damage and not a torn tail. It need not be durable: when it is lost, nothing is. */
   private writeMark(): void {
     const { active } = this;
-    if (this.failure !== undefined || active.end !== active.durable || active.end === SEGMENT_HEADER_BYTES) return;
+    if (this.failure !== undefined || this.isAbandoned) return;
+    if (active.end !== active.durable || active.end === SEGMENT_HEADER_BYTES) return;
     const mark = encodeMark(active.salt, active.end);
-    this.mark = this.file.write(mark, active.end).catch((error: unknown) => this.fail(error));
+    this.mark = this.file.write(mark, active.end).catch((error: unknown) => this.abandon(error));
     active.end += RECORD_HEADER_BYTES;
   }
 
@@ -335,4 +376,9 @@ export class Writer {
     if (fs.list(directory).includes(file.slice(directory.length + 1))) await fs.remove(file);
     await fs.syncFolder(directory);
   }
+}
+
+/** The error without its hint, which is for a node that has stopped. */
+function asDamage({ cause, file }: StorageError): DamageError {
+  return new DamageError(`${file} takes no writes (${reasonOf(cause)})`, file);
 }

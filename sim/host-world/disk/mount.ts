@@ -30,6 +30,9 @@ export class DiskError extends Error {
 
 /** The disk as a process sees it, until the process ends. */
 export class Mount implements FileSystem {
+  /** A file that fails to open again would be lost. That is rot, which must leave a copy; so a random error comes once. */
+  private failedToOpen: string | undefined;
+
   constructor(
     private readonly volume: Volume,
     private readonly process: Process,
@@ -67,7 +70,10 @@ export class Mount implements FileSystem {
   }
 
   open(file: string, mode: OpenMode): WalFile {
-    this.call("open", file);
+    const isSpared = this.failedToOpen === file;
+    this.failedToOpen = file;
+    this.call("open", file, isSpared);
+    this.failedToOpen = undefined;
     let inode = this.volume.names.get(file);
     if (mode === "create") {
       if (this.volume.room <= 0) throw this.full();

@@ -45,8 +45,8 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "wal-ignores-a-failed-write",
     rule: "After a write that failed nothing is reported durable.",
     file: WRITER,
-    text: "    } catch (error) {\n      this.fail(error);\n    }",
-    instead: "    } catch {\n      this.requested = 0;\n    }",
+    text: "    } else this.fail(error);",
+    instead: "    }",
     tests: WAL,
   },
   {

@@ -135,7 +135,7 @@ describe("a node", () => {
     await first.propose(text("c"));
     await first.stop();
 
-    disk.fault = (_call, file) => (file?.endsWith(".snap") ? "EIO" : undefined);
+    disk.fault = (_call, file) => (file?.endsWith(".snap") ? "EMFILE" : undefined);
     const error = await makeNode(onDisk(disk))
       .start()
       .then(
@@ -144,8 +144,8 @@ describe("a node", () => {
       );
     expect(error).toBeInstanceOf(StorageError);
     expect((error as StorageError).message).toContain("snapshot-");
-    expect((error as StorageError).message).toContain("EIO");
-    expect((error as StorageError).message).toContain("check the system's log");
+    expect((error as StorageError).message).toContain("EMFILE");
+    expect((error as StorageError).message).toContain("Raise the limit on open files");
     expect((error as StorageError).message).not.toContain("remove the member");
     disk.fault = () => undefined;
     const again = makeNode(onDisk(disk));

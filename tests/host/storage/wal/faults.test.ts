@@ -96,8 +96,8 @@ describe.each(["EIO", "ENOSPC"])("%s", (code) => {
       disk.fault = () => (disk.calls.length === failing + 1 ? code : undefined);
       const { history, durable, error } = await live(disk);
       const call = `call ${failing}, ${disk.calls[failing]}`;
-      // Such a read is repeated.
-      if (error !== undefined || code !== "EIO" || disk.calls[failing] !== "read") {
+      // Such a read, and opening a file for it, is repeated.
+      if (error !== undefined || code !== "EIO" || !["read", "open"].includes(disk.calls[failing] ?? "")) {
         expect(error, call).toBeInstanceOf(StorageError);
         expect(error?.message, call).toContain(code);
         expect(error?.message, call).toContain(DIRECTORY);
