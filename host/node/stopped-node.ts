@@ -79,6 +79,8 @@ export interface Loss {
   readonly dropped: readonly IndexRange[];
   /** Whether there may have been entries after `lastIndex`. */
   readonly hasLostTail: boolean;
+  /** The entries that the node has copied from its peers while it waited for a repair. They stay. */
+  readonly copied: readonly IndexRange[];
 }
 
 export interface WrittenConfiguration {
@@ -133,7 +135,7 @@ export class StoppedNode {
     } catch (error) {
       if (!this.#acceptsLoss || !(error instanceof DamageError)) throw error;
     }
-    return this.#withSalvage(async ({ damage, own }, { dropped, hasLostTail, head, snapshot }) => ({
+    return this.#withSalvage(async ({ damage, own }, { copied, dropped, hasLostTail, head, snapshot }) => ({
       term: own.term,
       lastIndex: head.index,
       lastTerm: head.term,
@@ -142,7 +144,7 @@ export class StoppedNode {
       configuration:
         own.configuration.index === 0 ? undefined : decodeConfiguration(encodeConfiguration(own.configuration.members)),
       damagedSnapshots: undefined,
-      loss: { damage, dropped, hasLostTail },
+      loss: { damage, dropped, hasLostTail, copied },
     }));
   }
 

@@ -16,7 +16,7 @@ export interface Span extends IndexRange {
   readonly term: number;
   /** The term of the entry before `first`: 0 at index 1, undefined if it is unknown. */
   readonly parent?: number | undefined;
-  /** The log began here, right after a snapshot. */
+  /** The entry before `first` is committed, because the log was compacted that far. */
   readonly followsSnapshot?: boolean;
   /** The log contains these entries, but their bytes are damaged. */
   readonly isLost?: boolean;
@@ -44,6 +44,9 @@ export interface SuspectRecord {
   mend(copies: readonly Uint8Array[]): Promise<boolean>;
 }
 
+/** Entries that a damaged node has copied from its peers. They belong to one log. */
+export type PeerCopies = Pick<LogSurvey, "spans" | "configurations" | "read">;
+
 /** The intact parts of a damaged log. */
 export interface LogSurvey {
   /** One sentence for each damaged region. */
@@ -62,6 +65,8 @@ export interface LogSurvey {
   /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
   readonly suspects: readonly SuspectRecord[];
+  /** See {@link Salvage.keepCopies}. */
+  readonly copies?: PeerCopies | undefined;
   /**
    * One or more verified entries of a span, from `index` on.
    * @throws {DamageError} if they are damaged by now
@@ -85,6 +90,11 @@ export interface Salvage {
    * @param entries runs without a gap
    */
   replace(base: LogBase, entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void>;
+  /**
+   * Stores peers' entries beside the log, durably, in place of earlier copies. Later surveys have them until the log is replaced.
+   * @param runs in ascending order
+   */
+  keepCopies?(runs: AsyncIterable<{ readonly first: number; readonly bytes: Uint8Array }>): Promise<void>;
   release(): void;
 }
 

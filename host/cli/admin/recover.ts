@@ -29,9 +29,14 @@ Example: nodes 2 and 3 are gone, and node 1 continues alone, under a new name so
 
 Then add new nodes with \`metalraft add\`, under ids that were never used.`;
 
+interface RecoveredMember extends MemberFlag {
+  /** It was written as ID=host:port alone. */
+  readonly isBare: boolean;
+}
+
 interface RecoverFlags {
   readonly data: string;
-  readonly members: readonly MemberFlag[];
+  readonly members: readonly RecoveredMember[];
   readonly id?: number;
   readonly cluster?: bigint;
   readonly yes?: boolean;
@@ -41,7 +46,7 @@ interface RecoverFlags {
 export function recoverCommand(): Command {
   return new Command("recover")
     .requiredOption("--data <folder>", "the folder of the stopped node with the most data", directoryPath)
-    .requiredOption("--members <ID=host:port,http=host:port,...>", "the members from now on", memberList)
+    .requiredOption("--members <ID=host:port,http=host:port,...>", "the members from now on", recoveredMembers)
     .option("--id <n>", "this node's id (default: as the folder says)", nodeId)
     .option("--cluster <name>", "the cluster's name from now on, so that lost nodes cannot reach it", clusterId)
     .option("--yes", "do it")
@@ -50,9 +55,18 @@ export function recoverCommand(): Command {
     .action(runRecover);
 }
 
+function recoveredMembers(text: string): RecoveredMember[] {
+  const texts = text.split(/,(?=\d+=)/);
+  const isBare = (one = "") => !/,(http=|board)/.test(one);
+  // A board is the other kind of member with a single address.
+  const members = memberList(texts.map((one) => (isBare(one) ? one.replace(/,|$/, ",board$&") : one)).join());
+  return members.map((member, i) => ({ ...member, isBare: isBare(texts[i]) }));
+}
+
 async function runRecover(flags: RecoverFlags): Promise<void> {
   const { data: directory } = flags;
   const own = ownId(flags);
+  checkAddresses(flags);
   const node = new StoppedNode({ folder: directory, id: own, acceptsLoss: true });
   try {
     const state = await node.read();
@@ -94,6 +108,15 @@ function ownId({ data, id, members }: RecoverFlags): number {
   if (own === undefined)
     throw new UsageError(`${data} does not say which node it belongs to: give the node's id with --id`);
   return own;
+}
+
+function checkAddresses({ data, members }: RecoverFlags): void {
+  const bare = members.find(({ isBare }) => isBare);
+  if (bare === undefined || readIdentity(data) === undefined) return;
+  throw new UsageError(
+    `${data} is the folder of a server, so node ${bare.id} needs an HTTP address: write ${bare.id}=${bare.raft},http=host:port, ` +
+      `or ${bare.id}=${bare.raft},board for a board`,
+  );
 }
 
 function checkMembers(members: readonly MemberFlag[], own: number, { configuration }: StoppedState): void {
@@ -177,8 +200,10 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
 /** The warning about data that is lost through damage. */
 function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[] {
   if (loss === undefined) return [];
-  const { damage, dropped, hasLostTail } = loss;
+  const { copied, damage, dropped, hasLostTail } = loss;
   const lines = damage.map((region) => `WARNING: ${region}`);
+  if (copied.length > 0)
+    lines.push(`REPAIRED: ${describeRanges(copied)}, which this node has copied from other members`);
   if (dropped.length > 0) {
     const isStateLost = dropped[0]?.first === 1 && snapshotIndex === 0;
     lines.push(
@@ -187,10 +212,10 @@ function lossWarning({ lastIndex, loss, snapshotIndex }: StoppedState): string[]
     );
   }
   if (hasLostTail) lines.push(`DROPPED: any entries from ${lastIndex + 1} on, even if they were acknowledged`);
-  if (lines.length > damage.length)
+  if (dropped.length > 0 || hasLostTail)
     lines.push(
-      "if other members remain, first start them with this one: they repair each other. If they report entries-lost, choose the " +
-        "folder that drops the least",
+      "if other members remain and have not run with this one since the damage, first start them all, and stop them when they report " +
+        "entries-lost or repair-waits. They copy each other's intact entries, so that only entries without any copy are dropped",
     );
   return lines;
 }

@@ -101,6 +101,16 @@ function isNothingCommittedAfter(
   return quorums.every((voters) => 2 * voters.filter(lacks).length >= voters.length);
 }
 
+/** The term of a committed entry, if any member can tell. */
+function committedTermAt(index: number, inventories: Situation["inventories"]): number | undefined {
+  for (const { commit, isRunning, snapshots, spans } of inventories.values()) {
+    const span = isRunning && commit >= index ? spans.find((one) => contains(one, index)) : undefined;
+    const term = (span ?? snapshots.find((snapshot) => snapshot.index === index))?.term;
+    if (term !== undefined) return term;
+  }
+  return undefined;
+}
+
 /** The sets of voters of all configurations that may be in effect: the newest committed one, and all later ones. */
 export function voterSets(inventories: readonly Inventory[]): NodeId[][] {
   const committed = inventories.filter(({ commit, configuration }) => configuration.index <= commit);
@@ -133,7 +143,8 @@ class Logs {
     const needsData = !isWitness(id, inventories.values());
     for (const [from, { snapshots, spans }] of inventories) {
       for (const { index, term } of snapshots) this.#learn(term, index, undefined);
-      for (const { first, parent, term } of spans) {
+      for (const { first, followsSnapshot, parent: known, term } of spans) {
+        const parent = known ?? (followsSnapshot === true ? committedTermAt(first - 1, inventories) : undefined);
         if (parent === term) this.#learn(term, first - 1, undefined);
         else this.#learn(term, first, parent);
       }

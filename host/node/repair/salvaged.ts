@@ -36,14 +36,22 @@ export class Salvaged implements Holdings {
     const parentOf = ({ first, followsSnapshot, parent }: Span) =>
       parent ?? (followsSnapshot === true ? headers.find(({ index }) => index === first - 1)?.term : undefined);
     const fromSnapshots = intact.map(({ configuration, index, term }) => ({ index, term, bytes: configuration }));
-    const [latest] = [...log.configurations, ...fromSnapshots].sort((a, b) => compare(b, a));
+    const [latest] = [...log.configurations, ...(log.copies?.configurations ?? []), ...fromSnapshots].sort((a, b) =>
+      compare(b, a),
+    );
     this.own = {
       term: Math.max(log.term, newest(headers).term),
       isLeader: false,
       isRunning: false,
       commit,
       bound: newest([bound, ...headers]),
-      spans: log.spans.map((span) => ({ first: span.first, last: span.last, term: span.term, parent: parentOf(span) })),
+      spans: log.spans.map((span) => ({
+        first: span.first,
+        last: span.last,
+        term: span.term,
+        parent: parentOf(span),
+        followsSnapshot: span.followsSnapshot === true,
+      })),
       snapshots: intact.map(({ bytes, index, term }) => ({ bytes, index, term })),
       configuration:
         latest === undefined
@@ -107,13 +115,16 @@ export class Salvaged implements Holdings {
   }
 
   /**
-   * Runs of exactly these entries.
+   * Runs of exactly these entries, from the log or from the peers' copies.
    * @throws {DamageError} if they have gone bad
    */
   *read({ first, last, term }: IndexRange & { readonly term: number }): Generator<Uint8Array> {
-    const span = this.log.spans.findLast((one) => one.term === term && contains(one, first) && contains(one, last));
+    const { copies } = this.log;
+    const isWanted = (span: Span) => span.term === term && contains(span, first) && contains(span, last);
+    const source = copies === undefined || this.log.spans.some(isWanted) ? this.log : copies;
+    const span = source.spans.findLast(isWanted) as Span;
     for (let index = first; index <= last; ) {
-      const entries = [...entriesIn(this.#watch(() => this.log.read(span as Span, index)))].slice(0, last + 1 - index);
+      const entries = [...entriesIn(this.#watch(() => source.read(span, index)))].slice(0, last + 1 - index);
       index += entries.length;
       yield concat(entries);
     }

@@ -1,18 +1,21 @@
 /**
  * Repairs a disk on which a node cannot start. The core does not run meanwhile, so the node neither votes nor acknowledges. It asks its peers
  * for their inventories, round after round, until plan.ts finds a log for it. It answers their requests too, so any number of nodes can be
- * repaired at once.
+ * repaired at once. If no repair is possible, it keeps the peers' copies of its damaged entries, so that a recovery from its directory drops
+ * only entries that nobody has.
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
+import { entriesIn } from "../../core/entry.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import { withoutHint } from "../../storage/wal/errors.js";
 import type { Salvage } from "../../traits/repair.js";
-import { DamageError, type HardState } from "../../traits/storage.js";
+import { DamageError, type HardState, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError } from "../../transport/requests/peer-requests.js";
 import type { NodeNotice } from "../options.js";
 import { describeRanges, type Inventory, isWitness } from "./inventory.js";
+import { OWN, planLossyLog } from "./lossy-log.js";
 import { planRepair, type Recipe, type Verdict } from "./plan.js";
 import type { RepairClient } from "./protocol.js";
 import { Salvaged } from "./salvaged.js";
@@ -21,6 +24,8 @@ import { Salvaged } from "./salvaged.js";
 const PAUSE = 0.25;
 /** A node that knows of no peer listens for so many rounds before it gives up, because the damage may hide its peers. */
 const LONELY_ROUNDS = 12;
+/** After so many failed fetches in a row, the node reports that it waits. */
+const QUIET_FAILURES = 3;
 
 export interface StartupRepairOptions {
   readonly id: NodeId;
@@ -63,16 +68,22 @@ export class StartupRepair {
     let salvaged = await this.#survey();
     const damage = salvaged.damage.length > 0 ? salvaged.damage.join("; ") : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
-    for (let round = 0; ; round++) {
+    for (let round = 0, failures = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);
       try {
         if (verdict.kind === "repair")
           return await this.#carryOut(salvaged, verdict.recipe, verdict.hardState, inventories);
         if (await this.#mend(salvaged, inventories)) salvaged.isStale = true;
-        else this.#report(verdict, round);
+        else {
+          await this.#keepCopies(salvaged, inventories);
+          this.#report(verdict, round);
+        }
+        failures = 0;
       } catch (error) {
         // A peer has gone, or has compacted its log, or more of this disk has gone bad.
         if (!(error instanceof PeerRequestError) && !salvaged.isStale) throw error;
+        if (error instanceof PeerRequestError && ++failures >= QUIET_FAILURES)
+          this.#wait("repair-waits", `the repair failed, and will be tried again: ${error.message}`);
       }
       await sleep(salvaged.isStale ? 0 : PAUSE);
       if (salvaged.isStale) salvaged = await this.#survey();
@@ -127,6 +138,50 @@ export class StartupRepair {
     return isMended;
   }
 
+  /** Stores the entries and the snapshot that the peers can add to this node's intact data. */
+  async #keepCopies(salvaged: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<void> {
+    const { client, id, salvage } = this.#options;
+    const all = [...inventories.values()];
+    // A cluster with a leader needs no recovery, and a witness cannot be recovered.
+    if (salvage.keepCopies === undefined || all.some(({ isLeader }) => isLeader) || isWitness(id, all)) return;
+    const peers = new Map([...inventories].filter(([peer]) => peer !== id && !isWitness(peer, all)));
+    const { fetches, snapshot } = planLossyLog(salvaged, peers);
+    async function* runs() {
+      for (const fetch of fetches.filter(({ from }) => from !== OWN)) {
+        let { first } = fetch;
+        for await (const bytes of peers.has(fetch.from) ? client.entries(fetch, false) : salvaged.read(fetch)) {
+          yield { first, bytes };
+          first += [...entriesIn(bytes)].length;
+        }
+      }
+    }
+    try {
+      if (snapshot !== undefined && snapshot.from !== OWN) {
+        await this.#fetchSnapshot(snapshot, false);
+        salvaged.isStale = true;
+      }
+      if (!fetches.some(({ from }) => peers.has(from))) return;
+      await salvage.keepCopies(runs());
+      salvaged.isStale = true;
+    } catch (error) {
+      // The next round tries again. A full disk must not end a node whose peers need its entries.
+      if (!(error instanceof PeerRequestError) && !(error instanceof StorageError)) throw error;
+    }
+  }
+
+  async #fetchSnapshot(snapshot: NonNullable<Recipe["snapshot"]>, witnesses: boolean): Promise<void> {
+    const { client, store } = this.#options;
+    if (store === undefined) return;
+    const writer = store.begin(snapshot);
+    try {
+      for await (const chunk of client.snapshot(snapshot.from, snapshot, witnesses)) await writer.write(chunk);
+      await writer.commit();
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
+  }
+
   async #carryOut(
     salvaged: Salvaged,
     { fetches, head, snapshot }: Recipe,
@@ -136,15 +191,8 @@ export class StartupRepair {
     const { client, id, notice, salvage, store } = this.#options;
     const witnesses = isWitness(id, inventories.values());
     const sources = [...this.#mended];
-    if (snapshot !== undefined && snapshot.from !== id && store !== undefined) {
-      const writer = store.begin(snapshot);
-      try {
-        for await (const chunk of client.snapshot(snapshot.from, snapshot, witnesses)) await writer.write(chunk);
-        await writer.commit();
-      } catch (error) {
-        await writer.abort();
-        throw error;
-      }
+    if (snapshot !== undefined && snapshot.from !== id) {
+      await this.#fetchSnapshot(snapshot, witnesses);
       sources.push(`the snapshot of index ${snapshot.index} from node ${snapshot.from}`);
     }
     async function* entries() {
@@ -160,7 +208,7 @@ export class StartupRepair {
   }
 
   #report(verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
-    const { cause, notice, onWaiting, peers, salvage } = this.#options;
+    const { cause, peers, salvage } = this.#options;
     const message =
       verdict.kind === "lost"
         ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on ` +
@@ -170,7 +218,12 @@ export class StartupRepair {
       if (round < LONELY_ROUNDS) return;
       throw new DamageError(`${message}. ${cause.message}`, cause.file, cause.offset);
     }
-    if (message !== this.#reported) notice(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
+    this.#wait(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
+  }
+
+  #wait(kind: NodeNotice["kind"], message: string): void {
+    const { notice, onWaiting } = this.#options;
+    if (message !== this.#reported) notice(kind, message);
     this.#reported = message;
     onWaiting();
   }

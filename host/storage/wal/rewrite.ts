@@ -16,7 +16,7 @@ import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from 
 /** Bytes written at a time. */
 const WRITE_BYTES = 256 * 1024;
 /** Entries share a record only up to this size: the disk has lost data once, and damage takes whole records. */
-const RECORD_BYTES = 512;
+export const RECORD_BYTES = 512;
 
 export interface RewriteOptions {
   readonly fs: FileSystem;

@@ -7,9 +7,10 @@
 import { concat } from "../../base/bytes.js";
 import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
-import type { LogSurvey, Span } from "../../traits/repair.js";
+import type { LogSurvey, PeerCopies, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
-import type { FileSystem } from "../fs/file-system.js";
+import { openStored } from "../fs/bad-sectors.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { type Checkpoint, readCheckpoint } from "./checkpoint.js";
 import { damage, describeDamage } from "./errors.js";
 import { FileWindow } from "./file-window.js";
@@ -31,7 +32,8 @@ import {
   type SegmentHeader,
 } from "./format.js";
 import type { LogState } from "./log-state.js";
-import { BYTES_PER_TICK, readHeader } from "./recovery.js";
+import { PEER_COPIES_NAME } from "./peer-copies.js";
+import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
 import { listSegments, segmentFile } from "./segment.js";
 import { type RecordLocation, readLocation, Suspect } from "./suspect.js";
 import { checkTail, locateRecord, nextRecord } from "./tail.js";
@@ -40,6 +42,7 @@ const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
 interface SurveyedSpan extends Span {
   last: number;
+  followsSnapshot: boolean;
   /** In ascending order of `first`. */
   readonly records: (RecordLocation & { readonly first: number })[];
 }
@@ -50,17 +53,14 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
   const headers = new Map<number, SegmentHeader | DamageError>();
   for (const number of numbers.toReversed()) {
-    const header = await readHeader(fs, directory, number).catch((error: unknown) => {
-      if (error instanceof DamageError) return error;
-      throw error;
-    });
+    const header = await readHeader(fs, directory, number).catch(asDamage);
     headers.set(number, header);
     if (!(header instanceof DamageError) && header.previousLength === 0) break;
   }
   const result = new Survey(fs, snapshotIndex);
   let expected = Math.min(newest, ...headers.keys());
   for (const number of [...headers.keys()].reverse()) {
-    if (number > expected) result.missing(segmentFile(directory, expected));
+    if (number > expected) result.missing(`${segmentFile(directory, expected)} is missing`);
     expected = number + 1;
     const next = headers.get(expected);
     await new SegmentSurvey(fs, result, segmentFile(directory, number)).read({
@@ -71,10 +71,24 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
     });
   }
   if (checkpoint !== undefined && newest >= expected) {
-    result.missing(segmentFile(directory, newest));
+    result.missing(`${segmentFile(directory, newest)} is missing`);
     result.adoptVote(checkpoint.state);
   }
+  if (fs.list(directory).includes(PEER_COPIES_NAME))
+    result.copies = await surveyCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
   return result;
+}
+
+async function surveyCopies(fs: FileSystem, file: string): Promise<PeerCopies> {
+  const copies = new Survey(fs, 0);
+  const header = await readFileHeader(fs, file).catch(asDamage);
+  await new SegmentSurvey(fs, copies, file).read({ header, length: undefined, isLast: false, checkpoint: undefined });
+  return copies;
+}
+
+function asDamage(error: unknown): DamageError {
+  if (error instanceof DamageError) return error;
+  throw error;
 }
 
 /** The facts so far. Its methods take the records and gaps in the order of the files. */
@@ -82,6 +96,7 @@ class Survey implements LogSurvey {
   readonly damage: string[] = [];
   readonly configurations: LogSurvey["configurations"][number][] = [];
   readonly suspects: Suspect[] = [];
+  copies: PeerCopies | undefined;
   term = 0;
   vote = 0;
   isVoteKnown = true;
@@ -128,7 +143,10 @@ class Survey implements LogSurvey {
   reached(state: LogState, lastTerm = 0): void {
     this.adoptVote(state);
     this.compacted = state.compacted;
-    if (this.#piece.at(-1)?.last === state.last && state.lastIndex > 0) return;
+    if (this.#piece.at(-1)?.last === state.last && state.lastIndex > 0) {
+      this.#linkToSnapshot();
+      return;
+    }
     this.#piece = [];
     this.#isAtSnapshot = state.lastIndex === 0;
     this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || undefined };
@@ -176,9 +194,16 @@ class Survey implements LogSurvey {
     this.head = { index: Math.min(UNBOUNDED, index), term: undefined };
   }
 
-  missing(file: string): void {
-    this.damage.push(`${file} is missing`);
+  /** A whole file of unknown records. */
+  missing(reason: string): void {
+    this.damage.push(reason);
     this.gap(Number.POSITIVE_INFINITY);
+  }
+
+  /** Damage may hide the entry before the piece. If the log is compacted that far, any peer's snapshot identifies it. */
+  #linkToSnapshot(): void {
+    const [span] = this.#piece;
+    if (span !== undefined && span.first - 1 <= this.compacted) span.followsSnapshot = true;
   }
 
   #interrupt(): void {
@@ -199,6 +224,7 @@ class Survey implements LogSurvey {
         this.#isAtSnapshot = false;
         this.#piece.push(span);
         this.#spans.push(span);
+        this.#linkToSnapshot();
       }
       if (span.records.length === 0 || index === first) span.records.push({ ...location, first });
       span.last = index;
@@ -231,7 +257,10 @@ class Survey implements LogSurvey {
 
   #compact(index: number): void {
     this.compacted = Math.max(this.compacted, index);
-    if (index < this.head.index) return;
+    if (index < this.head.index) {
+      this.#linkToSnapshot();
+      return;
+    }
     // A leader's snapshot may have another term than the entry that it replaces.
     this.#piece = [];
     this.#isAtSnapshot = true;
@@ -261,7 +290,14 @@ class SegmentSurvey {
   }
 
   async read(facts: SegmentFacts): Promise<void> {
-    const file = this.fs.open(this.file, "read");
+    let file: WalFile;
+    try {
+      file = openStored(this.fs, this.file);
+    } catch (error) {
+      this.survey.missing(asDamage(error).message);
+      if (facts.checkpoint !== undefined) this.survey.adoptVote(facts.checkpoint.state);
+      return;
+    }
     try {
       this.#window.use(file);
       await this.fs.prefetch?.(this.file, 0, file.size());

@@ -24,6 +24,7 @@ import { SEGMENT_HEADER_BYTES } from "./format.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
+import { removePeerCopies, writePeerCopies } from "./peer-copies.js";
 import { LogReader } from "./reader.js";
 import { type RecoveredLog, recover, settle, type TornTail } from "./recovery.js";
 import { discardRewrite, Rewrite } from "./rewrite.js";
@@ -145,13 +146,16 @@ export class WalStorage implements Storage {
     await this.fs.makeFolder(this.folder);
     const lock = this.held ?? (await this.fs.lockWhenFree(this.folder));
     try {
+      const wasCheckpointBad = this.isCheckpointBad();
       const parts = await this.start(events, lock);
       this.parts = parts;
       const { state } = parts.log;
       const { compacted, hardState, lastIndex } = state;
       const entriesFrom = (index: number) => this.runs(parts.log, index);
       const entries = { [Symbol.iterator]: () => entriesFrom(compacted + 1) };
-      return { hardState, compacted, entries, entriesFrom, lastIndex };
+      // Power may have failed while the file was created, before the first term.
+      const repaired = wasCheckpointBad && hardState.term > 0 ? [`${this.folder}/${CHECKPOINT_NAME}`] : [];
+      return { hardState, compacted, entries, entriesFrom, lastIndex, repaired };
     } catch (error) {
       this.release(lock);
       throw error;
@@ -217,6 +221,11 @@ export class WalStorage implements Storage {
     }
   }
 
+  /** Earlier releases wrote no checkpoint. */
+  private isCheckpointBad(): boolean {
+    return this.fs.list(this.folder).includes(CHECKPOINT_NAME) && !readCheckpoint(this.fs, this.folder).isIntact;
+  }
+
   /** Unless somebody else releases it. */
   private release(lock: FolderLock): void {
     if (lock !== this.held) lock.release();
@@ -239,6 +248,7 @@ export class WalStorage implements Storage {
     const writerEvents = {
       durable: (sequence: number) => events.durable(sequence),
       failed: (error: Error) => events.failed(error),
+      damaged: events.damaged && ((error: DamageError) => void this.found(error)),
       removing: reader.forget.bind(reader),
     };
     const writer = await Writer.start(options, log, writerEvents, nextSegment(recovered));
@@ -329,6 +339,11 @@ export class WalStorage implements Storage {
         await rewrite.write(base, entries);
         await lock.confirm?.();
         await rewrite.commit();
+        await removePeerCopies(fs, directory);
+      },
+      keepCopies: async (runs) => {
+        await lock.confirm?.();
+        await writePeerCopies(fs, directory, random(), runs);
       },
       release: () => this.release(lock),
     };

@@ -97,7 +97,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     rule: "A new term or vote is in the checkpoint before it is reported durable.",
     file: WRITER,
     text: "    if (isNew) await this.save(this.reached);\n",
-    instead: "    if (isNew && offset < 0) await this.save(this.reached);\n",
+    instead: "    if (isNew && lastTerm < 0) await this.save(this.reached);\n",
     tests: STARTS,
   },
   {
@@ -155,6 +155,22 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     text: "tail.window.findBadSector(bad) !== undefined",
     instead: "bad < 0",
     tests: BAD_SECTORS,
+  },
+  {
+    name: "batch-lost-with-its-segment",
+    rule: "A batch that its segment did not take is written to a new one before it is reported durable.",
+    file: WRITER,
+    text: "      await this.roll(before);\n      await this.write(batch);\n",
+    instead: "      await this.roll(before);\n",
+    tests: ["tests/host/node/repair/bad-files.test.ts"],
+  },
+  {
+    name: "recovery-drops-what-a-peer-has",
+    rule: "A node that cannot be repaired keeps its peers' copies for a recovery.",
+    file: "host/node/repair/startup-repair.ts",
+    text: "await this.#keepCopies(salvaged, inventories);",
+    instead: "if (round < 0) await this.#keepCopies(salvaged, inventories);",
+    tests: ["tests/host/node/repair/lost-entries.test.ts"],
   },
   {
     name: "commands-applied-again-after-a-repair",

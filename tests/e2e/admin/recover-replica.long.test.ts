@@ -25,7 +25,7 @@ test("the replica goes on without the lost command, at its own address", async (
   bytes[bytes.indexOf("second")] = 0;
   writeFileSync(file, bytes);
 
-  const members = `1=${address},http=127.0.0.1:1`;
+  const members = `1=${address}`;
   const { code, stdout } = await runCli(["recover", "--data", options.data, "--members", members, "--yes"]);
   expect([code, stdout]).toEqual([0, expect.stringContaining("run its program")]);
   const after = await startReplica(notes, options);
