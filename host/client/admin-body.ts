@@ -99,6 +99,8 @@ const memberSchema = v.object({
   http: v.nullable(v.string()),
   /** The last index at which its log is known to agree with the leader's; null if that is not known. */
   match: v.nullable(index),
+  /** Only while it takes a snapshot from the leader. `match` does not rise meanwhile. */
+  receivesSnapshot: v.optional(v.boolean()),
 });
 export type MemberBody = v.InferOutput<typeof memberSchema>;
 

@@ -3,9 +3,13 @@
 import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
+import type { Progress } from "../../node/raft-node.js";
 import { ClusterError } from "./cluster-error.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
+
+/** A member that has not responded for so many ms receives nothing, whatever the leader sends. */
+const MAX_SILENCE_MS = 5000;
 
 type Row = Required<MemberInfo>;
 /** The members after the change; undefined if nothing changes. */
@@ -24,8 +28,13 @@ export function membersBody(node: AdministeredNode): MembersBody {
     members: members.map((member) => ({
       ...describe(member),
       match: member.progress?.match ?? (member.id === own && leader === own ? lastIndex : null),
+      ...(receivesSnapshot(member.progress) ? { receivesSnapshot: true } : {}),
     })),
   };
+}
+
+function receivesSnapshot(progress: Progress | undefined): boolean {
+  return progress?.state === "SNAPSHOT" && progress.silentFor < MAX_SILENCE_MS;
 }
 
 function describe({ address, id, priority, roles }: Row): Omit<MemberBody, "match"> {

@@ -162,6 +162,8 @@ function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter
 }
 
 function catchingUp(member: MemberBody, found: MembersBody): Step {
+  if (member.receivesSnapshot === true)
+    return { kind: "wait", why: `node ${member.id} is catching up: it receives a snapshot` };
   if (isSilent(member)) {
     const why = `node ${member.id} has not answered the leader yet: does it run, at ${member.raft}?`;
     return { kind: "wait", why, isUsualAtFirst: true };

@@ -216,22 +216,25 @@ describe("snapshots and whole files", () => {
     expect(cluster.files(1, SNAPSHOT)).not.toContain(file);
   });
 
-  test.each(["intact", "damaged"])("one node's snapshot and the next term's entries of others make a log: %s header", async (header) => {
-    const cluster = await DiskCluster.with(5);
-    await cluster.snapshot(1, 2, 3);
-    await cluster.stop(1, 2, 3);
-    await cluster.start(1, 2);
-    await cluster.write(5);
-    // Their logs now begin right after the snapshot of node 3.
-    await cluster.snapshot(1, 2);
-    await cluster.stop(1, 2);
-    for (const id of [1, 2]) {
-      cluster.remove(id, SNAPSHOT);
-      if (header === "damaged") cluster.flip(id, { file: cluster.files(id, LOG)[0] as string, at: 20 });
-    }
-    await cluster.start(1, 2, 3);
-    await cluster.converged();
-  });
+  test.each(["intact", "damaged"])(
+    "one node's snapshot and the next term's entries of others make a log: %s header",
+    async (header) => {
+      const cluster = await DiskCluster.with(5);
+      await cluster.snapshot(1, 2, 3);
+      await cluster.stop(1, 2, 3);
+      await cluster.start(1, 2);
+      await cluster.write(5);
+      // Their logs now begin right after the snapshot of node 3.
+      await cluster.snapshot(1, 2);
+      await cluster.stop(1, 2);
+      for (const id of [1, 2]) {
+        cluster.remove(id, SNAPSHOT);
+        if (header === "damaged") cluster.flip(id, { file: cluster.files(id, LOG)[0] as string, at: 20 });
+      }
+      await cluster.start(1, 2, 3);
+      await cluster.converged();
+    },
+  );
 
   test("missing segments and snapshots come from a leader", async () => {
     const cluster = await compacted();

@@ -102,6 +102,8 @@ test("a dead node is replaced: the new one catches up as a learner, then both ch
   expect(step(desired, begun)).toBe(`wait: node 4 is catching up: it has 10 of ${LOG} entries`);
   const silent = cluster(...dead.members, learner(4, { match: 0 }));
   expect(step(desired, silent)).toBe("wait: node 4 has not answered the leader yet: does it run, at h4:1?");
+  const receiving = cluster(...dead.members, learner(4, { match: 0, receivesSnapshot: true }));
+  expect(step(desired, receiving)).toBe("wait: node 4 is catching up: it receives a snapshot");
   const unknown = cluster(...dead.members, learner(4, { match: null }));
   expect(step(desired, unknown)).toMatch(/^wait: node 4 is catching up/);
   const close = cluster(...dead.members, learner(4, { match: LOG - 10 }));
