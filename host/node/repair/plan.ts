@@ -101,6 +101,18 @@ function isNothingCommittedAfter(
   return quorums.every((voters) => 2 * voters.filter(lacks).length >= voters.length);
 }
 
+/** The term before a node's nth span, if that is certain although damage may hide a truncation there. */
+function parentOf(node: NodeId, nth: number, inventories: Situation["inventories"]): number | undefined {
+  const inventory = inventories.get(node) as Inventory;
+  const { first, followsSnapshot, parent } = inventory.spans[nth] as Span;
+  if (parent !== undefined) return parent;
+  // No other leader can have replaced the entries of the only voter.
+  const isFinal = inventory.configuration.index < first && `${voterSets([inventory])}` === `${node}`;
+  const previous = inventory.spans[nth - 1];
+  const committed = isFinal || followsSnapshot === true ? committedTermAt(first - 1, inventories) : undefined;
+  return committed ?? (isFinal && previous?.last === first - 1 ? previous.term : undefined);
+}
+
 /** The term of a committed entry, if any member can tell. */
 function committedTermAt(index: number, inventories: Situation["inventories"]): number | undefined {
   for (const { commit, isRunning, snapshots, spans } of inventories.values()) {
@@ -143,8 +155,8 @@ class Logs {
     const needsData = !isWitness(id, inventories.values());
     for (const [from, { snapshots, spans }] of inventories) {
       for (const { index, term } of snapshots) this.#learn(term, index, undefined);
-      for (const { first, followsSnapshot, parent: known, term } of spans) {
-        const parent = known ?? (followsSnapshot === true ? committedTermAt(first - 1, inventories) : undefined);
+      for (const [nth, { first, term }] of spans.entries()) {
+        const parent = parentOf(from, nth, inventories);
         if (parent === term) this.#learn(term, first - 1, undefined);
         else this.#learn(term, first, parent);
       }

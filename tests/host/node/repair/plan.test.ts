@@ -117,3 +117,16 @@ test("a witness has no data to give, and shows that an entry may be committed", 
   const witness = log("111", { configuration: { index: 0, members } });
   expect(plan([log("11?"), log("11"), witness])).toEqual({ kind: "lost", entries: [{ first: 3, last: 3 }] });
 });
+
+test("damage between two entries may hide a truncation, except on the only voter", () => {
+  const spans = [
+    { first: 1, last: 2, term: 1, parent: 0 },
+    { first: 3, last: 3, term: 2 },
+  ];
+  const own = log("112", { spans, isRunning: false });
+  expect(plan([own])).toMatchObject({ kind: "wait" });
+  const alone = (index: number) => plan([{ ...own, configuration: { index, members: [{ id: 1 }] } }]);
+  expect(alone(0)).toEqual(plan([log("112")]));
+  // It had peers until then.
+  expect(alone(3)).toMatchObject({ kind: "lost" });
+});
