@@ -29,6 +29,9 @@ const statusSchema = v.looseObject({
   lastIndex: count,
   snapshotIndex: v.optional(count),
   core: v.string(),
+  running: v.optional(v.boolean()),
+  diskDamaged: v.optional(v.boolean()),
+  corrupt: v.optional(v.boolean()),
   /** The index of the configuration that has the members. */
   configurationIndex: v.optional(count),
   members: v.array(v.looseObject({ id: count, role: v.string(), http: v.nullable(v.string()) })),
@@ -69,7 +72,12 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   if (flags.json === true) sayJson(report(seen, asked, leader));
   else {
     for (const line of table(seen, asked, leader)) say(line);
-    if (seen.members.every(({ id }) => id !== answered.id)) {
+    const isListed = seen.members.some(({ id }) => id === answered.id);
+    for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
+      for (const line of healthText(status)) say(line);
+    }
+    // A node that waits for its repair knows no members yet.
+    if (!isListed && !awaitsRepair(answered)) {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
     }
     if (lost !== undefined) say(lostText(lost));
@@ -106,6 +114,22 @@ function isNewer(status: Asked["status"], than: StatusResponse): status is Statu
 /** Whether the other nodes forward requests in vain if this one leads. Boards are reached in another way. */
 function isLost({ http, isRefused, status }: Asked): boolean {
   return http !== null && status === undefined && isRefused !== true;
+}
+
+function awaitsRepair({ diskDamaged, running }: BoardResponse): boolean {
+  return diskDamaged === true && running === false;
+}
+
+function healthText(status: Asked["status"]): string[] {
+  if (status === undefined) return [];
+  const { corrupt, diskDamaged, id } = status;
+  const damage = awaitsRepair(status)
+    ? `node ${id} has a damaged disk, and takes no part until that is repaired: its log names the members or entries that it needs`
+    : `node ${id} has a damaged disk, and repairs it`;
+  return [
+    ...(diskDamaged === true ? [damage] : []),
+    ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': replace it`] : []),
+  ];
 }
 
 function lostText({ http, id, problem }: Asked): string {

@@ -48,6 +48,26 @@ test("a removed node that is asked does not hide that the cluster is well", asyn
   );
 });
 
+test("a node that waits for its repair says so, and is not called a stranger", async () => {
+  const indexes = { term: 0, leader: 0, commit: 0, applied: 0, lastIndex: 0 };
+  const status = {
+    ...indexes,
+    cluster: "0x1",
+    id: 2,
+    role: "FOLLOWER",
+    core: "",
+    members: [],
+    running: false,
+    diskDamaged: true,
+  };
+  const node = createServer((_, response) => response.end(JSON.stringify(status)));
+  await new Promise<void>((resolve) => node.listen(0, HOST, resolve));
+  onTestFinished(() => void node.close());
+  const shown = await complaintOf(["status", "--node", `${HOST}:${(node.address() as AddressInfo).port}`], "stdout");
+  expect(shown).toContain("node 2 has a damaged disk, and takes no part");
+  expect(shown).not.toContain("not a member");
+});
+
 test("a leader that is not where the others look for it is a problem", async () => {
   const [leader, follower] = await clusterOf(1, 2, 3);
   await leader?.service.close();
