@@ -220,6 +220,14 @@ export class RaftNode<Result> {
     return this.#engine.healer.health;
   }
 
+  /**
+   * Counts damage in {@link health} that the program has found and repaired in a file of its own.
+   * @example node.countRepair();
+   */
+  countRepair(): void {
+    this.#engine.healer.countRepair();
+  }
+
   /** Whether this node's state differs from that of a majority. Do not read its machine then. */
   get isCorrupt(): boolean {
     return this.#engine.healer.comparison?.isOutlier === true;

@@ -280,8 +280,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     }
     if (record.facts.hasLeft)
       throw new StoppedError(`member ${id} has left its cluster: join under a new id, with an empty directory`);
-    if (record.isDamaged)
+    if (record.isDamaged) {
       this.#events.notice({ kind: "record-damaged", message: `${RECORD_FILE} is damaged, and is written anew` });
+      this.node.countRepair();
+    }
     if (storedIndex > 0)
       stateObserver?.replaced?.(storedIndex, this.#store.state, this.#interpreter.versions.machine.version);
     await this.#roster.begin(isNew);

@@ -167,6 +167,12 @@ export class Healer {
     this.#notice("repaired", `${what} was written again from its copy`);
   }
 
+  /** See `RaftNode.countRepair`. */
+  countRepair(): void {
+    this.#damageFound++;
+    this.#repairs++;
+  }
+
   /** The node runs. */
   start(): void {
     this.#options.storage.repair?.paceScrubbing?.(() => this.#scrubChunk());
