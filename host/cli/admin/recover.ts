@@ -21,13 +21,15 @@ import { copyDirectory } from "./directory-copy.js";
 
 const EXAMPLES = `
 Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/guide/operations.md says how to choose the
-folder. Stop all nodes that remain. Without --yes, this says what it would do and what may be lost, and changes nothing.
+folder. If it is damaged, let the nodes that remain run together first. Then stop them all.
+Without --yes, this says what it would do and what may be lost, and changes nothing.
 
 Example: nodes 2 and 3 are gone, and node 1 continues alone, under a new name so that the lost ones can never reach it:
   metalraft recover --data data/1 --members 1=10.0.0.1:8201,http=10.0.0.1:8101 --cluster demo-2 --yes
   metalraft serve --data data/1
 
-Then add new nodes with \`metalraft add\`, under ids that were never used.`;
+Then add new nodes with \`metalraft add\`, under ids that were never used.
+For the folder of a replica, leave the HTTP address out: --members 1=10.0.0.1:7001`;
 
 interface RecoveredMember extends MemberFlag {
   /** It was written as ID=host:port alone. */
@@ -46,7 +48,11 @@ interface RecoverFlags {
 export function recoverCommand(): Command {
   return new Command("recover")
     .requiredOption("--data <folder>", "the folder of the stopped node with the most data", directoryPath)
-    .requiredOption("--members <ID=host:port,http=host:port,...>", "the members from now on", recoveredMembers)
+    .requiredOption(
+      "--members <ID=host:port,http=host:port,...>",
+      "the members from now on; replicas have no http=",
+      recoveredMembers,
+    )
     .option("--id <n>", "this node's id (default: as the folder says)", nodeId)
     .option("--cluster <name>", "the cluster's name from now on, so that lost nodes cannot reach it", clusterId)
     .option("--yes", "do it")
