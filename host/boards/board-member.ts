@@ -10,7 +10,14 @@ import { StatusCode } from "../core/abi.js";
 import { MAX_INPUT_BYTES } from "../machine/layout.js";
 import { CallCode, MachineTrapError, type WasmProgram } from "../machine/program.js";
 import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../machine/wasm-machine.js";
-import { BusyError, NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../node/errors.js";
+import {
+  BusyError,
+  CorruptError,
+  NotLeaderError,
+  OutcomeUnknownError,
+  RaftError,
+  StoppedError,
+} from "../node/errors.js";
 import type { RaftNodeOptions } from "../node/options.js";
 import { RaftNode } from "../node/raft-node.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
@@ -149,6 +156,7 @@ export class BoardMember {
       members: Object.entries(members).map(([member, address]) => ({ id: Number(member), address })),
       joins: options.members === undefined,
       machine: this.#machine,
+      comparedState: () => [this.#machine.snapshot()],
       transport,
       storage: new WalStorage({ folder: data }),
       snapshots: new DiskSnapshotStore({ folder: data }),
@@ -208,6 +216,7 @@ export class BoardMember {
     { consistency }: { readonly consistency?: "linearizable" | "local" } = {},
   ): Promise<SameKind<Input>> {
     const bytes = toBytes(query);
+    if (this.node.isCorrupt) throw new CorruptError();
     if (consistency !== "local") await this.#retry(() => this.node.read("index"));
     return fromBytes(query, this.#machine.program.query(this.#machine.state, bytes));
   }
