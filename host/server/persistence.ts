@@ -18,13 +18,13 @@ import { formatMember } from "./lifecycle/cluster-spec.js";
 import {
   checkDirectory,
   expectLog,
-  isIdentityDamaged,
   isIdentityLost,
   type NodeIdentity,
   type NodeStart,
   readIdentity,
 } from "./lifecycle/data-dir.js";
 import { NodeFile } from "./lifecycle/node-file.js";
+import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
 import { UsersFile } from "./lifecycle/users-file.js";
 import type { NodeEvents } from "./observe/monitors/node-events.js";
 import { ReportedSnapshots } from "./observe/monitors/reported-snapshots.js";
@@ -37,9 +37,10 @@ export interface Persistence {
   stats(): WalStats;
   /**
    * Call it before the node starts.
+   * @param onRepair called if node.json is damaged, and will be written again
    * @throws {UsageError} if the data is another node's, or its log is missing
    */
-  verify(): void;
+  verify(onRepair: () => void): void;
   /** Call it after the node has started: records whose data this is, and how the node was started. */
   recordOwner(): Promise<void>;
   close(): Promise<void>;
@@ -86,22 +87,23 @@ export function openPersistence(
   );
   const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
+  let changes: NodeFileChanges | undefined;
   return {
     record,
     storage,
     snapshots,
     usersMemory,
     stats: () => storage.stats,
-    verify: () => {
+    verify: (onRepair) => {
+      changes = new NodeFileChanges(data, fileSystem);
+      // First, because the errors below are about the copy.
+      if (changes.isFromCopy) {
+        log.warn({ event: "repaired" }, changes.describeRepair());
+        onRepair();
+      }
       checkDirectory(data, identity, fileSystem);
       expectLog(data, fileSystem);
       record.load(config.identity);
-      if (isIdentityDamaged(data, fileSystem)) {
-        log.warn(
-          { event: "repaired" },
-          `node.json in ${data} is damaged: it is written again from its copy. To edit it, remove its field crc32c`,
-        );
-      }
       if (isIdentityLost(data, fileSystem)) {
         log.warn(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
@@ -111,6 +113,8 @@ export function openPersistence(
     recordOwner: async () => {
       try {
         await record.save();
+        const lost = changes?.describeLostEdits();
+        if (lost !== undefined) log.warn(lost);
       } catch (error) {
         // A directory that already names its owner only lacks a convenience.
         if (readIdentity(data, fileSystem) === undefined) throw error;

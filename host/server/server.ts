@@ -173,7 +173,7 @@ export class Server {
     const { data, http, listen, log, metrics } = this.#config;
     const { hasSockets, runtime } = this.#environment;
     try {
-      this.#persistence.verify();
+      this.#persistence.verify(() => this.node.countRepair());
       warnOfExposure(this.#config, this.credentials !== undefined);
       // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
@@ -238,8 +238,7 @@ export class Server {
       members: members.map(memberInfo),
       joins: origin === "joined",
       machine: this.#machine,
-      // Boards keep another store.
-      comparedState: this.#kind.checkFeature("revisions") === undefined ? () => this.#machine.snapshot() : undefined,
+      comparedState: () => this.#machine.snapshot(),
       transport: this.#network.transport,
       storage: this.#persistence.storage,
       snapshots: this.#persistence.snapshots,

@@ -117,11 +117,6 @@ function readCopies(file: string, fileSystem: FileSystem): MirroredText {
   });
 }
 
-/** Whether node.json is damaged, and its copy is used. */
-export function isIdentityDamaged(directory: string, fileSystem = SYSTEM_FILES): boolean {
-  return readCopies(join(directory, FILE), fileSystem).isFromCopy;
-}
-
 /** A command was interrupted while it filled the directory. */
 export class UnfinishedDirectoryError extends UsageError {}
 

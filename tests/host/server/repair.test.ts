@@ -53,7 +53,7 @@ test("servers heal their logs and node.json, and count it", async () => {
   for (const server of [first, await nodes.start(2), await nodes.start(3)]) {
     await server.node.repaired();
     for (const id of IDS) expect(await get(server, `/v1/kv/${id}`)).toBe(`200 value-${id}`);
-    expect(await get(server, "/metrics")).toContain("\nmetalraft_disk_repairs_total 1\n");
+    expect(await get(server, "/metrics")).toContain(`\nmetalraft_disk_repairs_total ${server === first ? 2 : 1}\n`);
   }
 });
 
