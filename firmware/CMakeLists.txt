@@ -49,7 +49,7 @@ endif()
 
 # The portable parts of a whole node, for the ports that build one.
 function(metalraft_node_parts)
-  foreach(part flash frame kv seal node)
+  foreach(part flash frame kv aead node)
     if(NOT TARGET mr_${part})
       add_subdirectory(${CMAKE_SOURCE_DIR}/${part} ${CMAKE_BINARY_DIR}/parts/${part})
     endif()

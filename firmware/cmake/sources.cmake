@@ -7,7 +7,7 @@ function(metalraft_paths NAME)
   set(${NAME} ${paths} PARENT_SCOPE)
 endfunction()
 
-metalraft_paths(METALRAFT_INCLUDE_DIRS include base flash frame kv seal net node settings console)
+metalraft_paths(METALRAFT_INCLUDE_DIRS include base flash frame kv aead net node settings console)
 
 # The parts that also build alone, each with its own CMakeLists.txt.
 metalraft_paths(METALRAFT_PART_SOURCES
@@ -15,7 +15,7 @@ metalraft_paths(METALRAFT_PART_SOURCES
   flash/flash_format.c flash/flash_log.c flash/flash_recovery.c flash/flash_ring.c flash/flash_state.c flash/flash_walk.c
   frame/frame.c
   kv/kv.c kv/kv_machine.c kv/kv_reader.c
-  seal/seal.c seal/seal_keys.c seal/seal_random.c)
+  aead/aead.c aead/aead_keys.c aead/aead_random.c)
 
 metalraft_paths(METALRAFT_CORE_SOURCES core/core.c core/fault.c core/natives.c core/node.c)
 

@@ -1,4 +1,4 @@
-/* The interface between the engine wasm2c.c and the C that host/tools/firmware-wasm2c.mjs makes of a module. */
+/* The interface between the engine wasm2c.c and the C that host/tools/firmware/firmware-wasm2c.mjs makes of a module. */
 #ifndef MR_COMPILED_H
 #define MR_COMPILED_H
 

@@ -1,6 +1,6 @@
 /*
  * The runtime that the output of wasm2c 1.0.32 includes, for modules without tables and with a memory that never grows.
- * host/tools/firmware-wasm2c.mjs replaces that output's accesses to memory and its prologues with the MR_ macros.
+ * host/tools/firmware/firmware-wasm2c.mjs replaces that output's accesses to memory and its prologues with the MR_ macros.
  */
 #ifndef MR_WASM_RT_H
 #define MR_WASM_RT_H

@@ -20,7 +20,7 @@
 #include "metalraft/sizes.h"
 #include "platform.h"
 #include "rpc.h"
-#include "seal.h"
+#include "aead.h"
 
 /* The longest message, and with it the longest datagram: what fits Ethernet and Wi-Fi unfragmented. */
 #define MR_NODE_MESSAGE METALRAFT_BOARD_MESSAGE
@@ -71,7 +71,7 @@ typedef struct mr_node_options {
   const uint8_t *bootstrap;
   uint32_t bootstrap_length;
   /* For a cluster with a key; NULL for one without. */
-  mr_seal *seal;
+  mr_aead *aead;
   /* With a key: also exchange plain datagrams with members that have none yet. */
   int unsealed_too;
   /* The kinds of events that `observe` gets, if it is not NULL. It must not call the node. */
@@ -214,7 +214,7 @@ typedef struct mr_node {
   uint32_t other_members[METALRAFT_BOARD_NODES];
   uint32_t other_count;
   /* The last datagram that was received, until one is sent. */
-  uint8_t datagram[MR_SEAL_BYTES + MR_NODE_MESSAGE];
+  uint8_t datagram[MR_AEAD_BYTES + MR_NODE_MESSAGE];
 } mr_node;
 
 /* Recovers and starts. Returns 0, or -1 with the reason in `node->problem`. All that the options point to must outlive the node,

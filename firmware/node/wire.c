@@ -10,10 +10,10 @@
 
 void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length) {
   const mr_platform *platform = node->platform;
-  mr_seal *seal = node->options.seal;
+  mr_aead *aead = node->options.aead;
   uint32_t bytes;
-  if (seal != NULL) {
-    bytes = mr_seal_wrap(seal, to, message, length, node->datagram, sizeof node->datagram);
+  if (aead != NULL) {
+    bytes = mr_aead_wrap(aead, to, message, length, node->datagram, sizeof node->datagram);
     if (bytes > 0) platform->send(platform->context, to, node->datagram, bytes);
     if (bytes > 0 || !node->options.unsealed_too) return;
   }
@@ -62,12 +62,12 @@ static const uint8_t *drop(mr_node *node, const char *reason) {
 
 static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *message_length) {
   const mr_platform *platform = node->platform;
-  mr_seal_opened opened;
-  const mr_seal_result result = mr_seal_open(node->options.seal, node->datagram, length, &opened);
-  if (result == MR_SEAL_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
-  if (result == MR_SEAL_UNKNOWN) mr_seal_want(node->options.seal, platform->last_sender(platform->context));
+  mr_aead_opened opened;
+  const mr_aead_result result = mr_aead_open(node->options.aead, node->datagram, length, &opened);
+  if (result == MR_AEAD_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
+  if (result == MR_AEAD_UNKNOWN) mr_aead_want(node->options.aead, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
-  if (result != MR_SEAL_MESSAGE) return NULL;
+  if (result != MR_AEAD_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&
                      mr_get_u32(opened.message + METALRAFT_HEADER_OFFSET_FROM) == opened.from;
@@ -86,7 +86,7 @@ static const uint8_t *open_plain(mr_node *node, uint32_t length, uint32_t *messa
   const mr_frame_result result =
       mr_frame_open(node->datagram, length, node->options.plan.max_message, &message, message_length);
   if (result == MR_FRAME_OK && is_discovery(message, *message_length)) return message;
-  if (node->options.seal != NULL && !node->options.unsealed_too) return drop(node, "not encrypted, as this cluster's are");
+  if (node->options.aead != NULL && !node->options.unsealed_too) return drop(node, "not encrypted, as this cluster's are");
   return result == MR_FRAME_OK ? message : drop(node, mr_frame_text(result));
 }
 
@@ -98,8 +98,8 @@ static int is_for_this_node(const mr_node *node, const uint8_t *message, uint32_
 }
 
 const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length) {
-  const int is_sealed = mr_seal_is_sealed(node->datagram, length);
-  if (is_sealed && node->options.seal == NULL) {
+  const int is_sealed = mr_aead_is_sealed(node->datagram, length);
+  if (is_sealed && node->options.aead == NULL) {
     return drop(node, "encrypted, and this node has no key: give all members the same");
   }
   const uint8_t *message = is_sealed ? open_sealed(node, length, message_length) : open_plain(node, length, message_length);
@@ -121,10 +121,10 @@ static void log_drops(mr_node *node, uint64_t now) {
 
 void mr_wire_tick(mr_node *node, uint64_t now) {
   const mr_platform *platform = node->platform;
-  uint8_t handshake[MR_SEAL_HANDSHAKE];
+  uint8_t handshake[MR_AEAD_HANDSHAKE];
   log_drops(node, now);
-  if (node->options.seal == NULL) return;
-  for (uint32_t to; (to = mr_seal_handshake(node->options.seal, now, handshake)) != 0;) {
+  if (node->options.aead == NULL) return;
+  for (uint32_t to; (to = mr_aead_handshake(node->options.aead, now, handshake)) != 0;) {
     platform->send(platform->context, to, handshake, sizeof handshake);
   }
 }

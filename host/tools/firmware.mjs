@@ -5,7 +5,7 @@
  *   node host/tools/firmware.mjs [image ...]
  *
  * WAMR's sources come from the crate that firmware/ports/posix/Cargo.lock pins, fetched by cargo; or from WAMR_ROOT. LwIP's
- * come from the one that firmware/ports/qemu-rv32/Cargo.lock pins, mbedTLS's from that of firmware/seal/Cargo.lock, or from
+ * come from the one that firmware/ports/qemu-rv32/Cargo.lock pins, mbedTLS's from that of firmware/aead/Cargo.lock, or from
  * MBEDTLS_ROOT.
  */
 
@@ -14,11 +14,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { crateDirectory, findMbedtls } from "./firmware/firmware-crates.mjs";
-import { ENGINES } from "./firmware-rv32.mjs";
+import { ENGINES } from "./firmware/firmware-rv32.mjs";
 import { lackingOf, missingOf, quietly, responds } from "./packages.mjs";
 import { progress, ROOT } from "./process.mjs";
 
-/** @import { Engine } from "./firmware-rv32.mjs" */
+/** @import { Engine } from "./firmware/firmware-rv32.mjs" */
 /** @import { Tool } from "./packages.mjs" */
 
 /**
@@ -129,7 +129,7 @@ function emulated(engine) {
       "metalraft-rig.elf",
       "metalraft-bench.elf",
       "metalraft-node.elf",
-      "metalraft-seal.elf",
+      "metalraft-aead.elf",
     ],
     tools: tools("cmake", "make", "riscv", "qemu", "cargo"),
     settings: [`-DCMAKE_TOOLCHAIN_FILE=${join(ROOT, "firmware/ports/qemu-rv32/toolchain.cmake")}`],
@@ -191,7 +191,7 @@ function fingerprint(image) {
     ...files,
     ...MACHINES.map(machineFile),
     join(ROOT, "build/metalraft.wasm"),
-    join(ROOT, "host/tools/firmware-wasm2c.mjs"),
+    join(ROOT, "host/tools/firmware/firmware-wasm2c.mjs"),
   ]) {
     const content = readFileSync(file);
     hash.update(`${file}\0${content.length}\0`).update(content);

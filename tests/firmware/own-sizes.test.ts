@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 const FIRMWARE = fileURLToPath(new URL("../../firmware/", import.meta.url));
-const DIRECTORIES = ["include", "base", "flash", "frame", "kv", "seal", "net", "node", "settings", "console"].map(
+const DIRECTORIES = ["include", "base", "flash", "frame", "kv", "aead", "net", "node", "settings", "console"].map(
   (directory) => `-I${FIRMWARE}${directory}`,
 );
 const SOURCES = ["node/node", "node/wire", "kv/kv_machine", "settings/settings", "console/console"].map(

@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { ENGINES, flashOf, imageFile, sizes } from "../../host/tools/firmware-rv32.mjs";
+import { ENGINES, flashOf, imageFile, sizes } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { engineIsBuilt } from "../../sim/engines/engines.js";
 
 /** A bound on hanging, in ms. */

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { shippedCore } from "../../host/core/module.js";
 import { MICRO_CAPACITY } from "../../host/core/plan.js";
-import { ENGINES, emulator, type Image, imageFile, runBench } from "../../host/tools/firmware-rv32.mjs";
+import { ENGINES, emulator, type Image, imageFile, runBench } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { runSimulation } from "../../sim/core-world/run.js";
 import { engineIsBuilt, openCore } from "../../sim/engines/engines.js";
 import { RemoteCore } from "../../sim/engines/remote-core.js";

@@ -12,7 +12,7 @@ import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
 import { At } from "../../host/machine/layout.js";
 import { MachineTrapError } from "../../host/machine/program.js";
 import { loadMachine } from "../../host/machine/wasm-machine.js";
-import { ENGINES } from "../../host/tools/firmware-rv32.mjs";
+import { ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
 import { eventually, temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";

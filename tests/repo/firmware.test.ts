@@ -45,7 +45,7 @@ describe("the firmware", () => {
   });
 
   it("has a node that knows no machine, no console and no port", () => {
-    expect([...new Set(directories.get("node"))].sort()).toEqual(["base", "flash", "frame", "include", "net", "seal"]);
+    expect([...new Set(directories.get("node"))].sort()).toEqual(["aead", "base", "flash", "frame", "include", "net"]);
   });
 
   it("has no directory that includes a port, but for the example its component", () => {

@@ -10,7 +10,7 @@
 #include "settings.h"
 
 #define SECTOR 4096u
-#define DATAGRAM (MR_SEAL_BYTES + MR_NODE_MESSAGE)
+#define DATAGRAM (MR_AEAD_BYTES + MR_NODE_MESSAGE)
 /* Datagrams that wait at once: no board sends more than its window to each of the others. */
 #define WAITING 256u
 /* Ticks until a cluster has settled: a bound on boards that never stop talking. */
@@ -41,7 +41,7 @@ typedef struct board {
   queue inbox;
   /* The sender of the last datagram that was taken. */
   uint32_t source;
-  mr_seal seal;
+  mr_aead aead;
   uint32_t lives;
 } board;
 
@@ -195,14 +195,14 @@ static void start(board *own, uint32_t members) {
                                 reply, sender,    locate,      log_line, &own->nor.device};
   own->machine = make_machine == NULL ? mr_kv_machine(&own->kv) : make_machine(own->id);
   if (keys != NULL) {
-    const uint8_t seed[MR_SEAL_KEY] = {(uint8_t)own->id, (uint8_t)++own->lives};
-    const char *problem = mr_seal_begin(&own->seal, own->id, CLUSTER, keys, seed);
+    const uint8_t seed[MR_AEAD_KEY] = {(uint8_t)own->id, (uint8_t)++own->lives};
+    const char *problem = mr_aead_begin(&own->aead, own->id, CLUSTER, keys, seed);
     if (problem != NULL) cluster_give_up(problem);
   }
   const mr_node_options options = {
       .plan = plan_of(own->id),
       .machine = &own->machine,
-      .seal = keys == NULL ? NULL : &own->seal,
+      .aead = keys == NULL ? NULL : &own->aead,
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
   };
@@ -247,7 +247,7 @@ void cluster_remove(uint32_t id) {
   own->id = 0;
 }
 
-void cluster_seal(const char *with) { keys = with; }
+void cluster_aead(const char *with) { keys = with; }
 
 void cluster_listen(cluster_tap *listener) { tap = listener; }
 

@@ -46,8 +46,8 @@ void cluster_run(cluster_machine *machine);
 typedef uint32_t cluster_copies(uint32_t from, uint32_t to, const uint8_t *bytes);
 void cluster_disturb(cluster_copies *copies);
 
-/* Boards that are started from here on seal their datagrams with these keys (seal.h). Links cannot be held up then. */
-void cluster_seal(const char *keys);
+/* Boards that are started from here on seal their datagrams with these keys (aead.h). Links cannot be held up then. */
+void cluster_aead(const char *keys);
 /* The lines that boards log go to this function, and not to standard error. */
 typedef void cluster_logger(uint32_t id, const char *line);
 void cluster_log_to(cluster_logger *logger);

@@ -21,7 +21,7 @@ static const char key[] = "000102030405060708090a0b0c0d0e0f101112131415161718191
 typedef struct recorded {
   uint32_t to;
   uint32_t length;
-  uint8_t bytes[MR_SEAL_BYTES + MR_NODE_MESSAGE];
+  uint8_t bytes[MR_AEAD_BYTES + MR_NODE_MESSAGE];
 } recorded;
 
 static recorded records[MAX_RECORDED];
@@ -29,7 +29,7 @@ static uint32_t record_count;
 static uint64_t random_state = 11;
 
 static void record(uint32_t to, const uint8_t *bytes, uint32_t length) {
-  if (!mr_seal_is_sealed(bytes, length)) cluster_give_up("a board sends what is not sealed");
+  if (!mr_aead_is_sealed(bytes, length)) cluster_give_up("a board sends what is not sealed");
   if (record_count == MAX_RECORDED) return;
   recorded *one = &records[record_count++];
   one->to = to;
@@ -114,7 +114,7 @@ static uint64_t received(void) {
 
 int main(void) {
   cluster_open();
-  cluster_seal(key);
+  cluster_aead(key);
   cluster_listen(record);
   for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
   cluster_settle();

@@ -34,7 +34,7 @@ static mr_console console;
 static mr_flags options;
 static mr_udp udp;
 static posix_flash flash;
-static mr_seal seal;
+static mr_aead aead;
 static uint64_t random_state;
 static mr_line line;
 static const metalraft_machine *machine;
@@ -93,7 +93,7 @@ static int start_node(void) {
       .machine = machine,
       .bootstrap = (const uint8_t *)options.members.words,
       .bootstrap_length = options.members.length,
-      .seal = options.datagram_key == NULL ? NULL : &seal,
+      .aead = options.datagram_key == NULL ? NULL : &aead,
       .unsealed_too = options.unsealed_too,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) == 0) return 0;
@@ -202,7 +202,7 @@ int main(int count, char **arguments) {
     if (parsed > 0) fputs(mr_flags_usage, stdout);
     return parsed > 0 ? 0 : 2;
   }
-  const char *problem = options.datagram_key == NULL ? NULL : posix_begin_seal(&seal, &options);
+  const char *problem = options.datagram_key == NULL ? NULL : posix_begin_aead(&aead, &options);
   if (problem != NULL) {
     fprintf(stderr, "metalraft-node: --datagram-key %s: %s\n", options.datagram_key, problem);
     return 2;

@@ -14,14 +14,14 @@ static size_t read_file(const char *path, void *into, size_t capacity) {
   return length;
 }
 
-const char *posix_begin_seal(mr_seal *seal, const mr_flags *options) {
-  char keys[MR_SEAL_KEYS_TEXT];
-  uint8_t seed[MR_SEAL_KEY];
+const char *posix_begin_aead(mr_aead *aead, const mr_flags *options) {
+  char keys[MR_AEAD_KEYS_TEXT];
+  uint8_t seed[MR_AEAD_KEY];
   errno = 0;
   const size_t length = read_file(options->datagram_key, keys, sizeof keys);
   if (length == 0) return errno == 0 ? "the file is empty" : strerror(errno);
   if (length == sizeof keys) return "the file holds more than two keys";
   keys[length] = '\0';
   if (read_file("/dev/urandom", seed, sizeof seed) != sizeof seed) return "the system has no /dev/urandom";
-  return mr_seal_begin(seal, options->plan.id, options->plan.cluster, keys, seed);
+  return mr_aead_begin(aead, options->plan.id, options->plan.cluster, keys, seed);
 }

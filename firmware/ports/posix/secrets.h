@@ -3,9 +3,9 @@
 #define POSIX_SECRETS_H
 
 #include "flags.h"
-#include "seal.h"
+#include "aead.h"
 
 /* Begins with the keys that the options name. Returns NULL, or what is wrong. */
-const char *posix_begin_seal(mr_seal *seal, const mr_flags *options);
+const char *posix_begin_aead(mr_aead *aead, const mr_flags *options);
 
 #endif

@@ -71,7 +71,7 @@ SECTIONS {
     network_start = .;
     *liblwip.a:*(.sbss .sbss.* .bss .bss.* COMMON)
     *virtio_net.c.obj(.sbss .sbss.* .bss .bss.* COMMON)
-    *(.bss.network_seal)
+    *(.bss.network_aead)
     . = ALIGN(8);
     network_end = .;
     *(.sbss .sbss.* .bss .bss.* COMMON)

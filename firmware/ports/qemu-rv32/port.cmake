@@ -8,7 +8,7 @@
 #   metalraft-board.elf   remote mode, one node in the RAM that the project allows itself
 #   metalraft-rig.elf     the same with RAM enough for every node of a simulated world
 #   metalraft-bench.elf   what a committed proposal costs, in the RAM of the first
-#   metalraft-seal.elf    what sealed datagrams cost
+#   metalraft-aead.elf    what sealed datagrams cost
 #   metalraft-node.elf    a whole node, which joins a cluster over UDP
 #   metalraft-faults.elf  does what the board's memory protection forbids, for the tests
 #   metalraft-bounds.elf  reaches for what lies around the ends of linear memory, for the tests
@@ -159,6 +159,6 @@ function(metalraft_port)
   metalraft_image(metalraft-bench ${BOARD_RAM} bench.c)
   metalraft_image(metalraft-faults ${BOARD_RAM} faults.c)
   metalraft_node()
-  metalraft_image(metalraft-seal ${BOARD_RAM} seal_bench.c)
-  target_link_libraries(metalraft-seal PRIVATE mr_seal)
+  metalraft_image(metalraft-aead ${BOARD_RAM} aead_bench.c)
+  target_link_libraries(metalraft-aead PRIVATE mr_aead)
 endfunction()

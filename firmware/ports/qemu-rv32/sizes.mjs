@@ -8,7 +8,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { BATCH, ENGINES, imageFile, sealCost, sizes } from "../../../host/tools/firmware-rv32.mjs";
+import { aeadCost, BATCH, ENGINES, imageFile, sizes } from "../../../host/tools/firmware/firmware-rv32.mjs";
 
 /** The ESP32-C3's clock, for the estimate. */
 const CLOCK_MHZ = 160;
@@ -26,7 +26,7 @@ function table(title, { total, parts }) {
   return [title, ...lines].join("\n");
 }
 
-/** @param {import("../../../host/tools/firmware-rv32.mjs").Sizes} sizes */
+/** @param {import("../../../host/tools/firmware/firmware-rv32.mjs").Sizes} sizes */
 function text({ engine, flash, ram, instructions, batched, node }) {
   const perSecond = Math.round((CLOCK_MHZ * 1e6) / instructions);
   return [
@@ -43,8 +43,8 @@ function text({ engine, flash, ram, instructions, batched, node }) {
   ].join("\n");
 }
 
-/** @param {import("../../../host/tools/firmware-rv32.mjs").SealCost} cost */
-function sealText({ agree, flash, messages, ram }) {
+/** @param {import("../../../host/tools/firmware/firmware-rv32.mjs").AeadCost} cost */
+function aeadText({ agree, flash, messages, ram }) {
   return [
     `sealed datagrams: ${kib(flash)} of flash, ${kib(ram)} of RAM, ${agree} instructions for a session (both sides)`,
     ...messages.map(({ bytes, open, seal }) => `  a message of ${bytes} bytes: ${seal} to seal, ${open} to open`),
@@ -57,9 +57,9 @@ if (lacking.length > 0) {
   process.exitCode = 1;
 } else {
   const results = ENGINES.map(sizes);
-  const seal = sealCost("fast");
+  const aead = aeadCost("fast");
   const shown = process.argv.includes("--json")
-    ? JSON.stringify([...results, seal])
-    : [...results.map(text), sealText(seal)].join("\n\n");
+    ? JSON.stringify([...results, aead])
+    : [...results.map(text), aeadText(aead)].join("\n\n");
   process.stdout.write(`${shown}\n`);
 }

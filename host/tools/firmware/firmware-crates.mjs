@@ -34,5 +34,5 @@ export async function crateDirectory(manifest, name) {
 export async function findMbedtls() {
   const given = process.env["MBEDTLS_ROOT"] ?? "";
   if (given !== "") return given;
-  return join(await crateDirectory("firmware/seal/Cargo.toml", "psa-crypto-sys"), "vendor");
+  return join(await crateDirectory("firmware/aead/Cargo.toml", "psa-crypto-sys"), "vendor");
 }

@@ -107,7 +107,7 @@ function build(name: string, chosen: Readonly<Record<string, string>>, target = 
     WAMR_INCLUDE: join(WAMR ?? "", "core/iwasm/include"),
     WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
     MBEDTLS_ROOT: rootOf("MBEDTLS"),
-    MBEDTLS_LIBRARY: join(BUILT, "parts/seal/libmr_mbedtls.a"),
+    MBEDTLS_LIBRARY: join(BUILT, "parts/aead/libmr_mbedtls.a"),
     SDKCONFIG: directory,
     PARTITION: partition("raftlog").size,
   };

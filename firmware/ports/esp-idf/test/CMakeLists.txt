@@ -34,7 +34,7 @@ include_directories(stubs ${SDKCONFIG} ${WAMR_INCLUDE} ${MBEDTLS_ROOT}/include)
 add_compile_options(-Wall -Wextra -Werror)
 # Pointers are twice as long as on a board, and so are the stacks.
 add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 RESTART_DELAY=0 METALRAFT_MACHINE_STACK_BYTES=16384
-  FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../seal/mbedtls_parts.h")
+  FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../aead/mbedtls_parts.h")
 
 add_subdirectory(../components/metalraft metalraft)
 add_subdirectory(../main main)

@@ -45,7 +45,7 @@ static char own_address[sizeof "255.255.255.255:65535"];
 static size_t machine_bytes;
 static uint64_t random_state;
 /* Placed by memory.ld: what the network takes is told apart. */
-static mr_seal seal __attribute__((section(".bss.network_seal")));
+static mr_aead aead __attribute__((section(".bss.network_aead")));
 
 static uint64_t now(void *context) {
   (void)context;
@@ -89,14 +89,14 @@ static int read_host_file(const char *name, void *into, size_t capacity) {
 }
 
 /* Begins with the cluster's key for datagrams. Key and randomness come from the machine that emulates the board. */
-static void begin_seal(const metalraft_plan *plan, const char *file) {
-  char keys[MR_SEAL_KEYS_TEXT];
-  uint8_t seed[MR_SEAL_KEY];
+static void begin_aead(const metalraft_plan *plan, const char *file) {
+  char keys[MR_AEAD_KEYS_TEXT];
+  uint8_t seed[MR_AEAD_KEY];
   const int length = read_host_file(file, keys, sizeof keys);
   if (length < 0 || length == (int)sizeof keys) options_refuse("this is no file of keys: ", file);
   keys[length] = '\0';
   if (read_host_file("/dev/urandom", seed, sizeof seed) != (int)sizeof seed) options_refuse("there is no ", "/dev/urandom");
-  const char *problem = mr_seal_begin(&seal, plan->id, plan->cluster, keys, seed);
+  const char *problem = mr_aead_begin(&aead, plan->id, plan->cluster, keys, seed);
   if (problem != NULL) options_refuse("--datagram-key: ", problem);
 }
 
@@ -133,7 +133,7 @@ __attribute__((noinline)) static void read_settings(mr_flags *options) {
   /* Here, because the texts end with this function. */
   snprintf(own_address, sizeof own_address, "%s", options->listen);
   machine = choose_machine(options->machine);
-  if (options->datagram_key != NULL) begin_seal(&options->plan, options->datagram_key);
+  if (options->datagram_key != NULL) begin_aead(&options->plan, options->datagram_key);
 }
 
 static const char *open_core(uint32_t id) {
@@ -162,7 +162,7 @@ static const char *start_node(const mr_flags *options) {
       .machine = machine,
       .bootstrap = (const uint8_t *)options->members.words,
       .bootstrap_length = options->members.length,
-      .seal = seal.key_count == 0 ? NULL : &seal,
+      .aead = aead.key_count == 0 ? NULL : &aead,
       .unsealed_too = options->unsealed_too,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) != 0) return node.problem;

@@ -56,9 +56,9 @@ static metalraft_outcome perform(request own) {
   metalraft_reply unwanted = {.result = NULL};
   if (own.reply == NULL) own.reply = &unwanted;
   clear(own.reply);
-  const char *refusal = mr_replica_run(&own.call);
-  if (refusal == NULL) return own.outcome;
-  own.reply->reason = refusal;
+  const char *error = mr_replica_run(&own.call);
+  if (error == NULL) return own.outcome;
+  own.reply->reason = error;
   return METALRAFT_NOT_DONE;
 }
 
@@ -76,7 +76,7 @@ static void run_write(replica_call *call, mr_console *console) {
   uint8_t command[MR_NODE_MESSAGE];
   request *own = request_of(call, console);
   if (mr_kv_of(own->node->options.machine) == NULL) {
-    call->refusal = "this member does not run the key-value store: use metalraft_replica_propose";
+    call->error = "this member does not run the key-value store: use metalraft_replica_propose";
     mr_replica_complete(call);
     return;
   }
@@ -162,13 +162,13 @@ void metalraft_replica_console(const char *line, char response[METALRAFT_RESPONS
   static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
   metalraft_reply reply = {.result = response, .capacity = METALRAFT_RESPONSE_BYTES};
   request own = {.call = {.run = run_line}, .bytes = line, .length = (uint32_t)strlen(line), .reply = &reply};
-  const char *refusal = "the line is too long";
+  const char *error = "the line is too long";
   if (mr_replica_own_console() != NULL) {
-    refusal = mr_replica_run(&own.call);
+    error = mr_replica_run(&own.call);
   } else if (own.length < METALRAFT_LINE_BYTES) {
     pthread_mutex_lock(&lock);
-    refusal = mr_replica_run(&own.call);
+    error = mr_replica_run(&own.call);
     pthread_mutex_unlock(&lock);
   }
-  if (refusal != NULL) snprintf(response, METALRAFT_RESPONSE_BYTES, "refused: %s", refusal);
+  if (error != NULL) snprintf(response, METALRAFT_RESPONSE_BYTES, "refused: %s", error);
 }

@@ -62,7 +62,7 @@ static mr_node node;
 static mr_console console;
 static mr_udp udp = {.socket = -1};
 static mr_flash_device flash;
-static mr_seal seal;
+static mr_aead aead;
 
 static uint64_t now(void *context) {
   (void)context;
@@ -104,10 +104,10 @@ static const char *open_core(void) {
   return node.problem;
 }
 
-static const char *begin_seal(void) {
-  uint8_t seed[MR_SEAL_KEY];
+static const char *begin_aead(void) {
+  uint8_t seed[MR_AEAD_KEY];
   esp_fill_random(seed, sizeof seed);
-  return mr_seal_begin(&seal, config.id, config.cluster, config.key, seed);
+  return mr_aead_begin(&aead, config.id, config.cluster, config.key, seed);
 }
 
 static const char *start_node(const mr_members *members) {
@@ -117,7 +117,7 @@ static const char *start_node(const mr_members *members) {
       .machine = config.machine,
       .bootstrap = (const uint8_t *)members->words,
       .bootstrap_length = members->length,
-      .seal = is_set(config.key) ? &seal : NULL,
+      .aead = is_set(config.key) ? &aead : NULL,
       .unsealed_too = config.unsealed_too,
   };
   if (mr_node_start(&node, &core, &platform, &options) != 0) return node.problem;
@@ -140,7 +140,7 @@ __attribute__((noinline)) static const char *start(void) {
     return node.problem;
   }
   snprintf(text, sizeof text, "0.0.0.0:%u", (unsigned)config.port);
-  const char *failure = is_set(config.key) ? begin_seal() : NULL;
+  const char *failure = is_set(config.key) ? begin_aead() : NULL;
   if (failure == NULL) failure = mr_flash_partition_open(&flash, config.partition);
   if (failure == NULL) failure = open_core();
   if (failure == NULL) failure = mr_udp_open(&udp, text, log_line);
@@ -210,7 +210,7 @@ static void *live(void *unused) {
   pthread_mutex_lock(&lock);
   snprintf(problem, sizeof problem, "%s", failure == NULL ? "" : failure);
   for (; calls != NULL; calls = calls->next) {
-    calls->refusal = why_stopped();
+    calls->error = why_stopped();
     calls->is_complete = true;
   }
   leader = 0;
@@ -239,7 +239,7 @@ const char *metalraft_check_members(const char *text) {
   return is_sound ? NULL : sentence;
 }
 
-const char *metalraft_check_key(const char *key) { return is_set(key) ? mr_seal_check_keys(key) : NULL; }
+const char *metalraft_check_key(const char *key) { return is_set(key) ? mr_aead_check_keys(key) : NULL; }
 
 const char *metalraft_replica_start(const metalraft_replica_config *wanted) {
   const char *failure = "the member runs already";
@@ -282,7 +282,7 @@ const char *mr_replica_run(replica_call *call) {
   if (is_own_thread) return "a callback cannot wait for its own member: hand the work to another task";
   pthread_mutex_lock(&lock);
   if (state == STOPPED) {
-    call->refusal = why_stopped();
+    call->error = why_stopped();
   } else {
     replica_call **last = &calls;
     while (*last != NULL) last = &(*last)->next;
@@ -290,7 +290,7 @@ const char *mr_replica_run(replica_call *call) {
     while (!call->is_complete) pthread_cond_wait(&changed, &lock);
   }
   pthread_mutex_unlock(&lock);
-  return call->refusal;
+  return call->error;
 }
 
 void mr_replica_complete(replica_call *call) {

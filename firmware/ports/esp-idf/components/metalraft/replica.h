@@ -11,7 +11,7 @@ typedef struct replica_call {
   void (*run)(struct replica_call *call, mr_console *console);
   struct replica_call *next;
   /* Why it was not carried out. */
-  const char *refusal;
+  const char *error;
   bool is_complete;
 } replica_call;
 

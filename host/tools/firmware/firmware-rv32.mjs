@@ -6,12 +6,12 @@
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "./process.mjs";
+import { ROOT } from "../process.mjs";
 
 /** @typedef {"fast" | "classic" | "wasm2c"} Engine */
 
 /**
- * @typedef {"board" | "rig" | "bench" | "node" | "seal" | "faults" | "bounds"} Image The images are described in
+ * @typedef {"board" | "rig" | "bench" | "node" | "aead" | "faults" | "bounds"} Image The images are described in
  *   port.cmake.
  */
 
@@ -103,7 +103,7 @@ export function runBench(engine, options = {}) {
 
 /**
  * The cost of encrypted datagrams, in instructions, and in bytes of RAM for the sessions and of flash.
- * @typedef {object} SealCost
+ * @typedef {object} AeadCost
  * @property {number} agree For a session, both sides together.
  * @property {number} ram
  * @property {number} flash
@@ -113,16 +113,16 @@ export function runBench(engine, options = {}) {
 /**
  * The same with all engines.
  * @param {Engine} engine
- * @returns {SealCost}
+ * @returns {AeadCost}
  */
-export function sealCost(engine) {
-  const { lines, status } = runImage(imageFile(engine, "seal"), {});
+export function aeadCost(engine) {
+  const { lines, status } = runImage(imageFile(engine, "aead"), {});
   if (status !== 0) throw new Error(`the benchmark of sealed datagrams failed: ${lines.at(-1)}`);
   const { parts } = flashOf(readFileSync(join(directoryOf(engine), "metalraft-node.map"), "utf8"));
-  return { ...JSON.parse(lines[0] ?? ""), flash: parts[SEAL] ?? 0 };
+  return { ...JSON.parse(lines[0] ?? ""), flash: parts[AEAD] ?? 0 };
 }
 
-const SEAL = "sealed datagrams (mbedTLS and what uses it)";
+const AEAD = "sealed datagrams (mbedTLS and what uses it)";
 
 /** Parts of an image by the files they come from; the first that fits, and the last always does. */
 const PARTS = /** @type {const} */ ([
@@ -132,7 +132,7 @@ const PARTS = /** @type {const} */ ([
   { name: "compiler support (soft floats, 64-bit division)", file: /libgcc/ },
   { name: "C library", file: /lib[cm]\.a/ },
   { name: "network (lwIP and the card's driver)", file: /liblwip|virtio_net|network\.c/ },
-  { name: SEAL, file: /libmr_(seal|mbedtls)/ },
+  { name: AEAD, file: /libmr_(aead|mbedtls)/ },
   { name: "port", file: /\/ports\// },
   { name: "portable host", file: /./ },
 ]);

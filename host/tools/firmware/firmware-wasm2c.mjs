@@ -1,7 +1,7 @@
 /**
  * Translates a module to one file of C for the firmware's compiled engine (firmware/engine/wasm2c.c). The build runs it:
  *
- *   node host/tools/firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c
+ *   node host/tools/firmware/firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c
  *
  * The pinned wasm2c of the package `wabt` does the translation. Its accesses to memory add and compare in 64 bits, which is slow on
  * a microcontroller, so they are replaced with the macros of firmware/engine/wasm-rt.h. An access that is left over is an error.
@@ -89,7 +89,7 @@ function translate(file, name) {
   const { header, source } = runWasm2c(file, name);
   const imports = WebAssembly.Module.imports(new WebAssembly.Module(readFileSync(file)));
   return [
-    "/* Made by host/tools/firmware-wasm2c.mjs. */\n#undef NDEBUG\n#define NDEBUG",
+    "/* Made by host/tools/firmware/firmware-wasm2c.mjs. */\n#undef NDEBUG\n#define NDEBUG",
     ...imports.map(({ module, name: id }) => `#define Z_${module}Z_${id} mr_import_${module}_${id}`),
     header,
     source.replaceAll(FUNCTION, (_, statements) => rewriteFunction(statements)),

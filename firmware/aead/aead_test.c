@@ -1,7 +1,7 @@
 /*
  * Sealed datagrams: the vectors that the TypeScript hosts' test has too, and the datagrams that are taken or refused.
  *
- *   seal_test FILE    the vectors
+ *   aead_test FILE    the vectors
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #include "bytes.h"
 #include "random.h"
-#include "seal_keys.h"
+#include "aead_keys.h"
 
 #define CLUSTER 42u
 #define FORGERIES 100000u
@@ -31,9 +31,9 @@ static void expect(int holds, const char *what) {
   failures++;
 }
 
-int mr_seal_draw(mr_seal *seal, uint8_t into[MR_SEAL_RANDOM]) {
-  if (scripted != NULL) memcpy(into, scripted + (seal->id - 1) * MR_SEAL_RANDOM, MR_SEAL_RANDOM);
-  else for (uint32_t i = 0; i < MR_SEAL_RANDOM; i++) into[i] = (uint8_t)mr_random(&random_state);
+int mr_aead_draw(mr_aead *aead, uint8_t into[MR_AEAD_RANDOM]) {
+  if (scripted != NULL) memcpy(into, scripted + (aead->id - 1) * MR_AEAD_RANDOM, MR_AEAD_RANDOM);
+  else for (uint32_t i = 0; i < MR_AEAD_RANDOM; i++) into[i] = (uint8_t)mr_random(&random_state);
   return 1;
 }
 
@@ -45,7 +45,7 @@ typedef struct datagram {
 /* Two nodes, what was sent between them, and what they have heard. */
 typedef struct pair {
   uint64_t now;
-  mr_seal ends[2];
+  mr_aead ends[2];
   uint32_t sent_count;
   datagram sent[MAX_SENT];
   uint32_t received_count;
@@ -53,8 +53,8 @@ typedef struct pair {
 } pair;
 
 static void start(pair *both, uint32_t at, const char *keys) {
-  static const uint8_t seed[MR_SEAL_KEY];
-  expect(mr_seal_begin(&both->ends[at], at + 1, CLUSTER, keys, seed) == NULL, "the keys are taken");
+  static const uint8_t seed[MR_AEAD_KEY];
+  expect(mr_aead_begin(&both->ends[at], at + 1, CLUSTER, keys, seed) == NULL, "the keys are taken");
 }
 
 static pair *make_pair(pair *both, const char *first, const char *second) {
@@ -66,24 +66,24 @@ static pair *make_pair(pair *both, const char *first, const char *second) {
 
 /* Lets a datagram arrive, and all go to and fro that comes of it. */
 static void deliver(pair *both, uint32_t to, const uint8_t *bytes, uint32_t length) {
-  mr_seal_opened opened;
+  mr_aead_opened opened;
   datagram taken = {length, {0}};
   if (length == 0) return;
   memcpy(taken.bytes, bytes, length);
   if (both->sent_count < MAX_SENT) both->sent[both->sent_count++] = taken;
-  const mr_seal_result result = mr_seal_open(&both->ends[to], taken.bytes, length, &opened);
-  if (result == MR_SEAL_MESSAGE) {
+  const mr_aead_result result = mr_aead_open(&both->ends[to], taken.bytes, length, &opened);
+  if (result == MR_AEAD_MESSAGE) {
     both->received_count++;
     snprintf(both->received, sizeof both->received, "%lu: %.*s", (unsigned long)opened.from, (int)opened.length,
              (const char *)opened.message);
   }
-  if (result == MR_SEAL_UNKNOWN) mr_seal_want(&both->ends[to], 2 - to);
+  if (result == MR_AEAD_UNKNOWN) mr_aead_want(&both->ends[to], 2 - to);
   deliver(both, 1 - to, opened.reply, opened.reply_length);
 }
 
 static void request_session(pair *both, uint32_t from) {
-  uint8_t question[MR_SEAL_HANDSHAKE];
-  if (mr_seal_handshake(&both->ends[from], both->now, question) == 0) return;
+  uint8_t question[MR_AEAD_HANDSHAKE];
+  if (mr_aead_handshake(&both->ends[from], both->now, question) == 0) return;
   deliver(both, 1 - from, question, sizeof question);
 }
 
@@ -93,7 +93,7 @@ static void send_text(pair *both, uint32_t from, const char *text) {
   const uint32_t received = both->received_count;
   for (int tries = 0; tries < 3 && both->received_count == received; tries++) {
     const uint32_t length =
-        mr_seal_wrap(&both->ends[from], 2 - from, (const uint8_t *)text, (uint32_t)strlen(text), into, sizeof into);
+        mr_aead_wrap(&both->ends[from], 2 - from, (const uint8_t *)text, (uint32_t)strlen(text), into, sizeof into);
     deliver(both, 1 - from, into, length);
     both->now += HASTE;
     request_session(both, from);
@@ -104,7 +104,7 @@ static void send_text(pair *both, uint32_t from, const char *text) {
 static void test_messages(void) {
   static pair both;
   make_pair(&both, key, key);
-  expect(!mr_seal_has_session(&both.ends[0], 2), "there is no session at first");
+  expect(!mr_aead_has_session(&both.ends[0], 2), "there is no session at first");
   send_text(&both, 0, "there");
   expect(strcmp(both.received, "1: there") == 0, "a message goes there");
   send_text(&both, 1, "back");
@@ -113,12 +113,12 @@ static void test_messages(void) {
     expect(memcmp(both.sent[i].bytes + 20, "there", 5) != 0, "nobody else can read it");
   }
   uint8_t into[DATAGRAM];
-  expect(mr_seal_wrap(&both.ends[0], 2, into, DATAGRAM - MR_SEAL_BYTES + 1, into, DATAGRAM) == 0, "a long one is refused");
+  expect(mr_aead_wrap(&both.ends[0], 2, into, DATAGRAM - MR_AEAD_BYTES + 1, into, DATAGRAM) == 0, "a long one is refused");
 }
 
 static void test_restart(void) {
   static pair both;
-  mr_seal_opened opened;
+  mr_aead_opened opened;
   make_pair(&both, key, key);
   send_text(&both, 0, "one");
   send_text(&both, 0, "two");
@@ -128,7 +128,7 @@ static void test_restart(void) {
   expect(strcmp(both.received, "1: three") == 0 && both.received_count == 3, "a node that has started anew is found again");
   for (uint32_t i = 0; i < before; i++) {
     datagram again = both.sent[i];
-    expect(mr_seal_open(&both.ends[1], again.bytes, again.length, &opened) != MR_SEAL_MESSAGE,
+    expect(mr_aead_open(&both.ends[1], again.bytes, again.length, &opened) != MR_AEAD_MESSAGE,
            "what was sent to it before is not taken");
   }
 }
@@ -136,15 +136,15 @@ static void test_restart(void) {
 /* Both ask before either has heard of it. */
 static void test_crossing(void) {
   static pair both;
-  uint8_t first[MR_SEAL_HANDSHAKE], second[MR_SEAL_HANDSHAKE];
-  mr_seal_opened one, two;
+  uint8_t first[MR_AEAD_HANDSHAKE], second[MR_AEAD_HANDSHAKE];
+  mr_aead_opened one, two;
   make_pair(&both, key, key);
-  mr_seal_want(&both.ends[0], 2);
-  mr_seal_want(&both.ends[1], 1);
-  expect(mr_seal_handshake(&both.ends[0], 0, first) == 2 && mr_seal_handshake(&both.ends[1], 0, second) == 1, "both ask");
-  expect(mr_seal_open(&both.ends[1], first, sizeof first, &two) == MR_SEAL_SPOKEN, "the second agrees");
-  expect(mr_seal_open(&both.ends[0], second, sizeof second, &one) == MR_SEAL_SPOKEN, "the first agrees");
-  const mr_seal_opened agreed = one;
+  mr_aead_want(&both.ends[0], 2);
+  mr_aead_want(&both.ends[1], 1);
+  expect(mr_aead_handshake(&both.ends[0], 0, first) == 2 && mr_aead_handshake(&both.ends[1], 0, second) == 1, "both ask");
+  expect(mr_aead_open(&both.ends[1], first, sizeof first, &two) == MR_AEAD_SPOKEN, "the second agrees");
+  expect(mr_aead_open(&both.ends[0], second, sizeof second, &one) == MR_AEAD_SPOKEN, "the first agrees");
+  const mr_aead_opened agreed = one;
   deliver(&both, 0, two.reply, two.reply_length);
   deliver(&both, 1, agreed.reply, agreed.reply_length);
   const uint32_t handshakes = both.sent_count;
@@ -154,15 +154,15 @@ static void test_crossing(void) {
 
 static void test_keys(void) {
   static pair both;
-  static mr_seal seal;
-  static const uint8_t seed[MR_SEAL_KEY];
-  static char two[MR_SEAL_KEYS_TEXT], other[MR_SEAL_KEYS_TEXT], three[2 * MR_SEAL_KEYS_TEXT];
+  static mr_aead aead;
+  static const uint8_t seed[MR_AEAD_KEY];
+  static char two[MR_AEAD_KEYS_TEXT], other[MR_AEAD_KEYS_TEXT], three[2 * MR_AEAD_KEYS_TEXT];
   snprintf(two, sizeof two, "%s\n%s\n", key, new_key);
   snprintf(other, sizeof other, " %s %s", new_key, key);
   snprintf(three, sizeof three, "%s %s", two, key);
-  expect(mr_seal_begin(&seal, 1, CLUSTER, " \n", seed) != NULL, "no key is refused");
-  expect(mr_seal_begin(&seal, 1, CLUSTER, key + 1, seed) != NULL, "so is half a byte less");
-  expect(mr_seal_begin(&seal, 1, CLUSTER, three, seed) != NULL, "so are three keys");
+  expect(mr_aead_begin(&aead, 1, CLUSTER, " \n", seed) != NULL, "no key is refused");
+  expect(mr_aead_begin(&aead, 1, CLUSTER, key + 1, seed) != NULL, "so is half a byte less");
+  expect(mr_aead_begin(&aead, 1, CLUSTER, three, seed) != NULL, "so are three keys");
   const char *const steps[][2] = {{key, key}, {two, key}, {two, two}, {other, two}, {other, other}, {new_key, other}, {new_key, new_key}};
   for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
     make_pair(&both, steps[i][0], steps[i][1]);
@@ -179,7 +179,7 @@ static void test_keys(void) {
 
 static void test_forgeries(void) {
   static pair both, outdated;
-  mr_seal_opened opened;
+  mr_aead_opened opened;
   make_pair(&both, key, key);
   make_pair(&outdated, key, key);
   for (uint32_t i = 0; i < 6; i++) send_text(&both, i % 2, "a message of this life");
@@ -192,7 +192,7 @@ static void test_forgeries(void) {
     if (i % 4 == 1) taken.bytes[at] ^= (uint8_t)(1u << mr_random(&random_state) % 8);
     if (i % 4 == 2) taken.length = at;
     for (uint32_t j = at; i % 4 == 3 && j < taken.length; j++) taken.bytes[j] = (uint8_t)mr_random(&random_state);
-    if (mr_seal_open(&both.ends[i / 4 % 2], taken.bytes, taken.length, &opened) != MR_SEAL_MESSAGE) continue;
+    if (mr_aead_open(&both.ends[i / 4 % 2], taken.bytes, taken.length, &opened) != MR_AEAD_MESSAGE) continue;
     expect(0, "a datagram that was forged, changed, cut, repeated or outdated got through");
     return;
   }
@@ -226,12 +226,12 @@ static const char *value_of(const char *json, const char *name) {
 
 static void test_vectors(const char *path) {
   static char json[8192];
-  static mr_seal one, two;
-  static const uint8_t seed[MR_SEAL_KEY];
-  uint8_t randoms[2 * MR_SEAL_RANDOM], wanted[4][DATAGRAM], made[4][DATAGRAM];
+  static mr_aead one, two;
+  static const uint8_t seed[MR_AEAD_KEY];
+  uint8_t randoms[2 * MR_AEAD_RANDOM], wanted[4][DATAGRAM], made[4][DATAGRAM];
   uint32_t lengths[4], length;
-  char keys[2 * MR_SEAL_KEY + 1], messages[2][DATAGRAM];
-  mr_seal_opened opened;
+  char keys[2 * MR_AEAD_KEY + 1], messages[2][DATAGRAM];
+  mr_aead_opened opened;
   FILE *file = fopen(path, "rb");
   if (file == NULL || fread(json, 1, sizeof json - 1, file) == 0) {
     expect(0, "the vectors can be read");
@@ -241,7 +241,7 @@ static void test_vectors(const char *path) {
   snprintf(keys, sizeof keys, "%s", strchr(value_of(json, "\"key\""), '"') + 1);
   const uint64_t cluster = strtoull(strchr(value_of(json, "\"cluster\""), '"') + 1, NULL, 16);
   const char *at = read_hex(value_of(json, "\"randoms\""), randoms, &length);
-  read_hex(at, randoms + MR_SEAL_RANDOM, &length);
+  read_hex(at, randoms + MR_AEAD_RANDOM, &length);
   at = value_of(json, "\"messages\"");
   for (int i = 0; i < 2; i++) {
     const char *from = strchr(at, '"') + 1;
@@ -252,22 +252,22 @@ static void test_vectors(const char *path) {
   for (int i = 0; i < 4; i++) at = read_hex(at, wanted[i], &lengths[i]);
 
   scripted = randoms;
-  expect(mr_seal_begin(&one, 1, cluster, keys, seed) == NULL && mr_seal_begin(&two, 2, cluster, keys, seed) == NULL,
+  expect(mr_aead_begin(&one, 1, cluster, keys, seed) == NULL && mr_aead_begin(&two, 2, cluster, keys, seed) == NULL,
          "the vectors' key is taken");
-  mr_seal_want(&one, 2);
-  expect(mr_seal_handshake(&one, 0, made[0]) == 2 && memcmp(made[0], wanted[0], lengths[0]) == 0, "the question is the vectors'");
-  expect(mr_seal_open(&two, made[0], lengths[0], &opened) == MR_SEAL_SPOKEN && opened.reply_length == lengths[1] &&
+  mr_aead_want(&one, 2);
+  expect(mr_aead_handshake(&one, 0, made[0]) == 2 && memcmp(made[0], wanted[0], lengths[0]) == 0, "the question is the vectors'");
+  expect(mr_aead_open(&two, made[0], lengths[0], &opened) == MR_AEAD_SPOKEN && opened.reply_length == lengths[1] &&
              memcmp(opened.reply, wanted[1], lengths[1]) == 0,
          "the agreement is the vectors'");
   memcpy(made[1], wanted[1], lengths[1]);
   /* The TypeScript hosts' first message is the one that waited; here an empty one goes before it. */
-  expect(mr_seal_open(&one, made[1], lengths[1], &opened) == MR_SEAL_SPOKEN, "it is understood");
+  expect(mr_aead_open(&one, made[1], lengths[1], &opened) == MR_AEAD_SPOKEN, "it is understood");
   one.peers[0].sessions[one.peers[0].current - 1].sent = 0;
   for (int i = 0; i < 2; i++) {
-    mr_seal *from = i == 0 ? &one : &two, *to = i == 0 ? &two : &one;
-    length = mr_seal_wrap(from, i == 0 ? 2 : 1, (const uint8_t *)messages[i], (uint32_t)strlen(messages[i]), made[2 + i], DATAGRAM);
+    mr_aead *from = i == 0 ? &one : &two, *to = i == 0 ? &two : &one;
+    length = mr_aead_wrap(from, i == 0 ? 2 : 1, (const uint8_t *)messages[i], (uint32_t)strlen(messages[i]), made[2 + i], DATAGRAM);
     expect(length == lengths[2 + i] && memcmp(made[2 + i], wanted[2 + i], length) == 0, "the message is the vectors'");
-    expect(mr_seal_open(to, made[2 + i], length, &opened) == MR_SEAL_MESSAGE && opened.length == strlen(messages[i]) &&
+    expect(mr_aead_open(to, made[2 + i], length, &opened) == MR_AEAD_MESSAGE && opened.length == strlen(messages[i]) &&
                memcmp(opened.message, messages[i], opened.length) == 0,
            "it can be read");
   }
@@ -276,7 +276,7 @@ static void test_vectors(const char *path) {
 
 int main(int count, char **arguments) {
   if (count != 2) {
-    fprintf(stderr, "usage: seal_test VECTORS\n");
+    fprintf(stderr, "usage: aead_test VECTORS\n");
     return 2;
   }
   test_vectors(arguments[1]);

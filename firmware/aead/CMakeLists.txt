@@ -1,7 +1,7 @@
 # Sealed datagrams, and what they take of mbedTLS. Builds alone, or as a part. MBEDTLS_ROOT is a folder with mbedTLS 3's
 # include/ and library/.
 cmake_minimum_required(VERSION 3.16)
-project(metalraft_seal C)
+project(metalraft_aead C)
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_EXTENSIONS OFF)
 
@@ -22,17 +22,17 @@ target_compile_definitions(mr_mbedtls PUBLIC MBEDTLS_CONFIG_FILE="${CMAKE_CURREN
 set_source_files_properties(${MBEDTLS_ROOT}/library/chacha20.c ${MBEDTLS_ROOT}/library/poly1305.c PROPERTIES
   COMPILE_OPTIONS -O2)
 
-add_library(mr_seal STATIC seal.c seal_keys.c seal_random.c)
-target_include_directories(mr_seal PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(mr_seal PUBLIC mr_base PRIVATE mr_mbedtls)
-target_compile_options(mr_seal PRIVATE -Wall -Wextra -Werror -pedantic)
+add_library(mr_aead STATIC aead.c aead_keys.c aead_random.c)
+target_include_directories(mr_aead PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(mr_aead PUBLIC mr_base PRIVATE mr_mbedtls)
+target_compile_options(mr_aead PRIVATE -Wall -Wextra -Werror -pedantic)
 
 option(METALRAFT_TESTS "Build the tests" ON)
 if(METALRAFT_TESTS)
   enable_testing()
-  add_executable(seal_test seal_test.c)
-  target_compile_options(seal_test PRIVATE -Wall -Wextra -Werror -pedantic)
-  target_link_libraries(seal_test mr_seal)
+  add_executable(aead_test aead_test.c)
+  target_compile_options(aead_test PRIVATE -Wall -Wextra -Werror -pedantic)
+  target_link_libraries(aead_test mr_aead)
   # The vectors are those of the TypeScript hosts, too.
-  add_test(NAME seal COMMAND seal_test ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/udp/sealed-datagrams.json)
+  add_test(NAME aead COMMAND aead_test ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/udp/sealed-datagrams.json)
 endif()

@@ -1,7 +1,7 @@
 /**
  * Prints how long a board's flash lasts at one write a second, from the erases that a firmware node counts. Needs the image posix-fast.
  *
- *   node host/tools/firmware-wear.mjs
+ *   node host/tools/firmware/firmware-wear.mjs
  */
 
 import { spawn } from "node:child_process";
@@ -10,7 +10,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { ROOT } from "./process.mjs";
+import { ROOT } from "../process.mjs";
 
 const NODE = join(ROOT, "build/firmware/posix-fast/metalraft-node");
 const WRITES = 2048;

@@ -1,4 +1,4 @@
-#include "seal_keys.h"
+#include "aead_keys.h"
 
 #include <mbedtls/sha256.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 /* The text that is signed. */
 typedef struct text {
   uint32_t length;
-  uint8_t bytes[SEAL_MAX_SIGNED];
+  uint8_t bytes[AEAD_MAX_SIGNED];
 } text;
 
 static void add(text *into, const void *bytes, uint32_t length) {
@@ -33,12 +33,12 @@ static void begin(text *into, const char *label, uint64_t cluster) {
   add_u32(into, (uint32_t)(cluster >> 32));
 }
 
-int mr_seal_hmac(const uint8_t key[MR_SEAL_KEY], const void *bytes, uint32_t length, uint8_t hash[SEAL_HASH]) {
-  uint8_t inner[BLOCK + SEAL_MAX_SIGNED];
-  uint8_t outer[BLOCK + SEAL_HASH];
-  if (length > SEAL_MAX_SIGNED) return 0;
+int mr_aead_hmac(const uint8_t key[MR_AEAD_KEY], const void *bytes, uint32_t length, uint8_t hash[AEAD_HASH]) {
+  uint8_t inner[BLOCK + AEAD_MAX_SIGNED];
+  uint8_t outer[BLOCK + AEAD_HASH];
+  if (length > AEAD_MAX_SIGNED) return 0;
   for (uint32_t i = 0; i < BLOCK; i++) {
-    const uint8_t byte = i < MR_SEAL_KEY ? key[i] : 0;
+    const uint8_t byte = i < MR_AEAD_KEY ? key[i] : 0;
     inner[i] = byte ^ 0x36;
     outer[i] = byte ^ 0x5c;
   }
@@ -56,65 +56,65 @@ static uint8_t digit(char character) {
 }
 
 /* Reads a key of exactly 64 digits. */
-static int read_key(const char *word, size_t length, mr_seal_key *key) {
+static int read_key(const char *word, size_t length, mr_aead_key *key) {
   text named = {0, {0}};
-  uint8_t hash[SEAL_HASH];
-  if (length != 2u * MR_SEAL_KEY) return 0;
-  for (uint32_t i = 0; i < MR_SEAL_KEY; i++) {
+  uint8_t hash[AEAD_HASH];
+  if (length != 2u * MR_AEAD_KEY) return 0;
+  for (uint32_t i = 0; i < MR_AEAD_KEY; i++) {
     const uint8_t high = digit(word[2 * i]), low = digit(word[2 * i + 1]);
     if (high > 15 || low > 15) return 0;
     key->bytes[i] = (uint8_t)(high << 4 | low);
   }
   add(&named, "metalraft key", 13);
-  add(&named, key->bytes, MR_SEAL_KEY);
+  add(&named, key->bytes, MR_AEAD_KEY);
   if (mbedtls_sha256(named.bytes, named.length, hash, 0) != 0) return 0;
   key->id = mr_get_u32(hash);
   return 1;
 }
 
-const char *mr_seal_read_keys(mr_seal *seal, const char *given) {
+const char *mr_aead_read_keys(mr_aead *aead, const char *given) {
   static const char space[] = " \t\r\n";
   for (const char *word = given + strspn(given, space); *word != '\0';) {
     const size_t length = strcspn(word, space);
-    if (seal->key_count == MR_SEAL_KEYS) return "there are more than two keys";
-    if (!read_key(word, length, &seal->keys[seal->key_count])) return "a key has 64 hexadecimal digits";
-    seal->key_count++;
+    if (aead->key_count == MR_AEAD_KEYS) return "there are more than two keys";
+    if (!read_key(word, length, &aead->keys[aead->key_count])) return "a key has 64 hexadecimal digits";
+    aead->key_count++;
     word += length;
     word += strspn(word, space);
   }
-  return seal->key_count == 0 ? "there is no key" : NULL;
+  return aead->key_count == 0 ? "there is no key" : NULL;
 }
 
-const mr_seal_key *mr_seal_find_key(const mr_seal *seal, uint32_t id) {
-  for (uint32_t i = 0; i < seal->key_count; i++) {
-    if (seal->keys[i].id == id) return &seal->keys[i];
+const mr_aead_key *mr_aead_find_key(const mr_aead *aead, uint32_t id) {
+  for (uint32_t i = 0; i < aead->key_count; i++) {
+    if (aead->keys[i].id == id) return &aead->keys[i];
   }
   return NULL;
 }
 
-int mr_seal_sign_handshake(const mr_seal *seal, const mr_seal_key *key, const uint8_t *bytes, uint32_t length,
+int mr_aead_sign_handshake(const mr_aead *aead, const mr_aead_key *key, const uint8_t *bytes, uint32_t length,
                            uint8_t *tag) {
   text named;
-  uint8_t secret[SEAL_HASH], hash[SEAL_HASH];
-  begin(&named, "metalraft handshake", seal->cluster);
-  if (!mr_seal_hmac(key->bytes, named.bytes, named.length, secret) || !mr_seal_hmac(secret, bytes, length, hash)) return 0;
+  uint8_t secret[AEAD_HASH], hash[AEAD_HASH];
+  begin(&named, "metalraft handshake", aead->cluster);
+  if (!mr_aead_hmac(key->bytes, named.bytes, named.length, secret) || !mr_aead_hmac(secret, bytes, length, hash)) return 0;
   memcpy(tag, hash, TAG);
   return 1;
 }
 
-int mr_seal_make_session(const mr_seal *seal, const seal_agreement *agreement, uint8_t initiator[MR_SEAL_KEY],
-                         uint8_t other[MR_SEAL_KEY], uint32_t *id) {
+int mr_aead_make_session(const mr_aead *aead, const aead_agreement *agreement, uint8_t initiator[MR_AEAD_KEY],
+                         uint8_t other[MR_AEAD_KEY], uint32_t *id) {
   static const uint8_t labels[] = {1, 2, 3};
   text agreed;
-  uint8_t secret[SEAL_HASH], hash[SEAL_HASH];
-  begin(&agreed, "metalraft session", seal->cluster);
+  uint8_t secret[AEAD_HASH], hash[AEAD_HASH];
+  begin(&agreed, "metalraft session", aead->cluster);
   add_u32(&agreed, agreement->initiator);
   add_u32(&agreed, agreement->other);
-  add(&agreed, agreement->challenge, MR_SEAL_RANDOM);
-  add(&agreed, agreement->agreed, MR_SEAL_RANDOM);
-  if (!mr_seal_hmac(agreement->key->bytes, agreed.bytes, agreed.length, secret) ||
-      !mr_seal_hmac(secret, &labels[0], 1, initiator) || !mr_seal_hmac(secret, &labels[1], 1, other) ||
-      !mr_seal_hmac(secret, &labels[2], 1, hash)) {
+  add(&agreed, agreement->challenge, MR_AEAD_RANDOM);
+  add(&agreed, agreement->agreed, MR_AEAD_RANDOM);
+  if (!mr_aead_hmac(agreement->key->bytes, agreed.bytes, agreed.length, secret) ||
+      !mr_aead_hmac(secret, &labels[0], 1, initiator) || !mr_aead_hmac(secret, &labels[1], 1, other) ||
+      !mr_aead_hmac(secret, &labels[2], 1, hash)) {
     return 0;
   }
   *id = mr_get_u32(hash);
