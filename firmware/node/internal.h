@@ -91,7 +91,7 @@ void mr_members_locate(mr_node *node);
 
 /* pending.c */
 
-/* Proposes a command on the leader. Returns OK, or the core's refusal. */
+/* Proposes a command on the leader. Returns OK, or the core's error. */
 int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, uint64_t deadline, mr_node_done *done,
                            void *context);
 void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion);

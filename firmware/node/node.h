@@ -245,7 +245,7 @@ int32_t mr_node_join(mr_node *node, const char *address, const char *own_address
 int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);
 
 /* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the
- * change is in the log, or the core's refusal. */
+ * change is in the log, or the core's error. */
 int32_t mr_node_add(mr_node *node, uint32_t id, const char *address, int promote);
 int32_t mr_node_remove(mr_node *node, uint32_t id);
 

@@ -1,5 +1,5 @@
 /*
- * A cluster's origin tells it apart from clusters that were founded at another time or with other members. The log keeps it in
+ * A cluster's origin tells it apart from clusters that were bootstrapped at another time or with other members. The log keeps it in
  * its headers, and members compare it in their hellos (hello.c). host/transport/udp/identity.ts has the same rules for Node.
  *
  *   | 16 bits: digest of the initial ids and roles | 1 bit: final | 15 bits: a random number |
@@ -67,7 +67,7 @@ int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *messag
   const uint32_t own = node->log.origin;
   const int is_from_leader = kind == METALRAFT_MESSAGE_KIND_APPEND || kind == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT;
   if (mr_origin_is_final(own)) {
-    /* A node with another tentative identity may be a member that has missed the founding. It can follow, but never lead. */
+    /* A node with another tentative identity may be a member that has missed the bootstrap. It can follow, but never lead. */
     const int claims_lead = is_from_leader || kind == METALRAFT_MESSAGE_KIND_VOTE_REQUEST;
     return !claims_lead || identity_of(hello->origin) == 0 || ((own ^ hello->origin) & VALUE_BITS) == 0;
   }

@@ -48,7 +48,7 @@ export interface AdminRequest {
 
 export type AdminReply =
   | { readonly kind: "done"; readonly body: unknown }
-  | { readonly kind: "refused"; readonly status: number; readonly refusal: ErrorBody }
+  | { readonly kind: "refused"; readonly status: number; readonly body: ErrorBody }
   /** No node gave a response, but one of them may have carried out the request. */
   | {
       readonly kind: "silent";
@@ -138,11 +138,11 @@ export function identityHeaders({ identity }: NodeAddress): Readonly<Record<stri
 export class AdminClient {
   /**
    * @param nodes HTTP addresses, at least one; the first that answers is asked first from then on.
-   * @param exchange by default, a new connection for each request, with the identity and login of this process
+   * @param adminTransport by default, a new connection for each request, with the identity and login of this process
    */
   constructor(
     private readonly nodes: NodeAddress[],
-    private readonly exchange: AdminTransport = overNewConnection,
+    private readonly adminTransport: AdminTransport = overNewConnection,
   ) {}
 
   /** Tries one node after the other until one answers or refuses for good. Never rejects. `timeoutMs` is in ms, for each
@@ -155,10 +155,10 @@ export class AdminClient {
     for (const node of [...this.nodes]) {
       try {
         const timeout = Math.max(1, Math.min(timeoutMs, RESPONSE_TIMEOUT_MS));
-        const reply = parseResponse(await this.exchange(node, httpRequestOf(node, asked, timeout), timeout));
-        if (reply.kind === "refused" && reply.status === MISDIRECTED) throw new UnsentError(reply.refusal.message);
+        const reply = parseResponse(await this.adminTransport(node, httpRequestOf(node, asked, timeout), timeout));
+        if (reply.kind === "refused" && reply.status === MISDIRECTED) throw new UnsentError(reply.body.message);
         // A node that was removed or cut off knows no leader, but another one may.
-        if (reply.kind === "refused" && reply.status === UNAVAILABLE && reply.refusal.definite) refused = reply;
+        if (reply.kind === "refused" && reply.status === UNAVAILABLE && reply.body.definite) refused = reply;
         else {
           this.#prefer(node);
           return reply;
@@ -238,7 +238,7 @@ export function askNode(
 /** The error that ends a command without a usable response. */
 export function failureOf(reply: Exclude<AdminReply, { kind: "done" }>): UsageError {
   if (reply.kind === "silent") return new UsageError(reply.reason, "no answer");
-  return refusedWith(reply.refusal);
+  return refusedWith(reply.body);
 }
 
 /** An error of a node, with a hint for the command line. */
@@ -317,8 +317,8 @@ function parseResponse({ status, text }: HttpResponse): AdminReply {
   }
   if (status >= 200 && status < 300) return { kind: "done", body };
   const error = v.safeParse(errorSchema, body);
-  if (error.success) return { kind: "refused", status, refusal: error.output };
+  if (error.success) return { kind: "refused", status, body: error.output };
   const etcdError = v.safeParse(etcdErrorSchema, body);
-  if (etcdError.success) return { kind: "refused", status, refusal: etcdError.output };
+  if (etcdError.success) return { kind: "refused", status, body: etcdError.output };
   throw new Error(`HTTP status ${status}, and not from a metalraft node`);
 }

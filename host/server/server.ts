@@ -101,12 +101,12 @@ export class Server {
     const rates = new RateLimiter(this.#tuning.clientRate);
     this.#etcd = this.#createEtcdApi(backups, rates);
     this.#http = this.#createHttpApi(backups, rates);
-    const exchange = viaMemberClient(this.#network.memberClient, config.loginHeaders);
+    const adminTransport = viaMemberClient(this.#network.memberClient, config.loginHeaders);
     this.#joining = new Joining({
       nodes: config.join ?? [],
       transport: this.#network.transport,
       log,
-      exchange,
+      adminTransport,
       runtime: environment.runtime,
       isMember: () => this.node.members().length > 0,
     });
@@ -118,7 +118,7 @@ export class Server {
       http: config.http,
       node: this.node,
       events,
-      exchange,
+      adminTransport,
       credentials: this.credentials,
       diskSpace: data === undefined || diskSpace === undefined ? undefined : () => diskSpace(data),
       checkStoreSpace: () => this.store.checkSpace()?.message,

@@ -40,7 +40,7 @@ export interface Notice {
   readonly message: string;
 }
 
-export class NoticeGate {
+export class NoticeThrottle {
   readonly #onNotice: ((notice: Notice) => void) | undefined;
   readonly #intervalMs: number;
   readonly #now: () => number;

@@ -51,7 +51,7 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
   });
 
   it.skipIf(!existsSync(fileOf("sealed")))(
-    "take none of 100,000 datagrams of a stranger who has recorded theirs",
+    "take none of 100,000 datagrams of an attacker who has recorded theirs",
     () => {
       const { status, stdout } = run("sealed");
       expect(stdout).toMatch(/^100000 datagrams of a stranger, none taken; \d+ recorded, most dropped\n$/);

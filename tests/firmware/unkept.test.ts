@@ -13,7 +13,7 @@ const IDS = [1, 2, 3];
 const STORE_BYTES = 4096;
 
 describe.skipIf(!boardIsBuilt)("in a cluster with boards", () => {
-  it("what asks to be kept is refused by all, whoever leads, and none stops", async () => {
+  it("what asks to be kept is refused by all, whichever member leads, and none stops", async () => {
     const cluster = await ServeCluster.mixed("library", "board", "board");
     await Promise.all(IDS.map((id) => cluster.start(id, { first: IDS })));
     const { machine, node } = cluster.library(1);

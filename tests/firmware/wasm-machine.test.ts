@@ -164,7 +164,7 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 },
     await agree(async () => [two.digest, await digestOf(one), await digestOf(three)]);
   });
 
-  it("refuse a board of an earlier founding, also if the Node member led first both times", async () => {
+  it("refuse a board of an earlier bootstrap, also if the Node member led first both times", async () => {
     const { address, board, directory, member } = await layout();
     const members = { 1: address(1), 2: address(2), 3: address(3) };
     const list = Object.entries(members).map((row) => row.join("="));

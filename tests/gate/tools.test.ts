@@ -99,7 +99,7 @@ describe("two runs in a checkout", () => {
     return made;
   }
 
-  it("take turns", async () => {
+  it("alternate", async () => {
     const where = { directory: directory() };
     let running = 0;
     const act = async () => {
@@ -262,7 +262,7 @@ class A {
   });
 });
 
-it("a build of the firmware begins anew once its folder has been moved or copied", () => {
+it("a build of the firmware begins anew once its directory has been moved or copied", () => {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   expect(wasMoved(directory)).toBe(false);

@@ -1,5 +1,5 @@
 /*
- * The cluster's identity (origin.c), by seeds. A cluster is founded while datagrams are lost, leaders are cut off, power fails in the
+ * The cluster's identity (origin.c), by seeds. A cluster is bootstrapped while datagrams are lost, leaders are cut off, power fails in the
  * middle of writes, and boards change between older and newer firmware. No two boards may ever have different final identities, and
  * in the end all have one. Then the same members are founded again, and must refuse a board of the first founding.
  *
@@ -24,7 +24,7 @@ static uint64_t seed, random_state;
 static uint32_t loss, isolated, muted;
 /* Older firmware exchanges no hellos, and writes no origin. */
 static int is_older[CLUSTER_BOARDS + 1];
-static unsigned refusals, rivalries, older_foundings;
+static unsigned rejections, rivalries, older_foundings;
 
 static uint32_t below(uint32_t count) { return mr_random(&random_state) % count; }
 
@@ -48,7 +48,7 @@ static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *datagram) {
 
 static void count_refusals(uint32_t id, const char *line) {
   (void)id;
-  refusals += strstr(line, "is refused: it was founded apart from this node. Erase the log") != NULL;
+  rejections += strstr(line, "is refused: it was founded apart from this node. Erase the log") != NULL;
 }
 
 static void ignore(void *context, const mr_completion *completion) { (void)context, (void)completion; }
@@ -103,7 +103,7 @@ static uint32_t expect_one_cluster(void) {
     expect((identity_of(id) & FINAL) != 0 && identity_of(id) == identity_of(1), "a board lacks the final identity");
     expect(state_of(id)->leader != 0 && state_of(id)->commit == state_of(1)->commit, "a board is left out");
   }
-  expect(refusals == 0, "a member is refused");
+  expect(rejections == 0, "a member is refused");
   return identity_of(1);
 }
 
@@ -133,7 +133,7 @@ static uint32_t found(int has_older) {
 
 static void run_seed(void) {
   random_state = seed * UINT64_C(0x9e3779b97f4a7c15);
-  refusals = muted = 0;
+  rejections = muted = 0;
   cluster_open();
   cluster_draw_from(&random_state);
   cluster_log_to(count_refusals);
@@ -160,7 +160,7 @@ static void run_seed(void) {
       run(1);
       expect(state_of(stranger)->leader == 0 && state_of(stranger)->last == last, "a board of another founding is admitted");
     }
-    expect(refusals > 0, "nobody says why a board is refused");
+    expect(rejections > 0, "nobody says why a board is refused");
   }
   cluster_close();
 }

@@ -67,7 +67,7 @@ async function untilTransferred(
     const request = { method: "POST", path: TRANSFER_PATH, body: to === undefined ? {} : { to } } as const;
     const reply = await client.send(request, attempts.remaining(MIN_WRITE_MS));
     if (reply.kind === "done") return parseBody(transferredSchema, reply.body);
-    if (reply.kind === "refused" && reply.refusal.error === "unknown node") throw failureOf(reply);
+    if (reply.kind === "refused" && reply.body.error === "unknown node") throw failureOf(reply);
     await attempts.failed(obstacleOf(reply));
     // The lost response may have been that of a completed transfer.
     const found = to === undefined ? undefined : await readMembers(client, attempts);

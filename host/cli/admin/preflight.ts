@@ -97,7 +97,7 @@ async function statusOf(http: string, id: number, timeoutMs: number): Promise<St
   for (let isTold = false; ; isTold = true) {
     const reply = await askNode(parseAddress(http), STATUS, timeoutMs);
     if (reply.kind === "done") return parseBody(statusSchema, reply.body);
-    const problem = reply.kind === "silent" ? reply.problems.join("; ") : `${http}: ${reply.refusal.message}`;
+    const problem = reply.kind === "silent" ? reply.problems.join("; ") : `${http}: ${reply.body.message}`;
     const silent = `node ${id} does not answer (${problem})`;
     if (reply.kind !== "silent" || !reply.isNobodyThere) {
       tell(`${silent}. It is added anyway, because others may reach it`);

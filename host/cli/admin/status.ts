@@ -174,7 +174,7 @@ function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
 async function askBoard(id: number, client: AdminClient, timeoutMs: number): Promise<Told> {
   const reply = await client.send({ method: "GET", path: `/v1/boards/${id}` }, timeoutMs);
   if (reply.kind === "done") return { status: parseBody(boardSchema, reply.body), problem: undefined };
-  const error = reply.kind === "refused" ? reply.refusal.error : undefined;
+  const error = reply.kind === "refused" ? reply.body.error : undefined;
   if (error === "unreachable board") return { status: undefined, problem: "it does not answer" };
   // Only nodes of a cluster with boards know this path.
   if (error === undefined || error === "not found") {

@@ -7,7 +7,7 @@ import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
 import { shippedCore } from "../../core/module.js";
 import { loadMachine } from "../../machine/wasm-machine.js";
-import { lockFolder } from "../../storage/fs/lock/directory-lock.js";
+import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { directoryPath, port } from "../flags/flags.js";
@@ -62,7 +62,7 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
   const sha256 = file === undefined ? undefined : await checkMachine(file);
   const directory = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
   makeDirectories(resolve(directory));
-  const lock = lockFolder(directory);
+  const lock = lockDirectory(directory);
   const stop = onStopSignals(() => process.exit(1));
   try {
     const plan = await settleBoards(directory, {

@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { shippedCore } from "../../core/module.js";
 import { readIdentity } from "../../server/lifecycle/data-dir.js";
-import { lockFolder } from "../../storage/fs/lock/directory-lock.js";
+import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { CLIENT, filesOf, makeCertificates } from "../certs/certs-directory.js";
 import { directoryPath, port, wholeNumber } from "../flags/flags.js";
@@ -59,7 +59,7 @@ async function runCluster(flags: ClusterFlags): Promise<void> {
   checkTracingFlags(flags);
   const print = flags.json === true ? tell : say;
   makeDirectories(resolve(flags.data));
-  const lock = lockFolder(flags.data);
+  const lock = lockDirectory(flags.data);
   try {
     const { nodes, httpPort, raftPort, data: directory } = flags;
     const plan = await settlePlan({ directory, nodes, httpPort, raftPort });

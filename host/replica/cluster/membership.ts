@@ -34,14 +34,14 @@ interface Guard {
   readonly base: number | undefined;
 }
 
-/** Without `isDone` or `refusal`, the request is to be repeated. */
+/** Without `isDone` or `error`, the request is to be repeated. */
 interface Response {
   /** The index of the leader's committed configuration, if the request named an older one. */
   readonly base?: number;
   /** The leader has done its part. */
   readonly isDone?: boolean;
   /** Why it never will. */
-  readonly refusal?: string;
+  readonly error?: string;
   /** From a member that does not lead: the one to ask. */
   readonly leader?: Member;
 }
@@ -120,7 +120,7 @@ export class Membership {
       const response = await attempt(target.id, base);
       if (response === true) return;
       base = response?.base ?? base;
-      if (response?.refusal !== undefined) throw new BadChangeError(`member ${id} cannot ${verb}: ${response.refusal}`);
+      if (response?.error !== undefined) throw new BadChangeError(`member ${id} cannot ${verb}: ${response.error}`);
       if (response?.isDone === true) deadline = runtime.now() + timeout;
       await pause(runtime, heartbeat / 2, this.#context.signal);
       if (this.#context.signal.aborted)
@@ -152,7 +152,7 @@ export class Membership {
     } catch (error) {
       const isFinal =
         error instanceof BadChangeError || error instanceof BadConfigurationError || error instanceof NoVoterError;
-      return isFinal ? { refusal: error.message } : {};
+      return isFinal ? { error: error.message } : {};
     }
   }
 
@@ -168,13 +168,13 @@ export class Membership {
     const { active } = this.#versions;
     if (!supports(release, active)) {
       return {
-        refusal: `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`,
+        error: `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`,
       };
     }
     const other = node.members().find((member) => member.address === address && address !== "");
     if (other !== undefined) {
       return {
-        refusal: `member ${other.id} has the address ${address}: give another, or call node.removeMember(${other.id}) on the leader first`,
+        error: `member ${other.id} has the address ${address}: give another, or call node.removeMember(${other.id}) on the leader first`,
       };
     }
     // The promotion may take as long as the snapshot does. Only a rejection comes at once.

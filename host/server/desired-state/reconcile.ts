@@ -190,7 +190,7 @@ async function ask(client: AdminClient, request: AdminRequest, timeoutMs: number
  */
 export function obstacleOf(reply: Exclude<AdminReply, { kind: "done" }>): string {
   if (reply.kind === "silent") return reply.reason;
-  const { error, message } = reply.refusal;
+  const { error, message } = reply.body;
   // The node says what to do about it, and this command is doing that.
   if (error === "not caught up") return "the new voter has not caught up yet";
   if (PASSING.includes(error)) return message;

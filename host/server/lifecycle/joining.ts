@@ -21,7 +21,7 @@ export interface JoiningOptions {
   readonly log: Logger;
   /** Whether the node has a configuration by now. */
   readonly isMember: () => boolean;
-  readonly exchange?: AdminTransport;
+  readonly adminTransport?: AdminTransport;
   readonly runtime?: Runtime;
 }
 
@@ -53,9 +53,9 @@ export class Joining {
   }
 
   async #ask(node: SocketAddress): Promise<void> {
-    const { exchange, log, transport } = this.#options;
+    const { adminTransport, log, transport } = this.#options;
     const request = { method: "GET", path: `${MEMBERS_PATH}?consistency=local` } as const;
-    const reply = await new AdminClient([node], exchange).send(request, REQUEST_TIMEOUT_MS);
+    const reply = await new AdminClient([node], adminTransport).send(request, REQUEST_TIMEOUT_MS);
     if (this.#end.signal.aborted) return;
     try {
       if (reply.kind === "silent") throw new UsageError(reply.problems.join("; "));

@@ -25,7 +25,7 @@ export interface MonitorSources {
   readonly http: SocketAddress;
   readonly node: Pick<RaftNode<unknown>, "members" | "status">;
   readonly events: NodeEvents;
-  readonly exchange: AdminTransport;
+  readonly adminTransport: AdminTransport;
   readonly credentials: Credentials | undefined;
   readonly diskSpace: (() => Promise<DiskSpace>) | undefined;
   /** Why nothing can be added to the store; undefined while it has room. */
@@ -34,7 +34,7 @@ export interface MonitorSources {
 }
 
 export function createMonitors(sources: MonitorSources): Monitor[] {
-  const { cluster, connected, credentials, diskSpace, events, exchange, http, listen, node } = sources;
+  const { cluster, connected, credentials, diskSpace, events, adminTransport, http, listen, node } = sources;
   const { id } = node.status;
   const monitors = [
     diskSpace && new DiskSpaceMonitor({ measure: diskSpace, onNearlyFull: (space) => events.nearlyFull(space) }),
@@ -49,7 +49,7 @@ export function createMonitors(sources: MonitorSources): Monitor[] {
         cluster: formatCluster(cluster),
         listen,
         http,
-        exchange,
+        adminTransport,
         // Without a leader, there may be a newer configuration.
         configured: () => (node.status.leader === 0 ? undefined : node.members().find((one) => one.id === id)?.address),
         onWrong: (configured, command) => events.wrongAddress(configured, command),

@@ -108,7 +108,7 @@ export class Metrics {
   readonly #requests: Histogram<"method" | "route" | "status">;
   readonly #syncs: Histogram;
   readonly #leaderChanges: Counter;
-  readonly #refusals: Counter<"reason">;
+  readonly #errors: Counter<"reason">;
   /** The latest term of which this node knew the leader. */
   #ledTerm = 0;
 
@@ -165,7 +165,7 @@ export class Metrics {
       help: "How often this node began to follow a newly elected leader, or to lead.",
       registers,
     });
-    this.#refusals = new Counter({
+    this.#errors = new Counter({
       name: "metalraft_http_refusals_total",
       help: "Requests refused, by the reason in the answer.",
       labelNames: ["reason"],
@@ -203,7 +203,7 @@ export class Metrics {
   }
 
   refused(reason: HttpErrorName): void {
-    this.#refusals.inc({ reason });
+    this.#errors.inc({ reason });
   }
 
   /** The log was synced in this many ms. */

@@ -59,7 +59,7 @@ export class Discovery {
   async survey(pods: readonly SocketAddress[], timeout = STATUS_MS): Promise<PodStatus[]> {
     const { cluster, set } = this.options;
     const statuses = pods.map(async (address) => {
-      const client = new AdminClient([address], this.#exchange(NO_IDENTITY));
+      const client = new AdminClient([address], this.#adminTransport(NO_IDENTITY));
       const reply = await client.send({ method: "GET", path: "/v1/status" }, timeout);
       const status = v.safeParse(statusSchema, reply.kind === "done" ? reply.body : undefined);
       if (!status.success || status.output.cluster !== cluster) return [];
@@ -94,11 +94,11 @@ export class Discovery {
 
   /** A client that sends only to these addresses, and whose requests a node of another cluster refuses. */
   clientFor(addresses: readonly SocketAddress[], identity: bigint): AdminClient {
-    const exchange = this.#exchange(identity);
+    const adminTransport = this.#adminTransport(identity);
     const allowed = addresses.map(nameOf);
     return new AdminClient([...addresses], async (node, request, timeout) => {
       if (!allowed.includes(nameOf(node))) throw new UnsentError("it has not shown that it belongs to this cluster");
-      return await exchange(node, request, timeout);
+      return await adminTransport(node, request, timeout);
     });
   }
 
@@ -107,7 +107,7 @@ export class Discovery {
     return members.some(({ raft }) => set.ordinalOf(raft) === set.ordinal);
   }
 
-  #exchange(identity: bigint): AdminTransport {
+  #adminTransport(identity: bigint): AdminTransport {
     const { client, cluster, login } = this.options;
     return viaMemberClient(client, () => ({ ...login(), ...clusterHeaders({ cluster, identity }) }));
   }

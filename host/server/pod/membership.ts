@@ -113,7 +113,7 @@ export class PodMembership {
         // No leader at present, or a change that takes longer.
         if (!signal.aborted) log.info({ reason: reasonOf(error) }, "members: looking again");
       }
-      // A cluster of one may have been founded in place of a lost one, which can come back at any time.
+      // A cluster of one may have been bootstrapped in place of a lost one, which can come back at any time.
       const isQuiet = this.#isSettled && server.node.members().length > 1;
       await sleep(runtime, isQuiet ? SETTLED_POLL_MS : POLL_MS, signal);
     }

@@ -1,7 +1,7 @@
 /**
- * A pod of a StatefulSet: the decision which node it is. It continues as the node on its volume, joins as a new node, or founds the cluster.
+ * A pod of a StatefulSet: the decision which node it is. It continues as the node on its volume, joins as a new node, or bootstraps the cluster.
  *
- * An empty volume may also be a lost one. So only the first pod founds, once every other pod has said that it knows no cluster, and
+ * An empty volume may also be a lost one. So only the first pod bootstraps, once every other pod has said that it knows no cluster, and
  * only if the cluster marker names none and no pod that was scaled away has a volume.
  */
 

@@ -9,7 +9,7 @@ import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
 import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
-import { type LockWaiting, lockDirectoryWhenFree, lockFolder } from "./lock/directory-lock.js";
+import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
 import { prefetch } from "./prefetch.js";
 import { removeFile } from "./remove-file.js";
 import { readWhole, writeWhole } from "./whole.js";
@@ -42,7 +42,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   lock(directory: string): FolderLock {
-    return lockFolder(directory);
+    return lockDirectory(directory);
   }
 
   lockWhenFree(directory: string): Promise<FolderLock> {

@@ -3,7 +3,7 @@
 import type { Socket } from "node:net";
 import type { NodeId, TransportEvents } from "../../traits/transport.js";
 import type { SocketAddress } from "../address.js";
-import type { NoticeGate } from "../notice.js";
+import type { NoticeThrottle } from "../notice.js";
 import type { Hello, Identity } from "./hello.js";
 import type { TcpLimits } from "./limits.js";
 
@@ -66,7 +66,7 @@ export interface TcpContext {
   readonly sockets: SocketSet;
   readonly random: () => number;
   /** A separate gate for each peer and for the listener, so that one cannot silence another. */
-  newGate(): NoticeGate;
+  newGate(): NoticeThrottle;
 }
 
 /** All open sockets, so that stopping can wait for them. */

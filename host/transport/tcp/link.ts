@@ -13,7 +13,7 @@
 
 import type { NodeId } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../address.js";
-import type { NoticeGate, NoticeKind } from "../notice.js";
+import type { NoticeKind, NoticeThrottle } from "../notice.js";
 import { Backoff } from "./backoff.js";
 import { Connection, type ConnectionGreeter, type ConnectionOwner, type Ending } from "./connection.js";
 import type { TcpContext } from "./context.js";
@@ -28,7 +28,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
   readonly #peer: NodeId;
   readonly #context: TcpContext;
   readonly #unused: () => void;
-  readonly #gate: NoticeGate;
+  readonly #gate: NoticeThrottle;
   readonly #queue: SendQueue;
   readonly #backoff: Backoff;
   /** The peer's address; undefined if it was never added, or was removed. */

@@ -6,7 +6,7 @@
 import type { Socket } from "node:net";
 import type { NodeId } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../address.js";
-import type { NoticeGate } from "../notice.js";
+import type { NoticeThrottle } from "../notice.js";
 import { Connection, type ConnectionGreeter, type ConnectionOwner, type Ending } from "./connection.js";
 import type { TcpContext } from "./context.js";
 import type { Hello } from "./hello.js";
@@ -15,12 +15,12 @@ import { Link } from "./link.js";
 /** Manages accepted connections until their peer has sent its hello. */
 export class Links implements ConnectionGreeter {
   readonly #context: TcpContext;
-  readonly #gate: NoticeGate;
+  readonly #gate: NoticeThrottle;
   readonly #links = new Map<NodeId, Link>();
   #dials = false;
 
   /** @param gate for notices about accepted connections whose peer is not known yet */
-  constructor(context: TcpContext, gate: NoticeGate) {
+  constructor(context: TcpContext, gate: NoticeThrottle) {
     this.#context = context;
     this.#gate = gate;
   }

@@ -4,17 +4,22 @@ import { createServer, type Server, type Socket } from "node:net";
 import { codeOf } from "../../base/fs-errors.js";
 import { TransportError } from "../../traits/transport.js";
 import { formatAddress } from "../address.js";
-import type { NoticeGate } from "../notice.js";
+import type { NoticeThrottle } from "../notice.js";
 import { Acceptor, originOf } from "../tls/acceptor.js";
 import type { CredentialSource } from "../tls/credentials.js";
 import { verifyPeer } from "../tls/trust.js";
 import type { TcpContext } from "./context.js";
 
 export class Listener {
-  readonly #gate: NoticeGate;
+  readonly #gate: NoticeThrottle;
   readonly #server: Server;
 
-  constructor(context: TcpContext, gate: NoticeGate, accept: (socket: Socket) => void, credentials?: CredentialSource) {
+  constructor(
+    context: TcpContext,
+    gate: NoticeThrottle,
+    accept: (socket: Socket) => void,
+    credentials?: CredentialSource,
+  ) {
     this.#gate = gate;
     this.#server = createServer({ noDelay: true, keepAlive: true });
     this.#server.maxConnections = context.limits.maxConnections;

@@ -18,7 +18,7 @@ import { checkSocket } from "../check-socket.js";
 import { NO_IDENTITY } from "../cluster-identity.js";
 import { Dialer } from "../dialer.js";
 import { splitToFit } from "../message-splitting.js";
-import { type Notice, NoticeGate } from "../notice.js";
+import { type Notice, NoticeThrottle } from "../notice.js";
 import type { CredentialSource } from "../tls/credentials.js";
 import { verifyNodeId } from "../tls/node-name.js";
 import { expectOwnCertificate } from "../tls/own-certificate.js";
@@ -62,7 +62,7 @@ export class TcpTransport implements Transport {
   readonly #port: number;
   readonly #context: TcpContext;
   readonly #listener: Listener;
-  readonly #gate: NoticeGate;
+  readonly #gate: NoticeThrottle;
   readonly #links: Links;
   readonly #dialer: Dialer;
   readonly #tls: CredentialSource | undefined;
@@ -99,7 +99,7 @@ export class TcpTransport implements Transport {
       random,
       stats: emptyStats(),
       sockets: new SocketSet(),
-      newGate: () => new NoticeGate(onNotice, limits.noticeIntervalMs, () => performance.now()),
+      newGate: () => new NoticeThrottle(onNotice, limits.noticeIntervalMs, () => performance.now()),
       // The only way to the node. Once stopped, the node receives nothing, not even the rest of a chunk that is being
       // decoded.
       events: {

@@ -78,7 +78,7 @@ export function finalOrNone(identity: number): number {
   return isFinal(identity) ? identity : NONE;
 }
 
-/** Draws an identity that needs no agreement, for a cluster that is founded on one node. */
+/** Draws an identity that needs no agreement, for a cluster that is bootstrapped on one node. */
 export function drawFinalIdentity(random: () => number): number {
   return IS_FINAL | drawTentative(random);
 }
@@ -148,7 +148,7 @@ export class BoardIdentity {
     const kind = messageKindOf(message);
     const isFromLeader = kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT;
     if (isFinal(own)) {
-      // A node with another tentative identity may be a member that has missed the founding. It can follow, but never lead.
+      // A node with another tentative identity may be a member that has missed the bootstrap. It can follow, but never lead.
       const claimsLead = isFromLeader || kind === MessageKind.VOTE_REQUEST;
       if (claimsLead && peer.identity !== NONE && ((own ^ peer.identity) & VALUE_BITS) !== 0) return "outdated";
     } else if (isFromLeader) {

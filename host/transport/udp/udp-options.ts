@@ -32,7 +32,7 @@ export interface UdpTransportOptions {
   readonly unsealedToo?: boolean | undefined;
   /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
   readonly machine?: string | undefined;
-  /** Keeps the identity of the cluster, and refuses peers that were founded apart. Without it, the node keeps none. */
+  /** Keeps the identity of the cluster, and refuses peers that were bootstrapped apart. Without it, the node keeps none. */
   readonly identity?: BoardIdentityOptions | undefined;
   /** Hears what an operator should know. May be called from inside `send` and must not throw. */
   readonly onNotice?: (notice: Notice) => void;

@@ -18,7 +18,7 @@ import { Header } from "../../core/abi.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../address.js";
 import { Names } from "../names.js";
-import { NoticeGate } from "../notice.js";
+import { NoticeThrottle } from "../notice.js";
 import { otherCluster } from "../tcp/hello.js";
 import { sealedKind } from "./aead/format.js";
 import { Sealer } from "./aead/sealer.js";
@@ -64,7 +64,7 @@ const RECEIVE_BUFFER_BYTES = 1 << 20;
  */
 export class UdpTransport implements Transport {
   readonly #options: UdpLimits;
-  readonly #gate: NoticeGate;
+  readonly #gate: NoticeThrottle;
   readonly #sealer: Sealer | undefined;
   readonly #unsealedToo: boolean;
   readonly #hellos: Hellos;
@@ -83,7 +83,7 @@ export class UdpTransport implements Transport {
   /** @throws TransportError that names an option out of its range. */
   constructor(options: UdpTransportOptions) {
     this.#options = resolveUdpOptions(options);
-    this.#gate = new NoticeGate(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
+    this.#gate = new NoticeThrottle(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
     const { cluster, id, identity, keys, machine, unsealedToo = false } = options;
     this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
     this.#unsealedToo = unsealedToo;

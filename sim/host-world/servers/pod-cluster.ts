@@ -20,7 +20,7 @@ import { CLUSTER_NAME, HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
 const MAX_REPLICAS = 5;
 /** While faults last, Kubernetes fails to respond to one question in this many. */
 const API_FAILS_ONE_IN = 20;
-/** ms for which a cluster that was founded by mistake runs beside the real one, at most. */
+/** ms for which a cluster that was bootstrapped by mistake runs beside the real one, at most. */
 const MAX_RIVALRY_MS = 15_000;
 /** ms after which Kubernetes kills a pod that it has asked to stop. */
 const GRACE_MS = 40_000;
@@ -146,7 +146,7 @@ export class PodCluster extends SimCluster {
 
   /**
    * Pod 0 loses its volume while the others are scaled away. It must not found a cluster while it sees the marker or their claims.
-   * The operator scales up, or takes both away by mistake, so that pod 0 founds a cluster of the same name. Then the others return,
+   * The operator scales up, or takes both away by mistake, so that pod 0 bootstraps a cluster of the same name. Then the others return,
    * and must keep their data, and the operator deletes the volume of pod 0, as its error says.
    */
   async #foundByMistake(): Promise<void> {

@@ -35,7 +35,7 @@ describe.skipIf(!boardIsBuilt)("a cluster with boards", { timeout: 60_000 }, () 
     ["server", "board"],
     ["server", "server"],
     ["board", "server"],
-  ])("that a %s led first refuses a %s of an earlier founding", async (leader, stranger) => {
+  ])("that a %s led first refuses a %s of an earlier bootstrap", async (leader, stranger) => {
     const cluster = await ServeCluster.mixed(leader, stranger, leader === "board" ? "server" : "board");
     const shelf = join(cluster.directory, "shelf");
     const first = await found(cluster, "test");

@@ -19,7 +19,7 @@ import { type Command, shapeOf } from "./snippets.js";
 const ADDRESS = /\b\d+\.\d+\.\d+\.\d+(?::\d+)?|(?<=\bport: )\d+/g;
 /** The node that commands ask by default. */
 const DEFAULT_NODE = "127.0.0.1:8101";
-/** The answer to every prompt for a password. */
+/** The response to every prompt for a password. */
 export const PASSWORD = "correct horse";
 const PROMPT = /(password|again)[^\n]*: ?$/i;
 /** The last line of the start, for each command that keeps running. */

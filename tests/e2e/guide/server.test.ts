@@ -8,7 +8,7 @@ import { PASSWORD, Reader } from "./reader.js";
 import { type Command, commands } from "./snippets.js";
 
 const NODE_1 = "--node 10.0.0.1:8101";
-/** The flags of a node that founds a cluster of one. */
+/** The flags of a node that bootstraps a cluster of one. */
 const ALONE = "--cluster demo --data data/1 --listen 10.0.0.1:8201 --http 10.0.0.1:8101 --bootstrap";
 
 /** The commands of a block, with a text in place of the page's ellipsis or example. */

@@ -17,7 +17,7 @@ test("members follow the StatefulSet through scaling, an upgrade, a lost volume 
   const release = await Release.install("replicas=1");
   const { plane, pods } = release;
   await release.voters(1);
-  const [[, founder] = []] = await release.podIds();
+  const [[, initialMember] = []] = await release.podIds();
   const load = new Load(pods);
   await release.set("upgrade", "replicas=3");
   await release.voters(3);
@@ -29,7 +29,7 @@ test("members follow the StatefulSet through scaling, an upgrade, a lost volume 
   expect(tested.stdout).toMatch(/Phase: +Succeeded/);
 
   const before = await release.podIds();
-  expect(before.get(`${NAME}-0`), "scaling starts no pod again").toBe(founder);
+  expect(before.get(`${NAME}-0`), "scaling starts no pod again").toBe(initialMember);
   await release.set("upgrade", "podAnnotations.release=second");
   for (const name of [`${NAME}-2`, `${NAME}-1`, `${NAME}-0`]) {
     await eventually(

@@ -8,7 +8,7 @@ import { SLAB_BYTES, SLABS, Slabs } from "../../../host/kv/mvcc/slabs.js";
 import { RangeRead } from "../../../host/kv/range-read.js";
 import { SESSION_LIMITS } from "../../../host/session/limits.js";
 import { bufferBytes, untilCollected } from "../../support/garbage.js";
-import { Nodes, places } from "../server/service/nodes.js";
+import { freeNodePorts, Nodes } from "../server/service/nodes.js";
 
 const RUBBISH = 0xee;
 const ALL = { key: NO_END, end: NO_END };
@@ -176,7 +176,7 @@ test.each<[string, (store: Store) => void]>([
 });
 
 test("a server takes its memory from the slabs", async () => {
-  const nodes = new Nodes(await places(1));
+  const nodes = new Nodes(await freeNodePorts(1));
   const { store } = await nodes.start(1);
   await store.ready(true);
   const take = vi.spyOn(SLABS, "take");

@@ -90,11 +90,11 @@ describe("a member that lost its data", () => {
     expect([empty.node.term, other.leader]).toEqual([0, 0]);
   });
 
-  it("does not keep apart two founders that have met different runs of it", async () => {
+  it("does not keep apart two initial members that have met different runs of it", async () => {
     const cluster = new VirtualCluster(5);
-    for (const founder of [1, 2]) {
+    for (const initialMember of [1, 2]) {
       cluster.disks.delete(5);
-      const pair = await cluster.settle(Promise.all([cluster.open(journal, founder), cluster.open(journal, 5)]));
+      const pair = await cluster.settle(Promise.all([cluster.open(journal, initialMember), cluster.open(journal, 5)]));
       await cluster.sleep(500);
       await cluster.settle(Promise.all(pair.map((replica) => replica.stop())));
     }
@@ -104,7 +104,7 @@ describe("a member that lost its data", () => {
     expect(await cluster.settle(one.commands.add("a"))).toBe(1);
   });
 
-  it("is not mistaken for a founder that comes late", async () => {
+  it("is not mistaken for an initial member that comes late", async () => {
     const cluster = new VirtualCluster(3);
     const [one, two] = await cluster.settle(Promise.all([cluster.open(journal, 1), cluster.open(journal, 2)]));
     await cluster.settle(Promise.all([one.commands.add("a"), two.queries.lines()]));

@@ -3,7 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../host/server/api/etcd/messages.js";
-import { Nodes, places } from "./service/nodes.js";
+import { freeNodePorts, Nodes } from "./service/nodes.js";
 
 const CLIENT_BYTES = 16 << 20;
 const VALUE = Buffer.alloc(512 << 10, "v");
@@ -12,7 +12,7 @@ const KEY = Buffer.from("k");
 const CLIENTS = 48;
 
 async function serve() {
-  const server = await new Nodes(await places(1), { clientBytes: CLIENT_BYTES }).start(1);
+  const server = await new Nodes(await freeNodePorts(1), { clientBytes: CLIENT_BYTES }).start(1);
   await vi.waitFor(() => expect(server.store.isReady).toBe(true), 60_000);
   const url = `http://127.0.0.1:${server.port}`;
   const client = new GrpcClient(url);

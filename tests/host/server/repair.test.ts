@@ -12,7 +12,7 @@ import {
 } from "../../../host/storage/wal/format.js";
 import { longTest } from "../../support/extent.js";
 import { eventually } from "../../support/processes/harness.js";
-import { Nodes, places } from "./service/nodes.js";
+import { freeNodePorts, Nodes } from "./service/nodes.js";
 
 const IDS = [1, 2, 3];
 
@@ -23,7 +23,7 @@ async function get(server: Server, url: string): Promise<string> {
 
 /** Three stopped servers, each of which has the keys 1 to 3 in its first segment. */
 async function stoppedCluster(): Promise<Nodes> {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const servers = await Promise.all(IDS.map((id) => nodes.start(id)));
   const leader = servers[(await nodes.leader()) - 1] as Server;
   await eventually("identities", () => servers.every(({ identity }) => identity !== 0n) || undefined);

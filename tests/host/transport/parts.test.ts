@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { PlanLimit } from "../../../host/core/abi.js";
 import { TransportError } from "../../../host/traits/transport.js";
 import { formatAddress, parseAddress } from "../../../host/transport/address.js";
-import { type Notice, NoticeGate } from "../../../host/transport/notice.js";
+import { type Notice, NoticeThrottle } from "../../../host/transport/notice.js";
 import { Backoff } from "../../../host/transport/tcp/backoff.js";
 import { FRAME_OVERHEAD_BYTES } from "../../../host/transport/tcp/frame.js";
 import { checkHello, encodeHello, type Hello, ITSELF } from "../../../host/transport/tcp/hello.js";
@@ -100,7 +100,7 @@ describe("NoticeGate", () => {
   it("lets one notice of a kind through an interval, and says how many it withheld", () => {
     let now = 0;
     const heard: Notice[] = [];
-    const gate = new NoticeGate(
+    const gate = new NoticeThrottle(
       (notice) => heard.push(notice),
       100,
       () => now,

@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import type { NodeId } from "../../../host/traits/transport.js";
 import type { SocketAddress } from "../../../host/transport/address.js";
-import { NoticeGate } from "../../../host/transport/notice.js";
+import { NoticeThrottle } from "../../../host/transport/notice.js";
 import { emptyStats, SocketSet, type TcpContext } from "../../../host/transport/tcp/context.js";
 import { PROTOCOL_VERSION } from "../../../host/transport/tcp/hello.js";
 import { resolveLimits } from "../../../host/transport/tcp/limits.js";
@@ -106,7 +106,7 @@ export class Network {
       sockets: new SocketSet(),
       random: this.#random,
       newGate: () =>
-        new NoticeGate(
+        new NoticeThrottle(
           (notice) => recorder.notice(notice),
           0,
           () => 0,

@@ -73,7 +73,7 @@ describe("no rule is broken in runs that reach", () => {
   ])("%j, with %s", expectToReach);
 });
 
-longTest("a node that joins while a backup is requested does not give it to a stranger", async () => {
+longTest("a node that joins while a backup is requested does not give it to a caller without a login", async () => {
   expect((await runHostWorld(drawServerSwarm(315))).detail).toBeNull();
 });
 

@@ -22,7 +22,7 @@ export interface OwnAddressOptions {
   readonly cluster: string;
   readonly listen: SocketAddress;
   readonly http: SocketAddress;
-  readonly exchange?: AdminTransport;
+  readonly adminTransport?: AdminTransport;
   /** This node's address in the configuration; undefined while that may be outdated, or lacks this node. */
   readonly configured: () => string | undefined;
   /** @param command what corrects the address */
@@ -59,8 +59,11 @@ export class OwnAddressMonitor extends PeriodicMonitor {
   }
 
   async #responsesAt(address: SocketAddress): Promise<boolean> {
-    const { cluster, exchange, id } = this.#options;
-    const reply = await new AdminClient([address], exchange).send({ method: "GET", path: "/v1/status" }, TIMEOUT_MS);
+    const { cluster, adminTransport, id } = this.#options;
+    const reply = await new AdminClient([address], adminTransport).send(
+      { method: "GET", path: "/v1/status" },
+      TIMEOUT_MS,
+    );
     // A node that wants to know who asks does not say which one it is.
     if (reply.kind !== "done") return reply.kind === "refused";
     const status = v.safeParse(statusSchema, reply.body);

@@ -46,7 +46,7 @@ export interface LockWaiting {
  * to five seconds meanwhile.
  * @throws {StorageError} if an owner is running
  */
-export function lockFolder(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
+export function lockDirectory(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
   const taking = take(directory, self, { timeout: 0 });
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   for (;;) {

@@ -14,7 +14,7 @@ const CHECKPOINT = /checkpoint$/;
 describe.each([
   ["with checkpoints", false],
   ["of a release without checkpoints", true],
-])("folders %s", (_, isOld) => {
+])("directories %s", (_, isOld) => {
   const kill = async (cluster: DiskCluster, ...ids: readonly number[]) => {
     await cluster.kill(...ids);
     for (const id of isOld ? ids : []) cluster.remove(id, CHECKPOINT);

@@ -93,7 +93,7 @@ test("members compare their states under a leader that does not, as a board does
   expect([cluster.leaderNow, ...others.map(outliersOf)]).toEqual([mute, "", "", ""]);
 });
 
-test("a round judges only the members that took part", () => {
+test("a round checks only the members that took part", () => {
   const none = { index: 0, outliers: [], disputed: [] };
   const round = (before: Parameters<typeof compareDigests>[0], digests: string, members = [1, 2, 3]) => {
     const responses = [...digests].flatMap((digest, i) => (digest === "-" ? [] : [[i + 1, digest] as const]));

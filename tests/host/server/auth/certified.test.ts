@@ -11,7 +11,7 @@ import { KVService } from "../../../../host/server/api/etcd/messages.js";
 import { checkNodeIdentity } from "../../../../host/transport/tls/node-name.js";
 import { eventually } from "../../../support/processes/harness.js";
 import { TestAuthority } from "../../transport/certificates.js";
-import { Nodes, places } from "../service/nodes.js";
+import { freeNodePorts, Nodes } from "../service/nodes.js";
 import { bytes } from "./served-users.js";
 
 const HOST = "127.0.0.1";
@@ -19,7 +19,7 @@ const HOST = "127.0.0.1";
 test("a client that shows a certificate is the user that it names, on every node", async () => {
   const authority = new TestAuthority();
   makeCertificates(authority.directory, { nodes: [], clients: ["root", "ann", "nobody"], days: 1 });
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members, { certs: authority.directory });
   const [first] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   const { users } = first.store;

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { Nodes, places } from "../service/nodes.js";
+import { freeNodePorts, Nodes } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";
 
 async function ask(port: number, method: string, path: string, headers: object, body?: string): Promise<string> {
@@ -13,7 +13,7 @@ async function ask(port: number, method: string, path: string, headers: object, 
 }
 
 test("what one node is told holds on all, and is still there when all have started again", async () => {
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   const [first, second, third] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   const ports = members.map(({ http }) => http);

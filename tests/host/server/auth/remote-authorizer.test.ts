@@ -10,7 +10,7 @@ import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
 import type { Server } from "../../../../host/server/server.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { type NodePlace, Nodes, places } from "../service/nodes.js";
+import { freeNodePorts, type NodePorts, Nodes } from "../service/nodes.js";
 import { AS_ROOT, basic, ROOT_PASSWORD } from "./served-users.js";
 
 async function ask(port: number, method: string, path: string, headers: Readonly<Record<string, string>> = {}) {
@@ -36,7 +36,7 @@ async function addUsers(nodes: Nodes, id = [...nodes.running.keys()][0] ?? 0): P
 }
 
 test("a witness asks the others who somebody is, and remembers that there are users", async () => {
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members, { witnesses: [3] });
   for (const { id } of members) await nodes.start(id);
   const port = members[2]?.http ?? 0;
@@ -62,8 +62,8 @@ test("a witness asks the others who somebody is, and remembers that there are us
   expect(alone).toMatchObject({ status: 503, text: expect.stringContaining("no member that does answers") });
 });
 
-test("a node that starts again without the others shows strangers nothing of an older state", async () => {
-  const members = await places(3);
+test("a node that starts again without the others shows callers without a login nothing of an older state", async () => {
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
   const [port = 0] = members.map(({ http }) => http);
@@ -92,7 +92,7 @@ test("a node that starts again without the others shows strangers nothing of an 
 });
 
 test("users are turned on only with all members, and a node that starts alone does not trust its snapshot", async () => {
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
   const port = members[0]?.http ?? 0;
@@ -128,12 +128,12 @@ test("users are turned on only with all members, and a node that starts alone do
 });
 
 test("a member that never applies the entry which turns users on refuses strangers, also after a restart", async () => {
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
   const leader = await nodes.leader();
   const { node } = nodes.running.get(leader) as Server;
-  const { http: port, id } = members.find((member) => member.id !== leader) as NodePlace;
+  const { http: port, id } = members.find((member) => member.id !== leader) as NodePorts;
   const propose = node.propose.bind(node);
   vi.spyOn(node, "propose").mockImplementation(async (...args) => {
     if (existsSync(`${nodes.directory}/${id}/users`) && nodes.running.has(id)) await nodes.stop(id);
@@ -146,7 +146,7 @@ test("a member that never applies the entry which turns users on refuses strange
 });
 
 test("after a refused attempt to turn users on, a member shows its status again when it is alone", async () => {
-  const members = await places(3);
+  const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
   await eventually("the version", () => nodes.running.get(3)?.identity || undefined);

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import type { Server } from "../../../../host/server/server.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { Nodes, places } from "../service/nodes.js";
+import { freeNodePorts, Nodes } from "../service/nodes.js";
 
 /** The name that all {@link Nodes} have. */
 const CLUSTER = 0x5707en;
@@ -13,13 +13,13 @@ const CLUSTER = 0x5707en;
 const identityOf = (server: Server) => eventually("an identity", () => server.identity || undefined);
 
 async function single() {
-  const nodes = new Nodes(await places(1));
+  const nodes = new Nodes(await freeNodePorts(1));
   const server = await nodes.start(1);
   return { nodes, server, identity: await identityOf(server), file: `${nodes.directory}/1/node.json` };
 }
 
 test("members and a witness have one identity, also when they start alone", async () => {
-  const nodes = new Nodes(await places(3), { witnesses: [3] });
+  const nodes = new Nodes(await freeNodePorts(3), { witnesses: [3] });
   for (const id of [1, 2, 3]) await nodes.start(id);
   const identities = await Promise.all([...nodes.running.values()].map(identityOf));
   expect(new Set(identities).size).toBe(1);

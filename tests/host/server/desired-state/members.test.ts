@@ -89,12 +89,12 @@ test("one is removed by a single change, several by a joint one", () => {
   expect(step(absent([9]), three)).toBe("done");
 });
 
-test("who is on the way out already is not removed again", () => {
+test("a member that is leaving already is not removed again", () => {
   const joint = { ...cluster(member(1), member(2), member(3, { role: "outgoing" })), joint: true };
   expect(step(absent([3]), joint)).toBe("done");
 });
 
-test("a dead node is replaced: the new one catches up as a learner, then both change places at once", () => {
+test("a dead node is replaced: the new one catches up as a learner, then both swap roles at once", () => {
   const desired = replaced(3, wanted(4));
   const dead = cluster(member(1), member(2), member(3, { match: 100 }));
   expect(step(desired, dead)).toBe(`POST /v1/members ${JSON.stringify(wanted(4, { role: "learner" }))}`);

@@ -32,7 +32,7 @@ function chooseNode(files: Record<string, string>, options: Partial<PodOptions> 
   return pod.chooseNode(stop.signal);
 }
 
-test.each(["", '{"clus'])("a pod founds no empty cluster beside a log whose node.json is %j", async (text) => {
+test.each(["", '{"clus'])("a pod bootstraps no empty cluster beside a log whose node.json is %j", async (text) => {
   await expect(chooseNode({ "node.json": text, "wal-1.log": "" })).rejects.toThrow(/3141592653.*node\.json is damaged/);
 });
 
@@ -40,13 +40,13 @@ test.each([
   { claims: [{ name: "data-m-2", ordinal: 2 }], hint: /scale up to 3 pods.*delete the claims data-m-2/ },
   { claims: "forbidden" as const, hint: /scale up to them.*get persistentvolumeclaims/ },
   { claims: undefined, hint: /Kubernetes does not say/ },
-])("a lone pod without a marker founds no cluster if the dormant claims are $claims", async ({ claims, hint }) => {
+])("a lone pod without a marker bootstraps no cluster if the dormant claims are $claims", async ({ claims, hint }) => {
   const stop = new AbortController();
   const log = pino({ level: "error" }, { write: (line) => stop.abort(line) });
   expect(await chooseNode({}, { dormantClaims: async () => claims, log }, stop)).toBeUndefined();
   expect(stop.signal.reason).toMatch(hint);
 });
 
-test("a pod that ended during its first start founds the cluster anew", async () => {
+test("a pod that ended during its first start bootstraps the cluster anew", async () => {
   expect(await chooseNode({ "wal-1.log": "" })).toMatchObject({ origin: "first" });
 });

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { Nodes, places } from "./nodes.js";
+import { freeNodePorts, Nodes } from "./nodes.js";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
@@ -24,7 +24,7 @@ async function capable(store: StoreService): Promise<void> {
 }
 
 test("the first requests to a new cluster wait until its members have agreed that they understand them", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const started = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   await nodes.leader();
   const put = { key: bytes("k"), value: bytes("v") };
@@ -32,7 +32,7 @@ test("the first requests to a new cluster wait until its members have agreed tha
 });
 
 test("a new cluster serves with a majority as soon as it says that it is ready, and the last member joins later", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const started = [await nodes.start(1), await nodes.start(2)];
   const put = { key: bytes("k"), value: bytes("v") };
   for (const { store } of started) {
@@ -45,7 +45,7 @@ test("a new cluster serves with a majority as soon as it says that it is ready, 
 });
 
 test("a restarted follower reports the time that a lease has left on the leader", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const [{ store }] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   await capable(store);
   const { id } = await store.leaseGrant({ ttl: 600 });
@@ -59,7 +59,7 @@ test("a restarted follower reports the time that a lease has left on the leader"
 });
 
 test("a node that finds no leader says so: clients try that again, and take other errors for final", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const { store } = await nodes.start(1);
   await expect(store.put({ key: bytes("k"), value: bytes("v") })).rejects.toMatchObject({
     code: "ErrNoLeader",
@@ -68,7 +68,7 @@ test("a node that finds no leader says so: clients try that again, and take othe
 });
 
 test("a watch on one node sees what others take, in order, while leaders go and come", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   const [first, second, third] = [await nodes.start(1), await nodes.start(2), await nodes.start(3)];
   await capable(first.store);
   const leader = await nodes.leader();
@@ -113,7 +113,7 @@ test("a watch on one node sees what others take, in order, while leaders go and 
 
 describe("as long as one member does not understand requests", () => {
   test("they are refused, and say which one that is", async () => {
-    const nodes = new Nodes(await places(3));
+    const nodes = new Nodes(await freeNodePorts(3));
     const [, , older] = nodes.members;
     // What a node of the first release answers.
     const server = createServer((_, response) => response.writeHead(404).end("{}")).listen(older?.http, "127.0.0.1");
@@ -136,7 +136,7 @@ describe("as long as one member does not understand requests", () => {
   });
 
   test("no node of an older release is added any more, over any protocol", async () => {
-    const [own, older] = await places(2);
+    const [own, older] = await freeNodePorts(2);
     const nodes = new Nodes(own === undefined ? [] : [own]);
     const { store } = await nodes.start(1);
     await capable(store);
@@ -162,7 +162,7 @@ describe("as long as one member does not understand requests", () => {
   });
 
   test("that includes users, while older requests are carried out", async () => {
-    const nodes = new Nodes(await places(3));
+    const nodes = new Nodes(await freeNodePorts(3));
     const [, , older] = nodes.members;
     // What a node answers that knows everything but users.
     const response = createServer((_, response) => response.end('{"level":1}')).listen(older?.http, "127.0.0.1");

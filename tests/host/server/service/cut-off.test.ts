@@ -8,10 +8,10 @@ import type { StoreBackend } from "../../../../host/server/service/backend.js";
 import { Readiness } from "../../../../host/server/service/readiness.js";
 import type { StoreService } from "../../../../host/server/service/store-service.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { AN_HOUR, Nodes, places } from "./nodes.js";
+import { AN_HOUR, freeNodePorts, Nodes } from "./nodes.js";
 
 test("a node without a leader soon sends clients of etcd to another one, also with writes", async () => {
-  const nodes = new Nodes(await places(3), { requestTimeout: AN_HOUR });
+  const nodes = new Nodes(await freeNodePorts(3), { requestTimeout: AN_HOUR });
   for (const { id } of nodes.members) await nodes.start(id);
   const leader = await nodes.leader();
   const asked = nodes.members.find(({ id }) => id === leader);

@@ -14,14 +14,14 @@ const HOST = "127.0.0.1";
 /** A time limit for which no test waits. */
 export const AN_HOUR = 3_600_000;
 
-export interface NodePlace {
+export interface NodePorts {
   readonly id: number;
   readonly raft: number;
   readonly http: number;
 }
 
-export async function places(count: number): Promise<NodePlace[]> {
-  const found: NodePlace[] = [];
+export async function freeNodePorts(count: number): Promise<NodePorts[]> {
+  const found: NodePorts[] = [];
   for (let id = 1; id <= count; id++) found.push({ id, raft: await freePort(), http: await freePort() });
   return found;
 }
@@ -40,7 +40,7 @@ export class Nodes extends InProcessCluster<Server> {
   readonly directory = temporaryDirectory();
 
   constructor(
-    readonly members: readonly NodePlace[],
+    readonly members: readonly NodePorts[],
     private readonly options: NodesOptions = {},
   ) {
     super(members.length, new Clock(20));

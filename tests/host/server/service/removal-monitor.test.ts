@@ -6,10 +6,10 @@ import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
 import { RemovalMonitor } from "../../../../host/server/service/removal-monitor.js";
 import { eventually } from "../../../support/processes/harness.js";
-import { Nodes, places } from "./nodes.js";
+import { freeNodePorts, Nodes } from "./nodes.js";
 
 test("it asks the others, and ends what its clients wait for", async () => {
-  const nodes = new Nodes(await places(3));
+  const nodes = new Nodes(await freeNodePorts(3));
   for (const id of [1, 2, 3]) await nodes.start(id);
   const leader = await nodes.leader();
   const [follower = 0] = [1, 2, 3].filter((id) => id !== leader);

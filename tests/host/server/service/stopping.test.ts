@@ -3,7 +3,7 @@
 import { connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { eventually } from "../../../support/processes/harness.js";
-import { AN_HOUR, Nodes, places } from "./nodes.js";
+import { AN_HOUR, freeNodePorts, Nodes } from "./nodes.js";
 
 /** ms that a request takes to the leader. */
 const LINE_MS = 500;
@@ -33,7 +33,7 @@ async function slowLine(port: number, onRequest: () => void): Promise<number> {
 }
 
 test("a write that a stopping node has passed on is answered, and the node ends then", async () => {
-  const nodes = new Nodes(await places(3), { requestTimeout: AN_HOUR });
+  const nodes = new Nodes(await freeNodePorts(3), { requestTimeout: AN_HOUR });
   for (const { id } of nodes.members) await nodes.start(id);
   const leader = await nodes.leader();
   const [asked, led] = [nodes.members.find(({ id }) => id !== leader), nodes.members.find(({ id }) => id === leader)];

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { FolderLock } from "../../../../host/storage/fs/file-system.js";
-import { lockDirectoryWhenFree, lockFolder, take } from "../../../../host/storage/fs/lock/directory-lock.js";
+import { lockDirectory, lockDirectoryWhenFree, take } from "../../../../host/storage/fs/lock/directory-lock.js";
 import { Lease } from "../../../../host/storage/fs/lock/lease.js";
 import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
 import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";
@@ -61,14 +61,14 @@ describe("one owner at a time", () => {
   });
 
   test("another process is refused, and told who has the directory", () => {
-    lockFolder(directory, otherIdentity());
-    expect(() => lockFolder(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
+    lockDirectory(directory, otherIdentity());
+    expect(() => lockDirectory(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
   test("a lock that is released is gone", () => {
-    lockFolder(directory, otherIdentity()).release();
-    lockFolder(directory).release();
+    lockDirectory(directory, otherIdentity()).release();
+    lockDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });
 
@@ -104,8 +104,8 @@ describe("a worker thread", () => {
   const worker = (): ProcessIdentity => ({ ...identify(process.pid), thread: 12_345 });
 
   test("is refused what it has already, as in the main thread", () => {
-    const lock = lockFolder(directory, worker());
-    const refused = () => lockFolder(directory, worker());
+    const lock = lockDirectory(directory, worker());
+    const refused = () => lockDirectory(directory, worker());
     expect(refused).toThrow(`the folder ${directory} is in use by this process (${process.pid})`);
     lock.release();
     expect(readdirSync(directory)).toEqual([]);
@@ -114,12 +114,12 @@ describe("a worker thread", () => {
   test("that has ended is no obstacle, although its process runs", () => {
     // Nobody shows any more that it runs.
     writeLock(lockFile(directory, worker()), worker());
-    lockFolder(directory).release();
+    lockDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test("that shows that it runs keeps the directory", async () => {
-    const lock = lockFolder(directory, worker());
+    const lock = lockDirectory(directory, worker());
     // It is not waited for as one in a container that is being replaced.
     const refused = lockDirectoryWhenFree(directory);
     await expect(refused).rejects.toThrow(`in use by this process (${process.pid})`);
@@ -132,7 +132,7 @@ describe("an owner in another container or on another host", () => {
   const elsewhere = (): ProcessIdentity => ({ ...otherIdentity(), namespace: "1", host: "pod-1" });
 
   test("is waited for, and that is told once", async () => {
-    const lock = lockFolder(directory, elsewhere());
+    const lock = lockDirectory(directory, elsewhere());
     const told: string[] = [];
     const waiting = lockDirectoryWhenFree(directory, { onWaiting: (message) => told.push(message) });
     await expect.poll(() => told, { timeout: 10_000 }).toHaveLength(1);
@@ -146,7 +146,7 @@ describe("an owner in another container or on another host", () => {
   });
 
   test("that does not end in time is an error with the hint", async () => {
-    const lock = lockFolder(directory, elsewhere());
+    const lock = lockDirectory(directory, elsewhere());
     await expect(lockDirectoryWhenFree(directory, { patience: 100 })).rejects.toThrow(
       "has not ended within 0.1 s. Stop it",
     );
@@ -154,7 +154,7 @@ describe("an owner in another container or on another host", () => {
   });
 
   test("need not be waited for to the end when the wait is called off", async () => {
-    const lock = lockFolder(directory, elsewhere());
+    const lock = lockDirectory(directory, elsewhere());
     const refused = lockDirectoryWhenFree(directory, { signal: AbortSignal.timeout(50) });
     await expect(refused).rejects.toThrow("cancelled");
     lock.release();
@@ -193,7 +193,7 @@ describe("an owner in another container or on another host", () => {
   });
 
   test("is noticed also by one that writes nothing", async () => {
-    const lock = lockFolder(directory);
+    const lock = lockDirectory(directory);
     for (const name of readdirSync(directory)) rmSync(join(directory, name));
     expect(await lock.lost).toBeInstanceOf(StorageError);
     lock.release();
@@ -223,15 +223,15 @@ describe("the owner of a directory", () => {
 
 describe("a dead owner", () => {
   test("that was killed is no obstacle", async () => {
-    lockFolder(directory, otherIdentity());
+    lockDirectory(directory, otherIdentity());
     await kill();
-    lockFolder(directory).release();
+    lockDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });
 
   test.runIf(HAS_PROC)("is told from a new process with its id by the start time", () => {
-    lockFolder(directory, { ...otherIdentity(), startTime: "1" });
-    lockFolder(directory).release();
+    lockDirectory(directory, { ...otherIdentity(), startTime: "1" });
+    lockDirectory(directory).release();
     expect(readdirSync(directory)).toEqual([]);
   });
 
@@ -242,8 +242,8 @@ describe("a dead owner", () => {
     try {
       const [line] = parent.stdout === null ? [] : await once(parent.stdout, "data");
       const child = identify(Number(String(line)));
-      lockFolder(directory, child);
-      expect(() => lockFolder(directory)).toThrow(`in use by process ${child.pid}`);
+      lockDirectory(directory, child);
+      expect(() => lockDirectory(directory)).toThrow(`in use by process ${child.pid}`);
       process.kill(child.pid, "SIGKILL");
       await expect.poll(() => tryLock(), { timeout: 30_000 }).toBe(true);
     } finally {
@@ -253,7 +253,7 @@ describe("a dead owner", () => {
 
   function tryLock(): boolean {
     try {
-      lockFolder(directory).release();
+      lockDirectory(directory).release();
       return true;
     } catch {
       return false;
@@ -263,6 +263,6 @@ describe("a dead owner", () => {
 
 test("files that are no locks are left alone", () => {
   writeFileSync(join(directory, "lock.file"), "");
-  lockFolder(directory).release();
+  lockDirectory(directory).release();
   expect(readdirSync(directory)).toEqual(["lock.file"]);
 });

@@ -139,7 +139,7 @@ describe("a sync that failed", () => {
     return { disk, storage, reports };
   }
 
-  test("is reported with the file, the error and the way out", async () => {
+  test("is reported with the file, the error and the hint", async () => {
     const { reports } = await failSync();
     expect(reports.failures[0]).toMatchObject({ file: FIRST_SEGMENT });
     expect(reports.failures[0]?.message).toMatch(/cannot sync .*wal-0000000001\.log: .*EIO.* start the node again/);
@@ -158,7 +158,7 @@ describe("a sync that failed", () => {
     expect(reports.failures).toHaveLength(1);
   });
 
-  test("does not deceive the next life, which finds in the system's cache what is not on the disk", async () => {
+  test("does not deceive the next incarnation, which finds in the system's cache what is not on the disk", async () => {
     const { disk } = await failSync();
     disk.kill();
     const storage = makeWal(disk);
@@ -169,7 +169,7 @@ describe("a sync that failed", () => {
     await next.close();
   });
 
-  test("leaves the folder unlocked once the storage is closed", async () => {
+  test("leaves the directory unlocked once the storage is closed", async () => {
     const { disk, storage } = await failSync();
     await storage.close();
     const next = makeWal(disk);
@@ -193,7 +193,7 @@ test("of several failures the first is reported", async () => {
 });
 
 describe("a full disk", () => {
-  test("is reported with the way out, and what was durable is found when there is room again", async () => {
+  test("is reported with the hint, and what was durable is found when there is room again", async () => {
     const { disk, storage, reports } = await openWithEntries();
     const before = describeModel({ ...EMPTY, term: 1, vote: 1, entries: [1, 2, 3].map((i) => entry(1, 10, i)) });
     disk.fault = (call) => (call === "write" ? "ENOSPC" : undefined);

@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { NoticeGate } from "../../../../host/transport/notice.js";
+import { NoticeThrottle } from "../../../../host/transport/notice.js";
 import { Connection } from "../../../../host/transport/tcp/connection.js";
 import { emptyStats, SocketSet, type TcpContext } from "../../../../host/transport/tcp/context.js";
 import { encodeFrame, FRAME_KIND } from "../../../../host/transport/tcp/frame.js";
@@ -48,7 +48,7 @@ function accept(socket: Duplex) {
     events: recorder,
     sockets: new SocketSet(),
     random: Math.random,
-    newGate: () => new NoticeGate(undefined, 0, () => 0),
+    newGate: () => new NoticeThrottle(undefined, 0, () => 0),
   };
   const owner = { opened: vi.fn(), alive: vi.fn(), written: vi.fn(), left: vi.fn(), ended: vi.fn() };
   const greeter = { greeted: vi.fn(() => owner), ended: vi.fn() };

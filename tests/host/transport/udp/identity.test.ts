@@ -1,5 +1,5 @@
 /**
- * The identity of a cluster with boards, on real nodes in virtual time, by seeds. A cluster is founded while messages are lost, leaders
+ * The identity of a cluster with boards, on real nodes in virtual time, by seeds. A cluster is bootstrapped while messages are lost, leaders
  * are cut off, writes of the identity are slow, fail or lose power, and nodes change between an older and this release.
  * METALRAFT_SEEDS sets the number of seeds.
  */

@@ -7,12 +7,12 @@ import { ClusterService, KVService } from "../../../../../host/server/api/etcd/m
 import { checkNodeIdentity } from "../../../../../host/transport/tls/node-name.js";
 import { eventually } from "../../../../support/processes/harness.js";
 import { TestAuthority } from "../../../transport/certificates.js";
-import { Nodes, places } from "../../service/nodes.js";
+import { freeNodePorts, Nodes } from "../../service/nodes.js";
 import { bytes } from "./served.js";
 
 test("any node takes a write over TLS, and names the others with https", async () => {
   const authority = new TestAuthority();
-  const members = await places(2);
+  const members = await freeNodePorts(2);
   const nodes = new Nodes(members, { certs: authority.directory });
   for (const { id } of members) await nodes.start(id);
   const leader = await nodes.leader();

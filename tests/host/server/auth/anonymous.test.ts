@@ -17,14 +17,14 @@ import { BACKUP_PATH } from "../../../../host/server/api/v1/backup-routes.js";
 import { startServer } from "../../../../host/server/index.js";
 import { Code } from "../../../../host/server/net/grpc/status.js";
 import { REQUESTS_PATH } from "../../../../host/server/net/http/forwarded-paths.js";
-import { Nodes, places } from "../service/nodes.js";
+import { freeNodePorts, Nodes } from "../service/nodes.js";
 import { AS_ROOT, ROOT_PASSWORD, ServedUsers } from "./served-users.js";
 
 const peerURLs = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
 
 /** A server that gets users right after it has let the next caller in. */
 async function aboutToGetUsers() {
-  const server = await new Nodes(await places(1)).start(1);
+  const server = await new Nodes(await freeNodePorts(1)).start(1);
   const { access, users } = server.store;
   await vi.waitFor(() => expect(server.store.isReady).toBe(true), 60_000);
   await users.change({ kind: "addUser", user: "root", password: ROOT_PASSWORD });
