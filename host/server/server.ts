@@ -11,6 +11,7 @@ import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-no
 import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
+import { toHttpError } from "./api/v1/errors.js";
 import { pageRoutes } from "./api/v1/page-routes.js";
 import { nodeCaller } from "./auth/tokens.js";
 import { BackupSource } from "./cluster/backup-source.js";
@@ -314,7 +315,7 @@ export class Server {
       isSecure: this.credentials !== undefined,
       onError: (error) => this.#requestFailed(error),
       onCall: (path, status, seconds) => this.#http.observeRequest("POST", path, status, seconds),
-      onRefused: (reason) => this.#http.refused(reason),
+      onRefused: (error) => this.#http.refused(toHttpError(error).error),
     });
   }
 

@@ -46,6 +46,13 @@ describe("directories", () => {
     expect(circles(graph)).toEqual([]);
   });
 
+  it("of the two APIs do not import each other", () => {
+    const graph = directoryGraph(files);
+    expect(graph.get("host/server/api/etcd") ?? []).not.toContain("host/server/api/v1");
+    expect(graph.get("host/server/api/v1") ?? []).not.toContain("host/server/api/etcd");
+    expect(graph.get("host/server/api/peer")).toContain("host/server/api/v1");
+  });
+
   it("in a circle are found, although no files are in one", () => {
     const graph = new Map([
       ["host/s/a/one.ts", ["host/s/b/deep/one.ts"]],

@@ -5,12 +5,10 @@ import type { ServerRuntime } from "../../environment/runtime.js";
 import { GrpcServer } from "../../net/grpc/grpc-server.js";
 import type { Method } from "../../net/grpc/method.js";
 import { HTTP_STATUS } from "../../net/grpc/status.js";
-import type { HttpErrorName } from "../../net/http/http-error.js";
 import type { Route } from "../../net/http/route.js";
 import type { CallHandler } from "../../net/http2/server.js";
 import type { RateLimiter } from "../../net/rate-limiter.js";
 import type { Tracer } from "../../net/tracer.js";
-import { toHttpError } from "../v1/errors.js";
 import { STOPPED, toRpcError } from "./errors.js";
 import { JsonGateway } from "./json-gateway.js";
 import { guardAccess } from "./services/access-guard.js";
@@ -34,6 +32,8 @@ const OVERHEAD_BYTES = 512 << 10;
 /** Bytes of JSON for each byte of a request: base64 takes four for three, and names take more. */
 const JSON_BYTES_PER_BYTE = 2;
 
+const RATE_LIMITED = new StoreError("ErrTooManyRequests", "too many requests");
+
 export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   readonly maxCommandBytes: number;
   readonly runtime?: ServerRuntime | undefined;
@@ -44,7 +44,7 @@ export interface EtcdApiOptions extends ContextOptions, MaintenanceOptions {
   /** A call over gRPC with one response has ended; `status` is what it would be over HTTP. */
   readonly onCall?: ((path: string, status: number, seconds: number) => void) | undefined;
   /** The store, or the limit on calls, refused a request. */
-  readonly onRefused?: ((reason: HttpErrorName) => void) | undefined;
+  readonly onRefused?: ((error: StoreError) => void) | undefined;
   /** A call failed through a fault of this program. */
   readonly onError: (error: unknown) => void;
 }
@@ -71,7 +71,7 @@ export class EtcdApi {
       ...authMethods(context),
     ].map((method) => charged(guardReadiness(guard.guard(guardAccess(method, context)), context)));
     const errorOf = (error: unknown) => {
-      if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(toHttpError(error).error);
+      if (error instanceof StoreError && error.code !== "ErrInternal") onRefused?.(error);
       return toRpcError(context.reasonOf(error), onError);
     };
     const maxMessageBytes = options.maxCommandBytes + OVERHEAD_BYTES;
@@ -83,7 +83,7 @@ export class EtcdApi {
       tracer,
       budget: store.budget,
       runtime: options.runtime,
-      onTooMany: () => onRefused?.("busy"),
+      onTooMany: () => onRefused?.(RATE_LIMITED),
       onResponded: (path, code, seconds) => onCall?.(path, HTTP_STATUS[code], seconds),
     });
     this.#json = new JsonGateway({

@@ -183,10 +183,10 @@ test("calls over gRPC beyond the limit end with the error that clients know", as
     override admits = () => false;
   }
   const refused: string[] = [];
-  const { client } = await serveEtcd({ rates: new Full(1), onRefused: (reason) => refused.push(reason) });
+  const { client } = await serveEtcd({ rates: new Full(1), onRefused: ({ code }) => refused.push(code) });
   const call = client.call(KVService, "Range", { key: Buffer.from("a") });
   await expect(call).rejects.toThrow("etcdserver: too many requests");
-  expect(refused).toEqual(["busy"]);
+  expect(refused).toEqual(["ErrTooManyRequests"]);
 });
 
 test("a network of IPv6 counts as one address, and so does IPv4 in either form", () => {

@@ -251,7 +251,7 @@ test("calls are counted by what came of them, and errors by their reason", async
   const { client } = await serveEtcd({
     store,
     onCall: (path, status, seconds) => calls.push([path, status, seconds >= 0]),
-    onRefused: (reason) => refused.push(reason),
+    onRefused: ({ code }) => refused.push(code),
   });
   const put = () => client.call(KVService, "Put", { key: bytes("a"), value: bytes("0123456789") });
   await put();
@@ -262,5 +262,5 @@ test("calls are counted by what came of them, and errors by their reason", async
     ["/etcdserverpb.KV/Put", 429, true],
     ["/etcdserverpb.KV/Range", 200, true],
   ]);
-  expect(refused).toEqual(["full"]);
+  expect(refused).toEqual(["ErrNoSpace"]);
 });
