@@ -10,10 +10,28 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { Applier } from "./applier.js";
 import type { Barrier } from "./barrier.js";
 import type { DiskMonitor } from "./monitors/disk-monitor.js";
-import { ReadAhead } from "./read-ahead.js";
 import { FollowerReads, type NodeTicks } from "./reads/follower-reads.js";
 import type { Reads } from "./reads/reads.js";
 import type { Snapshots } from "./snapshot/snapshots.js";
+
+/**
+ * The number of entries that are read from storage at a time for the state machine, after a restart or a long delay. A tick of the event loop may
+ * have time for only a few of them, and the rest is read again in the next one.
+ */
+class ReadAhead {
+  #last = 0;
+
+  /**
+   * @param index the entry that is applied next
+   * @param max how many follow that the core would take
+   * @returns twice as many as were applied since the last call
+   */
+  count(index: number, max: number): number {
+    const applied = index - this.#last;
+    this.#last = index;
+    return Math.min(max, Math.max(1, 2 * applied));
+  }
+}
 
 export interface EffectTargets<Result> extends NodeTicks {
   readonly instance: CoreInstance;

@@ -3,6 +3,7 @@
  * calls {@link StoreService}, and responds. The service decides what a request means. Every call rejects only with a `StoreError`.
  */
 
+import { crc32c } from "../../base/crc32c.js";
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
@@ -15,6 +16,7 @@ import { ENDED } from "../../kv/leases.js";
 import type { KvMachine } from "../../kv/machine.js";
 import { RangeRead } from "../../kv/range-read.js";
 import { encodeRequest, NOBODY, type StoreRequest } from "../../kv/request.js";
+import { keyPieces } from "../../kv/snapshot.js";
 import type {
   DeleteRangeRequest,
   Header,
@@ -35,7 +37,6 @@ import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtim
 import { THIS_NODE } from "../net/caller.js";
 import type { CallLimits, StoreBackend } from "./backend.js";
 import { Compactor } from "./compactor.js";
-import { hashOf } from "./hash.js";
 import { LEASE_TICK_MS, Lessor } from "./lease/lessor.js";
 import { Renewals } from "./lease/renewals.js";
 import {
@@ -538,6 +539,16 @@ export class StoreService {
     });
     return this.#cleaning;
   }
+}
+
+/** The hash of all keys and their history up to `revision`, for comparing members. */
+async function hashOf(space: KeySpace, revision: number, slicer: TimeSlicer): Promise<number> {
+  let hash = 0;
+  for (const piece of keyPieces(space, revision)) {
+    hash = crc32c(piece, hash);
+    if (!slicer.hasTime()) await slicer.next();
+  }
+  return hash;
 }
 
 /** The last change that is visible to a read. */
