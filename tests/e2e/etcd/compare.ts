@@ -51,16 +51,16 @@ async function historyOf(client: GrpcClient): Promise<string> {
   const events: unknown[] = [];
   let startRevision = 1;
   for (;;) {
-    const exchange = client.open(WatchService, "Watch");
-    exchange.send({ createRequest: { ...all, startRevision } });
-    for await (const message of exchange) {
+    const stream = client.open(WatchService, "Watch");
+    stream.send({ createRequest: { ...all, startRevision } });
+    for await (const message of stream) {
       // Of what the compacted revision itself deleted, etcd has forgotten more than this store.
       if (message.compactRevision > 0) startRevision = Number(message.compactRevision) + 1;
       events.push(...message.events);
       const last = message.events.at(-1)?.kv?.modRevision;
       if (message.canceled || last === header?.revision) break;
     }
-    exchange.cancel();
+    stream.cancel();
     if (events.length > 0) return show(events);
   }
 }

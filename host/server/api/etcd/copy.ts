@@ -128,10 +128,10 @@ class LeaseCopier {
     const age = (performance.now() - this.#renewed) / MS_PER_SECOND;
     if (age < this.#shortest / 3) return;
     this.#renewed = performance.now();
-    const exchange = this.#to.open(LeaseService, "LeaseKeepAlive");
-    for (const ID of this.#copied) exchange.send({ ID });
-    exchange.end();
-    for await (const _ of exchange);
+    const stream = this.#to.open(LeaseService, "LeaseKeepAlive");
+    for (const ID of this.#copied) stream.send({ ID });
+    stream.end();
+    for await (const _ of stream);
   }
 
   async #grant(ID: bigint, TTL: number): Promise<number> {

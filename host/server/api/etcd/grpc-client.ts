@@ -91,11 +91,11 @@ export class GrpcClient {
     name: Name,
     request: RequestOf<MethodOf<Service, Name>>,
   ): Promise<ResponseOf<MethodOf<Service, Name>>> {
-    const exchange = this.open(service, name);
-    exchange.send(request);
-    exchange.end();
+    const stream = this.open(service, name);
+    stream.send(request);
+    stream.end();
     let last: ResponseOf<MethodOf<Service, Name>> | undefined;
-    for await (const response of exchange) last = response;
+    for await (const response of stream) last = response;
     if (last === undefined) throw new RpcError(Code.INTERNAL, "the server answered with nothing");
     return last;
   }

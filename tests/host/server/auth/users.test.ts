@@ -146,9 +146,9 @@ test("a watch ends when it is no longer allowed, and the others go on", async ()
   await served.add("bob", ["READ", "a"]);
   const root = served.client(AS_ROOT);
   const watch = async (name: string, key: string) => {
-    const exchange = served.client(basic(name)).open(WatchService, "Watch");
-    exchange.send({ createRequest: { key: bytes(key) } });
-    const responses = exchange[Symbol.asyncIterator]();
+    const stream = served.client(basic(name)).open(WatchService, "Watch");
+    stream.send({ createRequest: { key: bytes(key) } });
+    const responses = stream[Symbol.asyncIterator]();
     const next = async () => (await responses.next()).value;
     return { first: await next(), next };
   };
@@ -174,9 +174,9 @@ test("who watches without a login is told to log in as soon as there are users",
   const served = await ServedUsers.start();
   const root = served.client(AS_ROOT);
   await root.call(AuthService, "AuthDisable", {});
-  const exchange = served.client({}).open(WatchService, "Watch");
-  exchange.send({ createRequest: { key: bytes("a") } });
-  const responses = exchange[Symbol.asyncIterator]();
+  const stream = served.client({}).open(WatchService, "Watch");
+  stream.send({ createRequest: { key: bytes("a") } });
+  const responses = stream[Symbol.asyncIterator]();
   expect((await responses.next()).value).toMatchObject({ created: true, canceled: false });
   await root.call(AuthService, "AuthEnable", {});
   const reason = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";

@@ -60,10 +60,10 @@ describe("keys", () => {
     const value = Buffer.alloc(10_000);
     for (let i = 0; i < 300; i++) await store.put({ key: bytes(`key ${1000 + i}`), value });
     const parts = [];
-    const exchange = client.open(KVService, "RangeStream");
-    exchange.send(ALL);
-    exchange.end();
-    for await (const { rangeResponse } of exchange) parts.push(rangeResponse);
+    const stream = client.open(KVService, "RangeStream");
+    stream.send(ALL);
+    stream.end();
+    for await (const { rangeResponse } of stream) parts.push(rangeResponse);
     expect(parts.length).toBeGreaterThan(1);
     expect(parts.flatMap((part) => part?.kvs ?? [])).toHaveLength(300);
     expect(parts.map((part) => part?.count)).toEqual([...parts.slice(1).map(() => 0n), 300n]);
@@ -160,9 +160,9 @@ describe("what is refused", () => {
 
   test("a message that is too long, before it has arrived", async () => {
     const { client } = await serveEtcd();
-    const exchange = client.open(KVService, "Put");
-    exchange.send({ key: bytes("a"), value: Buffer.alloc(2 << 20) });
-    await expect(exchange[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
+    const stream = client.open(KVService, "Put");
+    stream.send({ key: bytes("a"), value: Buffer.alloc(2 << 20) });
+    await expect(stream[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: Code.RESOURCE_EXHAUSTED });
   });
 
   test("a method that is not there", async () => {
@@ -176,15 +176,15 @@ describe("watches", () => {
   test("tell of changes from any revision on, many on one stream, until they are canceled", async () => {
     const { client } = await serveEtcd();
     await client.call(KVService, "Put", { key: bytes("a"), value: bytes("1") });
-    const exchange = client.open(WatchService, "Watch");
-    const messages = exchange[Symbol.asyncIterator]();
+    const stream = client.open(WatchService, "Watch");
+    const messages = stream[Symbol.asyncIterator]();
     const next = async () => (await messages.next()).value;
-    exchange.send({ createRequest: { key: bytes("a"), startRevision: 1, prevKv: true } });
+    stream.send({ createRequest: { key: bytes("a"), startRevision: 1, prevKv: true } });
     expect(await next()).toMatchObject({ created: true, watchId: 0n });
     expect(await next()).toMatchObject({ watchId: 0n, events: [{ type: EventType.PUT, kv: { modRevision: 2n } }] });
-    exchange.send({ createRequest: { ...ALL, watchId: 7n, filters: [0] } });
+    stream.send({ createRequest: { ...ALL, watchId: 7n, filters: [0] } });
     expect(await next()).toMatchObject({ created: true, watchId: 7n });
-    exchange.send({ createRequest: { ...ALL, watchId: 7n } });
+    stream.send({ createRequest: { ...ALL, watchId: 7n } });
     expect(await next()).toMatchObject({
       created: true,
       canceled: true,
@@ -195,20 +195,20 @@ describe("watches", () => {
     const events = [await next(), await next()].flatMap((message) => message?.events as readonly Event[]);
     expect(events.map(({ prevKv }) => text(prevKv?.value)).sort()).toEqual(["", "1"]);
     expect(events).toMatchObject([{ type: EventType.DELETE }, { type: EventType.DELETE }]);
-    exchange.send({ progressRequest: {} });
+    stream.send({ progressRequest: {} });
     expect(await next()).toMatchObject({ watchId: -1n, header: { revision: 3n }, events: [] });
-    exchange.send({ cancelRequest: { watchId: 7n } });
+    stream.send({ cancelRequest: { watchId: 7n } });
     expect(await next()).toMatchObject({ canceled: true, watchId: 7n, cancelReason: "" });
-    exchange.cancel();
+    stream.cancel();
   });
 
   test("end with the first revision that is left when theirs was compacted, and with the server", async () => {
     const { api, client } = await serveEtcd();
     for (const value of ["1", "2", "3"]) await client.call(KVService, "Put", { key: bytes("a"), value: bytes(value) });
     await client.call(KVService, "Compact", { revision: 3 });
-    const exchange = client.open(WatchService, "Watch");
-    const messages = exchange[Symbol.asyncIterator]();
-    exchange.send({ createRequest: { key: bytes("a"), startRevision: 2 } });
+    const stream = client.open(WatchService, "Watch");
+    const messages = stream[Symbol.asyncIterator]();
+    stream.send({ createRequest: { key: bytes("a"), startRevision: 2 } });
     await messages.next();
     expect((await messages.next()).value).toMatchObject({ canceled: true, compactRevision: 3n });
     api.close();

@@ -40,10 +40,10 @@ test("each of many watches gets what it asked for, once and in order", async () 
   // Long runs of equal ones, and then mixed.
   const watches = [...kinds.flatMap((kind) => Array.from({ length: 300 }, () => kind)), ...kinds, ...kinds];
   await put("a", "1");
-  const exchange = client.open(WatchService, "Watch");
-  for (const { request } of watches) exchange.send({ createRequest: { key: bytes("a"), ...request } });
+  const call = client.open(WatchService, "Watch");
+  for (const { request } of watches) call.send({ createRequest: { key: bytes("a"), ...request } });
   const seen: string[][] = watches.map(() => []);
-  for await (const { created, events, watchId } of exchange) {
+  for await (const { created, events, watchId } of call) {
     if (watchId === -1n) break;
     const told = events.map(
       ({ kv, prevKv }) => `${text(kv?.key)}=${text(kv?.value)}${prevKv ? `<${text(prevKv.value)}` : ""}`,
@@ -55,7 +55,7 @@ test("each of many watches gets what it asked for, once and in order", async () 
     await put("b", "3");
     await store.deleteRange({ key: bytes("a") });
     await put("a", "4");
-    exchange.send({ progressRequest: {} });
+    call.send({ progressRequest: {} });
   }
   expect(seen.map((told) => told.join(" "))).toEqual(watches.map(({ events }) => `created ${events}`));
   expect(errors).toEqual([]);
@@ -84,13 +84,13 @@ test("watches that a client asks for at once begin in several ticks", async () =
   const stream = store.watch();
   const create = vi.spyOn(stream, "create");
   vi.spyOn(store, "watch").mockReturnValue(stream);
-  const exchange = client.open(WatchService, "Watch");
-  for (let i = 0; i < 100; i++) exchange.send({ createRequest: { key: bytes("a") } });
+  const call = client.open(WatchService, "Watch");
+  for (let i = 0; i < 100; i++) call.send({ createRequest: { key: bytes("a") } });
   const counts = new Set<number>();
   while (!counts.has(100)) {
     await new Promise(setImmediate);
     counts.add(create.mock.calls.length);
   }
-  exchange.cancel();
+  call.cancel();
   expect(counts.size).toBeGreaterThan(50);
 });

@@ -150,12 +150,12 @@ test("maintenance tells how the node is", async () => {
 test("a snapshot ends with the digest of all before it, and is a backup that can be restored", async () => {
   const value = Buffer.alloc(200_000, "v");
   await client.call(KVService, "Put", { key: bytes("a"), value });
-  const exchange = client.open(MaintenanceService, "Snapshot");
-  exchange.send({});
-  exchange.end();
+  const stream = client.open(MaintenanceService, "Snapshot");
+  stream.send({});
+  stream.end();
   const blobs: Uint8Array[] = [];
   let remaining = 0n;
-  for await (const { blob, remainingBytes } of exchange) {
+  for await (const { blob, remainingBytes } of stream) {
     if (blobs.length > 0) expect(remainingBytes).toBe(remaining - BigInt(blob.length));
     remaining = remainingBytes;
     blobs.push(blob);
@@ -287,9 +287,9 @@ test("a server stops at once, even while clients keep leases alive or watch", as
   const stopping = await startServer({ requestTimeout: 3_600_000 });
   const user = new GrpcClient(stopping.url);
   const { ID } = await user.call(LeaseService, "LeaseGrant", { TTL: 60 });
-  const exchange = user.open(LeaseService, "LeaseKeepAlive");
-  exchange.send({ ID });
-  const renewals = exchange[Symbol.asyncIterator]();
+  const stream = user.open(LeaseService, "LeaseKeepAlive");
+  stream.send({ ID });
+  const renewals = stream[Symbol.asyncIterator]();
   expect((await renewals.next()).value).toMatchObject({ ID });
   const watching = [
     await fetch(`${stopping.url}/v1/watch`),
