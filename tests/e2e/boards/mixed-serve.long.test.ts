@@ -7,6 +7,7 @@ import { createSocket } from "node:dgram";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { falsify } from "../../host/storage/falsify.js";
 import { boardIsBuilt } from "../../support/processes/board.js";
 import { ServeCluster, type Status } from "../../support/processes/cluster.js";
 import { eventually, runCli, temporaryDirectory } from "../../support/processes/harness.js";
@@ -251,6 +252,28 @@ describe.skipIf(!boardIsBuilt)("a server whose datagrams are too small for the b
       await eventually("a word about it", () => {
         const log = readFileSync(cluster.logFile(1), "utf8");
         return /its message has \d+ bytes, but the limit is 504: set the same maxMessage/.test(log) ? true : undefined;
+      });
+    },
+    TIMEOUT_MS,
+  );
+});
+
+describe.skipIf(!boardIsBuilt)("three servers that a board leads", () => {
+  it(
+    "find the one whose state differs",
+    async () => {
+      const cluster = await ServeCluster.mixed("server", "server", "server", "board");
+      await Promise.all(cluster.ids.map((id) => cluster.start(id, { first: cluster.ids })));
+      await new Kept(cluster).write("key", "right-value");
+      await cluster.done("transfer", "4");
+      await cluster.settled();
+      await cluster.end(3, "SIGTERM");
+      falsify(join(cluster.data(3), "wal-0000000001.log"), "right-value", "wrong-value");
+      await cluster.start(3);
+      for (const id of [1, 2, 3]) await cluster.logs(id, "the state of node 3 differs");
+      expect(await cluster.leader()).toBe(4);
+      expect(await cluster.http.send(cluster.port(3), "GET", `${path("key")}?consistency=local`)).toMatchObject({
+        status: 503,
       });
     },
     TIMEOUT_MS,

@@ -3,15 +3,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Server } from "../../../host/server/server.js";
-import {
-  claimedSalt,
-  recordDurable,
-  recordSize,
-  SEGMENT_HEADER_BYTES,
-  sealRecord,
-} from "../../../host/storage/wal/format.js";
 import { longTest } from "../../support/extent.js";
 import { eventually } from "../../support/processes/harness.js";
+import { falsify } from "../storage/falsify.js";
 import { freeNodePorts, Nodes } from "./service/nodes.js";
 
 const IDS = [1, 2, 3];
@@ -34,11 +28,10 @@ async function stoppedCluster(): Promise<Nodes> {
   return nodes;
 }
 
-function change(file: string, from: string, to: string): Buffer {
+function change(file: string, from: string, to: string): void {
   const bytes = readFileSync(file);
   bytes.write(to, bytes.indexOf(from));
   writeFileSync(file, bytes);
-  return bytes;
 }
 
 test("servers heal their logs and node.json, and count it", async () => {
@@ -59,13 +52,7 @@ test("servers heal their logs and node.json, and count it", async () => {
 
 longTest("a wrong value under a right checksum raises CORRUPT, and is never served", async () => {
   const nodes = await stoppedCluster();
-  const file = `${nodes.directory}/3/wal-0000000001.log`;
-  const bytes = change(file, "value-2", "wrong-2");
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = SEGMENT_HEADER_BYTES; at < bytes.length; at += recordSize(view, at)) {
-    sealRecord(bytes, view, at, { salt: claimedSalt(view, at), offset: at, durable: recordDurable(view, at) });
-  }
-  writeFileSync(file, bytes);
+  falsify(`${nodes.directory}/3/wal-0000000001.log`, "value-2", "wrong-2");
   const [sound, , odd] = (await Promise.all(IDS.map((id) => nodes.start(id)))) as [Server, Server, Server];
   await eventually("the alarm", () => (odd.node.isCorrupt && sound.node.health.corruption) || undefined);
   for (const server of [sound, odd]) {

@@ -1,8 +1,9 @@
 /** Files that are gone, cannot be opened, or take no writes. */
 
 import { expect, test } from "vitest";
+import { text } from "../../../support/memory-cluster.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";
-import { DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
+import { command, DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
 
 const CHECKPOINT = `${DIRECTORY}/checkpoint`;
 
@@ -79,8 +80,14 @@ test("a batch whose sync has failed survives a power failure right after its ack
   const disk = cluster.disk(1);
   let syncs = 0;
   disk.fault = (call) => (call === "sync" && ++syncs === 1 ? "EIO" : undefined);
-  await cluster.write(1);
-  const durable = new Map([...disk.names].map(([name, inode]) => [name, inode.durable.bytes.slice()]));
+  const onDisk = () => new Map([...disk.names].map(([name, inode]) => [name, inode.durable.bytes.slice()]));
+  const durable = await cluster.settle(
+    cluster
+      .member(1)
+      .node.propose(text(command(5)))
+      .then(onDisk),
+  );
+  cluster.written.push(command(5));
   await cluster.stop(1);
   cluster.disks.set(1, FaultyDisk.of(durable, 512));
   await cluster.start(1);
