@@ -107,6 +107,8 @@ class Survey implements LogSurvey {
   #piece: SurveyedSpan[] = [];
   /** The log is known to be empty, and to continue a snapshot. */
   #isAtSnapshot = false;
+  /** No gap follows the last header or checkpoint, so the next entry continues `head`. */
+  #isAtReached = false;
 
   constructor(
     private readonly fs: FileSystem,
@@ -149,7 +151,14 @@ class Survey implements LogSurvey {
     }
     this.#piece = [];
     this.#isAtSnapshot = state.lastIndex === 0;
-    this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || undefined };
+    this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || this.#inferLastTerm(state) };
+    this.#isAtReached = true;
+  }
+
+  /** A log with an entry of the node's present term ends with one: only that term's leader has written to it since. */
+  #inferLastTerm({ last, lastIndex, term }: LogState): number | undefined {
+    const span = this.spans.at(-1);
+    return lastIndex > 0 && span?.term === term && span.first <= last ? term : undefined;
   }
 
   /** No earlier gap can hide a later term or vote than this one. */
@@ -207,6 +216,7 @@ class Survey implements LogSurvey {
   }
 
   #interrupt(): void {
+    this.#isAtReached = false;
     this.#piece = [];
     this.#isAtSnapshot = false;
   }
@@ -219,7 +229,7 @@ class Survey implements LogSurvey {
       const term = getInteger(view, Entry.term);
       let span = this.#piece.at(-1);
       if (span?.term !== term) {
-        const parent = index === 1 ? 0 : span?.term;
+        const parent = index === 1 ? 0 : (span?.term ?? (this.#isAtReached ? this.head.term : undefined));
         span = { first: index, last: index, term, parent, followsSnapshot: this.#isAtSnapshot, records: [] };
         this.#isAtSnapshot = false;
         this.#piece.push(span);

@@ -280,6 +280,19 @@ test("a damaged entry that only one node ever had is dropped", async () => {
   await cluster.converged();
 });
 
+test("two terms are linked although each node has lost one side of their border", async () => {
+  const cluster = await DiskCluster.with(20, { segmentBytes: 1 << 20 });
+  await cluster.stop(1, 2, 3);
+  await cluster.start(1, 2, 3);
+  await cluster.write(20);
+  await cluster.converged();
+  await cluster.stop(1, 2, 3);
+  for (const id of [1, 2]) cluster.wipe(id, { file: cluster.files(id, LOG)[1] as string, at: 0 });
+  cluster.wipe(3, cluster.find(3, 19));
+  await cluster.start(1, 2, 3);
+  await cluster.converged();
+});
+
 test("power may fail at any call of a repair", async () => {
   const cluster = await DiskCluster.with(20, { segmentBytes: 1024 });
   const [, follower] = await cluster.roles();
