@@ -14,8 +14,16 @@ export { type CoreModule, compileCore, shippedCore } from "./core/module.js";
 export { CoreError, CoreNode } from "./core/node.js";
 export { type Capacity, MICRO_CAPACITY, type Plan, SERVER_CAPACITY } from "./core/plan.js";
 export { GROUP_CAPACITY } from "./groups/capacity.js";
-export { GroupHost, type GroupHostOptions, type GroupHostStats, type GroupOptions } from "./groups/host.js";
-export { GroupWal, type GroupWalOptions, type GroupWalStats } from "./groups/wal/wal.js";
+export {
+  GroupHost,
+  type GroupHostHealth,
+  type GroupHostOptions,
+  type GroupHostStats,
+  type GroupNotice,
+  type GroupOptions,
+} from "./groups/host.js";
+export type { GroupRecovery, RecoverOptions } from "./groups/recover.js";
+export { GroupWal, type GroupWalNotice, type GroupWalOptions, type GroupWalStats } from "./groups/wal/wal.js";
 export {
   encodeCommand,
   encodeLimited,

@@ -6,18 +6,24 @@
  */
 
 import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
+import { reasonOf } from "../base/fs-errors.js";
+import { warn } from "../base/warning.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
 import { checkIdentity, TIMERS } from "../node/check-options.js";
 import { closeAll } from "../node/engine.js";
-import { type NodeFailedError, StoppedError } from "../node/errors.js";
-import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
+import { NodeFailedError, StoppedError } from "../node/errors.js";
+import { type NodeHealth, type NodeNotice, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
+import { EVENT_LOOP, type Runtime } from "../node/runtime.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { RealTimers } from "../timer/real.js";
+import type { LogRepair } from "../traits/repair.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import { GROUP_CAPACITY } from "./capacity.js";
 import { type Arena, GroupInstance } from "./instance.js";
+import { type GroupRecovery, type RecoverOptions, recoverGroup } from "./recover.js";
+import { HostScrubber } from "./scrubber.js";
 import { GroupTimers, type GroupTimersOptions } from "./timers.js";
 import { GroupTransport, type GroupTransportStats } from "./transport.js";
 import { withGroupHint } from "./wal/errors.js";
@@ -46,6 +52,31 @@ export interface GroupHostOptions extends GroupTimersOptions {
   /** A group's node cannot continue and has stopped. The others continue, unless the log failed, which stops all.
    * Without this handler, the error is thrown where nobody can catch it. */
   readonly onFailure?: (group: number, error: NodeFailedError) => void;
+  /** Receives the notices about the shared log, and those of each group that has no `onNotice` of its own. Default: process warnings. */
+  readonly onNotice?: (notice: GroupNotice) => void;
+  /** For the host and its nodes. Simulations replace it. */
+  readonly runtime?: Runtime;
+}
+
+export interface GroupNotice extends NodeNotice {
+  /** Undefined for a notice about the shared log. */
+  readonly group: number | undefined;
+}
+
+/** The state of a host's data. The counters begin at its start, and include the shared log and all groups. */
+export interface GroupHostHealth {
+  /** Whether the shared log or a group has damage that is not repaired yet. */
+  readonly isDamaged: boolean;
+  /** The groups with such damage, added or not. */
+  readonly damagedGroups: readonly number[];
+  /** Those that wait for entries of which no member has a copy. */
+  readonly groupsWithLostEntries: readonly number[];
+  /** The groups whose members' states differ. */
+  readonly corruptGroups: readonly number[];
+  /** How often damage was found. */
+  readonly damageFound: number;
+  /** How often it was repaired. */
+  readonly repairs: number;
 }
 
 export interface GroupHostStats extends GroupTransportStats {
@@ -77,9 +108,17 @@ export class GroupHost<Result> {
   readonly #core: CoreModule;
   readonly #transport: GroupTransport;
   readonly #timers: GroupTimers;
+  readonly #scrubber: HostScrubber;
   readonly #groups = new Map<number, Placed<Result>>();
   /** Where each group has its snapshots, also after it was closed. */
   readonly #snapshots = new Map<number, SnapshotStore>();
+  /** The groups whose nodes wait for peers before they can start. */
+  readonly #waiting = new Set<number>();
+  /** The groups that {@link recover} is changing. */
+  readonly #recovering = new Set<number>();
+  /** Of the shared log, and of the nodes that are gone. */
+  #damageFound = 0;
+  #repairs = 0;
   #stage: "new" | "running" | "stopped" = "new";
   #started: Promise<void> | undefined;
   #stopped: Promise<void> | undefined;
@@ -91,14 +130,18 @@ export class GroupHost<Result> {
     expectObject("wal", options.wal, ["open", "storage", "remove", "close"]);
     if (options.clock !== undefined) expectObject("clock", options.clock, TIMERS);
     expectFunction("onFailure", options.onFailure);
+    expectFunction("onNotice", options.onNotice);
     this.#options = options;
     this.#core = options.core ?? shippedCore();
     this.#instance = new GroupInstance(this.#core);
-    this.#transport = new GroupTransport(options.transport, (group, peer) => this.#concerns(group, peer));
+    const { runtime } = options;
+    const schedule = runtime && ((task: () => void) => runtime.nextTurn(task));
+    this.#transport = new GroupTransport(options.transport, (group, peer) => this.#concerns(group, peer), schedule);
+    this.#scrubber = new HostScrubber(options.wal, runtime ?? EVENT_LOOP);
     this.#timers = new GroupTimers(options.clock ?? new RealTimers(), options);
   }
 
-  /** Opens the log and starts receiving. Add the groups afterwards: until then, their messages are dropped. Rejects if
+  /** Opens the log, replaces its damaged files, and starts receiving. Add the groups afterwards: until then, their messages are dropped. Rejects if
    * the log or the transport cannot be opened, or if the host is stopped meanwhile. */
   async start(): Promise<void> {
     if (this.#stage !== "new") throw new StoppedError("a host can start only once: create a new one");
@@ -112,10 +155,15 @@ export class GroupHost<Result> {
     const { wal } = this.#options;
     let isOpen = false;
     try {
-      await wal.open();
+      await wal.open(({ kind, message }) => {
+        if (kind === "repaired") this.#repairs++;
+        else this.#damageFound++;
+        this.#notice({ kind, message, group: undefined });
+      });
       isOpen = true;
       this.#timers.start();
       await this.#transport.start();
+      this.#scrubber.start();
     } catch (error) {
       this.#stage = "stopped";
       // A storage that this host has not opened may belong to another host.
@@ -127,24 +175,63 @@ export class GroupHost<Result> {
     }
   }
 
-  /** Creates a group's node and starts it. It continues from what the log has of the group. Resolves when it runs.
-   * Rejects like RaftNode.start. */
+  /** Creates a group's node and starts it. It continues from what the log has of the group. Resolves when it runs,
+   * or waits for its peers to repair it (`node.repaired()`). Rejects like RaftNode.start. */
   async add(group: number, options: GroupOptions<Result>): Promise<RaftNode<Result>> {
-    if (this.#stage !== "running") throw new StoppedError("the host is not running");
-    expectWhole("the group", group, 0, MAX_GROUP);
+    this.#expectVacant(group, "");
     expectObject("the options object of a group", options);
-    if (this.#groups.has(group)) throw new RangeError(`group ${group} already has a node on this host`);
     const node = this.#make(group, options);
     const placed = { node, arena: this.#instance.newest };
     this.#groups.set(group, placed);
     if (options.snapshots !== undefined) this.#snapshots.set(group, options.snapshots);
-    try {
-      await node.start();
-    } catch (error) {
-      this.#release(group, placed);
-      throw withGroupHint(error);
-    }
+    const started = this.#startNode(group, placed);
+    // Each group would wait an election timeout for the same peers, and the intact groups would wait behind them.
+    if (this.#waiting.size === 0 || this.#options.wal.log?.isDamaged(group) !== true) await started;
+    else started.catch((error: unknown) => this.#failedToStart(group, error));
     return node;
+  }
+
+  /**
+   * Makes a group go on from this host's data alone, with these members. It is for a group that has lost entries on all hosts, or a majority
+   * for good. Close the group on all hosts before, and `remove` it on the others afterwards.
+   * @returns the log that is left, and the entries that are dropped
+   * @throws {BadConfigurationError} unless this host is a voter among the members
+   * @example
+   * const members = [{ id: 1, address: "10.0.0.1:8201" }];
+   * const { dropped } = await host.recover(17, { members, snapshots });
+   * await host.add(17, { members, machine, snapshots });
+   */
+  async recover(group: number, options: RecoverOptions): Promise<GroupRecovery> {
+    this.#expectVacant(group, ": close it first");
+    expectObject("the options object of a recovery", options);
+    const { id, wal } = this.#options;
+    const log = wal.expectWritable();
+    if (!log.groups.includes(group) && !log.isDamaged(group))
+      throw new RangeError(`this host has no log of group ${group}`);
+    this.#recovering.add(group);
+    try {
+      return await recoverGroup(id, wal.storage(group).repair as LogRepair, options);
+    } finally {
+      this.#recovering.delete(group);
+    }
+  }
+
+  /** Damage, repairs, and the results of comparing states. `node(group).health` has those of one group. */
+  get health(): GroupHostHealth {
+    const { wal } = this.#options;
+    const nodes = [...this.#groups].map(([group, { node }]) => ({ group, health: node.health }));
+    const groupsWith = (has: (health: NodeHealth) => boolean) =>
+      nodes.filter(({ health }) => has(health)).map(({ group }) => group);
+    const inLog = wal.groups.filter((group) => wal.log?.isDamaged(group));
+    const damagedGroups = [...new Set([...inLog, ...groupsWith(({ isDamaged }) => isDamaged)])].sort((a, b) => a - b);
+    return {
+      isDamaged: wal.isDamaged || damagedGroups.length > 0,
+      damagedGroups,
+      groupsWithLostEntries: groupsWith(({ hasLostEntries }) => hasLostEntries),
+      corruptGroups: groupsWith(({ corruption }) => corruption !== undefined),
+      damageFound: nodes.reduce((sum, { health }) => sum + health.damageFound, this.#damageFound),
+      repairs: nodes.reduce((sum, { health }) => sum + health.repairs, this.#repairs),
+    };
   }
 
   /** The node of a group on this host. */
@@ -190,6 +277,7 @@ export class GroupHost<Result> {
     this.#options.wal.expectWritable();
     // The log goes last. Snapshots without one would become the state of the next group of this number.
     await removeAll(this.#snapshots.get(group));
+    await this.#options.wal.storage(group).repair?.setOutlier(false);
     this.#options.wal.remove(group);
     this.#snapshots.delete(group);
   }
@@ -213,6 +301,7 @@ export class GroupHost<Result> {
       () => false,
     );
     if (!wasRunning || isOpen !== true) return;
+    this.#scrubber.stop();
     const stopped = await Promise.allSettled([...this.#groups.values()].map(({ node }) => node.close(options)));
     const failed = stopped.filter((result) => result.status === "rejected");
     await closeAll([
@@ -227,9 +316,46 @@ export class GroupHost<Result> {
     ]);
   }
 
+  #expectVacant(group: number, hint: string): void {
+    if (this.#stage !== "running") throw new StoppedError("the host is not running");
+    expectWhole("the group", group, 0, MAX_GROUP);
+    if (this.#groups.has(group)) throw new RangeError(`group ${group} already has a node on this host${hint}`);
+    if (this.#recovering.has(group)) throw new RangeError(`group ${group} is being recovered: wait for that`);
+  }
+
+  async #startNode(group: number, placed: Placed<Result>): Promise<void> {
+    const { node } = placed;
+    try {
+      await node.start();
+    } catch (error) {
+      this.#release(group, placed);
+      throw withGroupHint(error);
+    }
+    if (!node.health.isDamaged) return;
+    this.#waiting.add(group);
+    void node.repaired().then(() => this.#waiting.delete(group));
+  }
+
+  /** No caller waits for this start any more. */
+  #failedToStart(group: number, cause: unknown): void {
+    if (cause instanceof StoppedError) return;
+    const error = new NodeFailedError(`the node could not start: ${reasonOf(cause)}`, { cause });
+    if (this.#options.onFailure === undefined) throw error;
+    this.#options.onFailure(group, error);
+  }
+
+  #notice(notice: GroupNotice): void {
+    const { id, onNotice } = this.#options;
+    const { group, kind, message } = notice;
+    if (onNotice === undefined) warn(kind, `node ${id}${group === undefined ? "" : ` of group ${group}`}: ${message}`);
+    else onNotice(notice);
+  }
+
   #make(group: number, options: GroupOptions<Result>): RaftNode<Result> {
-    const { cluster, id, onFailure, wal } = this.#options;
+    const { cluster, id, onFailure, runtime = EVENT_LOOP, wal } = this.#options;
     return new RaftNode({
+      runtime,
+      onNotice: (notice) => this.#notice({ ...notice, group }),
       ...options,
       cluster,
       group,
@@ -248,6 +374,9 @@ export class GroupHost<Result> {
   #release(group: number, placed: Placed<Result>): void {
     if (this.#groups.get(group) !== placed) return;
     const { address, size } = placed.arena;
+    const { damageFound, repairs } = placed.node.health;
+    this.#damageFound += damageFound;
+    this.#repairs += repairs;
     this.#groups.delete(group);
     this.#instance.release(address, size);
   }

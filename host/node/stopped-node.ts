@@ -36,7 +36,7 @@ import { Salvaged } from "./repair/salvaged.js";
 
 /** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
  * election per second, that takes eleven days without a pause. */
-const TERM_LEAP = 1_000_000;
+export const TERM_LEAP = 1_000_000;
 /** The hint for when a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
   "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
@@ -225,7 +225,7 @@ export class StoppedNode {
    * @throws {StorageError} as `read` does, and if the disk fails; you may call it again
    */
   async write(members: readonly MemberInfo[]): Promise<WrittenConfiguration> {
-    this.#check(members);
+    checkRecoveredMembers(this.#id, members);
     const state = await this.read();
     const { isLogSuperseded, lastIndex } = state;
     const term = Math.max(state.term, state.lastTerm) + TERM_LEAP;
@@ -266,32 +266,31 @@ export class StoppedNode {
     const kind = entries?.[Entry.kind];
     if (kind === undefined || kind in EntryKindName) return;
     throw new StorageError(
-      `${this.#directory} holds the shared log of a host of groups, which cannot be recovered. Nothing was changed.`,
+      `${this.#directory} holds the shared log of a host of groups, which cannot be recovered. Nothing was changed. A program recovers one group with GroupHost.recover.`,
       this.#directory,
     );
-  }
-
-  #check(members: readonly MemberInfo[]): void {
-    if (new Set(members.map(({ id }) => id)).size < members.length) {
-      throw new BadConfigurationError("a node is listed twice in the members: list each once");
-    }
-    const own = members.find(({ id }) => id === this.#id);
-    if (own === undefined) {
-      throw new BadConfigurationError(
-        `the members do not include node ${this.#id}, whose folder this is: include it, because only it has the data`,
-      );
-    }
-    if (((own.roles ?? MemberRole.VOTER) & (MemberRole.VOTER | MemberRole.WITNESS)) !== MemberRole.VOTER) {
-      throw new BadConfigurationError(
-        `node ${this.#id} must be a voter and not a witness, because only it has the data`,
-      );
-    }
   }
 
   /** Indexes of the snapshots, newest first. */
   #snapshots(): number[] {
     const indexes = this.#fs.list(this.#directory).map(snapshotIndex);
     return indexes.filter((index) => index !== undefined).sort((a, b) => b - a);
+  }
+}
+
+/** @throws {BadConfigurationError} unless a cluster can go on with these members from the data of this node */
+export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]): void {
+  if (new Set(members.map((member) => member.id)).size < members.length) {
+    throw new BadConfigurationError("a node is listed twice in the members: list each once");
+  }
+  const own = members.find((member) => member.id === id);
+  if (own === undefined) {
+    throw new BadConfigurationError(
+      `the members do not include node ${id}, whose folder this is: include it, because only it has the data`,
+    );
+  }
+  if (((own.roles ?? MemberRole.VOTER) & (MemberRole.VOTER | MemberRole.WITNESS)) !== MemberRole.VOTER) {
+    throw new BadConfigurationError(`node ${id} must be a voter and not a witness, because only it has the data`);
   }
 }
 
@@ -328,7 +327,7 @@ function newestIn(runs: Iterable<EntryRun>): { configuration: ConfigurationInfo 
   return { configuration, lastTerm };
 }
 
-function encodeEntry(term: number, payload: Uint8Array): Uint8Array {
+export function encodeEntry(term: number, payload: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(entrySizeOf(payload.length));
   const view = new DataView(bytes.buffer);
   putInteger(view, Entry.term, term);

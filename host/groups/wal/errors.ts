@@ -1,14 +1,24 @@
-/** Damage on a host of groups. Neither peers nor `metalraft recover` repair it, so its errors have a hint of their own. */
+/** The errors of a host of groups. `metalraft recover` does not read its folder, so they have hints of their own. */
 
 import { withoutHint } from "../../storage/wal/errors.js";
-import { DamageError } from "../../traits/storage.js";
+import { DamageError, StorageError } from "../../traits/storage.js";
 
+/** For damage that no peer has repaired. */
 export const GROUP_DAMAGE_HINT =
-  "A host of groups is not repaired from its peers. Start a host with a new id and an empty folder, and replace this one with it in " +
-  "each group (replaceMember). Never start this id with any other folder: it would have forgotten its votes";
+  "If a group's other members form a majority, replace this one with a host of a new id (replaceMember); otherwise use " +
+  "GroupHost.recover. Never start this id with any other folder: it would have forgotten its votes";
 
 /** Gives an error about damage that hint, and returns any other as it is. */
 export function withGroupHint<E>(error: E): E | DamageError {
   if (!(error instanceof DamageError)) return error;
   return new DamageError(`${withoutHint(error)}. ${GROUP_DAMAGE_HINT}.`, error.file, error.offset);
+}
+
+/** @param violation what is wrong with that carrier */
+export function foreignLog(directory: string, carrier: number, violation: string): StorageError {
+  const what = `entry ${carrier} of the log in ${directory} ${violation}`;
+  return new StorageError(
+    `${what}: this is not the log of a group host. Give the host a folder of its own.`,
+    directory,
+  );
 }

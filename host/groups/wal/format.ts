@@ -1,34 +1,46 @@
 /**
- * The records of many groups in one write-ahead log. The log underneath (host/storage/wal/) holds entries in order,
- * durably and checked; here each of its entries carries one record of one group as its payload. Little-endian.
+ * The records of many groups in one write-ahead log, version 2. The log underneath (host/storage/wal/) holds entries in order,
+ * durably and checked; here each of its entries, a carrier, has one record of one group as its payload. Little-endian.
  *
- *     entry header, 16 bytes             record header, 16 bytes
- *      0  u64 term, always 1              0  u32 group
- *      8  u32 bytes of payload            4  u32 kind
- *     12  u8  kind, always 255            8  u64 index
- *     13  u8, u16 zero
- *
- *     kind         index                  body
- *     hardState    0                      u64 term, u32 vote, u32 zero
- *     entries      of the first entry     the group's encoded entries, as handed in
- *     truncate     first that is removed  nothing
- *     compact      last that is removed   nothing
- *     checkpoint   compaction point       u64 term, u32 vote, u32 1 if a hard state was written, u64 last index; the note of the
- *                                         group's owner, padded with spaces
- *     copied       of the first entry     encoded entries that the group has, written again
- *     removed      0                      nothing
+ *     entry header, 16 bytes             record header, 16 bytes       seal, 24 bytes and 8 for each entry
+ *      0  u64 term, always 1              0  u32 group                  0  u64 term of the entries
+ *      8  u32 bytes of payload            4  u32 kind                   8  u64 term of the entry before them; 0 after the
+ *     12  u8  kind, always 255            8  u64 index                         compaction point, 2^53 - 1 if it is unknown
+ *     13  u8, u16 zero                                                 16  u32 number of entries
+ *                                                                      20  u32 CRC32C of the carrier up to here
+ *                                                                      24  for each entry: u32 offset in the carrier,
+ *                                                                          u32 its CRC32C xor (the CRC above + its number)
+ *     kind          index                  body
+ *     hardState     0                      u64 term, u32 vote, u32 zero
+ *     sealed        of the first entry     a seal, and the group's encoded entries
+ *     truncate      first that is removed  nothing
+ *     compact       last that is removed   nothing
+ *     checkpoint    compaction point       u64 term, u32 vote, u32 1 if a hard state was written, u64 last index; the note of the
+ *                                          group's owner, padded with spaces
+ *     sealedCopy    of the first entry     like sealed, for entries that the group has already
+ *     lost          of the first entry     the first 24 bytes of a seal, in place of a copy
+ *     remains       0                      a head (head.ts), and the note
+ *     remainsEnd    0                      nothing
+ *     removed       0                      nothing
+ *     entries, copied                      version 1: like sealed and sealedCopy without the seal. They are only read
  *
  * A group's records begin with a checkpoint. Everything before its newest checkpoint is garbage, and can be removed. If
- * a checkpoint's last index is above its compaction point, copied entries up to that index follow it. It counts only
- * with all of them: after a crash in between, the previous checkpoint still applies.
+ * a checkpoint's last index is above its compaction point, copies up to that index follow it. It counts only
+ * with all of them: after a crash in between, the previous checkpoint still applies. A group that damage has left without a
+ * whole log has remains in place of a checkpoint. Its copies, up to remainsEnd, need not be of one log.
+ *
+ * The seal is checked only if the checksum of the underlying record is wrong. It tells whose entries these were, and which are intact.
  *
  * The core does not know the kind in the entry header, so a single node refuses such a log, and the other way round.
  */
 
+import { crc32c } from "../../base/crc32c.js";
 import { Entry, EntryFrame } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
-import { getInteger, putInteger } from "../../storage/wal/format.js";
-import type { LogState } from "../../storage/wal/log-state.js";
+import { findFlippedBit, getInteger, putInteger } from "../../storage/wal/format.js";
+import type { Span } from "../../traits/repair.js";
+import { type Chunk, type Link, linkTo, partOf, splitEntries } from "./chunk.js";
+import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind } from "./head.js";
 
 export const RecordKind = {
   hardState: 1,
@@ -38,17 +50,30 @@ export const RecordKind = {
   checkpoint: 5,
   copied: 6,
   removed: 7,
+  sealed: 8,
+  sealedCopy: 9,
+  lost: 10,
+  remains: 11,
+  remainsEnd: 12,
 } as const;
 
 /** Term of the entries in the underlying log. */
 export const CARRIER_TERM = 1;
+/** The vote of the underlying log if damage may have taken whole groups without a trace. */
+export const LACKS_GROUPS = 1;
 const CARRIER_KIND = 255;
-const GROUP = 0;
-const KIND = 4;
-const INDEX = 8;
-const HEADER_BYTES = 16;
-/** Where the body of a record begins in its entry. */
-export const BODY = EntryFrame.HEADER + HEADER_BYTES;
+const GROUP = EntryFrame.HEADER;
+const KIND = GROUP + 4;
+const INDEX = GROUP + 8;
+/** Where the body of a record begins in its carrier. */
+export const BODY = INDEX + 8;
+const SEAL_TERM = BODY;
+const SEAL_PARENT = BODY + 8;
+const SEAL_COUNT = BODY + 16;
+const SEAL_CRC = BODY + 20;
+const DIRECTORY = BODY + 24;
+const SLOT_BYTES = 8;
+const UNKNOWN_PARENT = Number.MAX_SAFE_INTEGER;
 const HARD_STATE_BYTES = 16;
 const CHECKPOINT_BYTES = 24;
 const SPACE = 0x20;
@@ -59,7 +84,16 @@ const INITIAL_BYTES = 4096;
 /** A buffer larger than this is released after use. */
 const RETAINED_BYTES = 1024 * 1024;
 
-/** Makes records; each is valid until the next one. */
+/** Everything that is written of a group when its records begin anew. */
+export interface GroupImage {
+  readonly head: Head;
+  readonly note: Uint8Array;
+  /** Whether the vote is known, and the chunks are the log from the compaction point to the head. */
+  readonly isExact: boolean;
+  readonly chunks: Iterable<Chunk>;
+}
+
+/** Makes carriers; each is valid until the next one. */
 export class RecordEncoder {
   #bytes = new Uint8Array(INITIAL_BYTES);
   #view = new DataView(this.#bytes.buffer);
@@ -72,7 +106,7 @@ export class RecordEncoder {
     return record;
   }
 
-  checkpoint(group: number, { compacted, known, last, term, vote }: LogState, note: Uint8Array): Uint8Array {
+  checkpoint({ compacted, group, known, last, term, vote }: Head, note: Uint8Array): Uint8Array {
     const record = this.#begin(group, RecordKind.checkpoint, compacted, CHECKPOINT_BYTES + note.length);
     record.set(note, BODY + CHECKPOINT_BYTES);
     putInteger(this.#view, BODY, term);
@@ -82,16 +116,48 @@ export class RecordEncoder {
     return record;
   }
 
-  /** `kind` is entries or copied. */
-  entries(group: number, kind: number, first: number, entries: Uint8Array): Uint8Array {
-    const record = this.#begin(group, kind, first, entries.length);
-    record.set(entries, BODY);
+  /** @param kind sealed, sealedCopy, or lost for a chunk without bytes */
+  entries(group: number, kind: number, { bytes, first, followsSnapshot, last, parent, term }: Chunk): Uint8Array {
+    const count = last + 1 - first;
+    const start = DIRECTORY + (bytes === undefined ? 0 : count * SLOT_BYTES);
+    const record = this.#begin(group, kind, first, start - BODY + (bytes?.length ?? 0));
+    const view = this.#view;
+    putInteger(view, SEAL_TERM, term);
+    putInteger(view, SEAL_PARENT, parent ?? (followsSnapshot === true ? 0 : UNKNOWN_PARENT));
+    view.setUint32(SEAL_COUNT, count, true);
+    const seal = crc32c(record.subarray(0, SEAL_CRC));
+    view.setUint32(SEAL_CRC, seal, true);
+    if (bytes === undefined) return record;
+    record.set(bytes, start);
+    for (let at = start, i = 0; i < count; i++) {
+      const end = at + entrySizeAt(view, at);
+      view.setUint32(DIRECTORY + i * SLOT_BYTES, at, true);
+      view.setUint32(DIRECTORY + i * SLOT_BYTES + 4, checksumOf(record.subarray(at, end), seal, i), true);
+      at = end;
+    }
     return record;
   }
 
   /** `kind` is that of a record without a body. */
   mark(group: number, kind: number, index: number): Uint8Array {
     return this.#begin(group, kind, index, 0);
+  }
+
+  *image({ chunks, head, isExact, note }: GroupImage): Generator<Uint8Array> {
+    const { group } = head;
+    yield isExact ? this.checkpoint(head, note) : this.#remains(head, note);
+    for (const chunk of chunks) {
+      if (chunk.bytes !== undefined) yield this.entries(group, RecordKind.sealedCopy, chunk);
+      else if (isExact) yield this.entries(group, RecordKind.lost, chunk);
+    }
+    if (!isExact) yield this.mark(group, RecordKind.remainsEnd, 0);
+  }
+
+  #remains(head: Head, note: Uint8Array): Uint8Array {
+    const record = this.#begin(head.group, RecordKind.remains, 0, ROW_BYTES + note.length);
+    encodeRow(record.subarray(BODY), { kind: RowKind.head, head, generation: 0 });
+    record.set(note, BODY + ROW_BYTES);
+    return record;
   }
 
   #begin(group: number, kind: number, index: number, length: number): Uint8Array {
@@ -102,55 +168,108 @@ export class RecordEncoder {
     }
     const view = this.#view;
     putInteger(view, Entry.term, CARRIER_TERM);
-    view.setUint32(Entry.length, HEADER_BYTES + length, true);
+    view.setUint32(Entry.length, size - EntryFrame.HEADER, true);
     view.setUint32(Entry.kind, CARRIER_KIND, true);
-    view.setUint32(EntryFrame.HEADER + GROUP, group, true);
-    view.setUint32(EntryFrame.HEADER + KIND, kind, true);
-    putInteger(view, EntryFrame.HEADER + INDEX, index);
+    view.setUint32(GROUP, group, true);
+    view.setUint32(KIND, kind, true);
+    putInteger(view, INDEX, index);
     return this.#bytes.subarray(0, size);
   }
 }
 
-/** A record in its entry, which begins at `at`. */
-export interface GroupRecord {
-  readonly group: number;
-  readonly kind: number;
-  readonly index: number;
-  /** Where the body begins. */
-  readonly from: number;
-  readonly to: number;
+/** A decoded carrier. Its chunks are views of the carrier's bytes. */
+export type GroupRecord = { readonly group: number; readonly size: number } & (
+  | { readonly type: "hardState"; readonly term: number; readonly vote: number }
+  | { readonly type: "truncate" | "compact"; readonly index: number }
+  | { readonly type: "removed" | "remainsEnd" }
+  | { readonly type: "checkpoint" | "remains"; readonly head: Head; readonly note: Uint8Array }
+  | { readonly type: "append" | "copy"; readonly chunks: readonly Chunk[]; readonly isSealed: boolean }
+);
+
+export function isCarrier(entry: Uint8Array): boolean {
+  return entry.length >= BODY && viewOf(entry).getUint32(Entry.kind, true) === CARRIER_KIND;
 }
 
-/** @returns undefined if the entry contains no record: this log belongs to another program, or to a single node */
-export function decodeRecord(view: DataView, at: number): GroupRecord | undefined {
-  const length = view.getUint32(at + Entry.length, true);
-  if (view.getUint32(at + Entry.kind, true) !== CARRIER_KIND || length < HEADER_BYTES) return undefined;
-  const header = at + EntryFrame.HEADER;
-  return {
-    group: view.getUint32(header + GROUP, true),
-    kind: view.getUint32(header + KIND, true),
-    index: getInteger(view, header + INDEX),
-    from: header + HEADER_BYTES,
-    to: header + length,
+/** @returns what is wrong with the carrier, if it contains no record: this log belongs to another program, or to a single node */
+export function decodeRecord(carrier: Uint8Array): GroupRecord | string {
+  const view = viewOf(carrier);
+  const size = carrier.length;
+  if (!isCarrier(carrier)) return "is not a record of a group";
+  const group = view.getUint32(GROUP, true);
+  const kind = view.getUint32(KIND, true);
+  const index = getInteger(view, INDEX);
+  if (!Number.isSafeInteger(index + size)) return `is a record with the index ${index}`;
+  switch (kind) {
+    case RecordKind.hardState:
+      if (size < BODY + HARD_STATE_BYTES) return "is a hard state that ends too early";
+      return { group, size, type: "hardState", term: getInteger(view, BODY), vote: view.getUint32(BODY + 8, true) };
+    case RecordKind.truncate:
+    case RecordKind.compact:
+      return { group, size, type: kind === RecordKind.truncate ? "truncate" : "compact", index };
+    case RecordKind.removed:
+    case RecordKind.remainsEnd:
+      return { group, size, type: kind === RecordKind.removed ? "removed" : "remainsEnd" };
+    case RecordKind.checkpoint:
+      return decodeCheckpoint(carrier, group, index);
+    case RecordKind.remains: {
+      const head = decodeRow(carrier.subarray(BODY))?.head;
+      if (head?.group !== group) return "holds no head of its group";
+      return { group, size, type: "remains", head, note: carrier.slice(BODY + ROW_BYTES) };
+    }
+    case RecordKind.entries:
+    case RecordKind.copied:
+      return withChunks(view, size, splitEntries(index, carrier.subarray(BODY), {}));
+    case RecordKind.sealed:
+    case RecordKind.sealedCopy:
+    case RecordKind.lost:
+      return withChunks(view, size, decodeSealed(carrier));
+    default:
+      return `is a record of unknown kind ${kind}`;
+  }
+}
+
+/**
+ * Decodes a carrier whose underlying record is damaged. One flipped bit before the directory is corrected.
+ * @param damaged at least the carrier's bytes
+ * @returns undefined unless it has an intact seal. Entries with a wrong checksum are lost
+ */
+export function rescueRecord(damaged: Uint8Array): GroupRecord | undefined {
+  if (damaged.length < DIRECTORY) return undefined;
+  // findFlippedBit expects the checksum first.
+  const rotated = Uint8Array.of(...damaged.subarray(SEAL_CRC, DIRECTORY), ...damaged.subarray(0, SEAL_CRC));
+  const bit = findFlippedBit(rotated);
+  const bytes = Uint8Array.from(damaged);
+  const view = viewOf(bytes);
+  const at = bit === undefined ? 0 : ((bit >>> 3) + SEAL_CRC) % DIRECTORY;
+  if (bit !== undefined) view.setUint8(at, view.getUint8(at) ^ (1 << (bit & 7)));
+  const seal = view.getUint32(SEAL_CRC, true);
+  const size = entrySizeAt(view, 0);
+  const span = seal === crc32c(bytes.subarray(0, SEAL_CRC)) && size <= bytes.length ? decodeSeal(view) : undefined;
+  if (span === undefined) return undefined;
+  const kind = view.getUint32(KIND, true);
+  const count = span.last + 1 - span.first;
+  const hasDirectory = DIRECTORY + count * SLOT_BYTES <= size;
+  if (kind !== RecordKind.lost && !(isSealedKind(kind) && hasDirectory)) return undefined;
+  const verified = (i: number) => {
+    const from = view.getUint32(DIRECTORY + i * SLOT_BYTES, true);
+    if (from + EntryFrame.HEADER > size || from + entrySizeAt(view, from) > size) return undefined;
+    const entry = bytes.subarray(from, from + entrySizeAt(view, from));
+    return checksumOf(entry, seal, i) === view.getUint32(DIRECTORY + i * SLOT_BYTES + 4, true) ? entry : undefined;
   };
+  const chunks =
+    kind === RecordKind.lost
+      ? [{ ...span, bytes: undefined }]
+      : Array.from({ length: count }, (_, i) => ({
+          ...partOf(span, span.first + i, span.first + i),
+          bytes: verified(i),
+        }));
+  const record = withChunks(view, size, chunks);
+  return typeof record === "string" ? undefined : record;
 }
 
-/** Reads term and vote at `from`, the body of a hard state or of a checkpoint. */
-export function decodeHardState(view: DataView, from: number): { readonly term: number; readonly vote: number } {
-  return { term: getInteger(view, from), vote: view.getUint32(from + 8, true) };
-}
-
-/** Reads the state in a checkpoint into `state`. */
-export function decodeCheckpoint(view: DataView, { from, index }: GroupRecord, state: LogState): void {
-  const { term, vote } = decodeHardState(view, from);
-  if (view.getUint32(from + 12, true) === 1) state.setHardState(term, vote);
-  state.compacted = index;
-  state.last = getInteger(view, from + 16);
-}
-
-/** The note in a checkpoint. */
-export function noteIn(record: Uint8Array): Uint8Array {
-  return record.slice(CHECKPOINT_BYTES);
+/** The offset of the first entry in a carrier that was decoded before. */
+export function entriesOffset(view: DataView): number {
+  return isSealedKind(view.getUint32(KIND, true)) ? DIRECTORY + view.getUint32(SEAL_COUNT, true) * SLOT_BYTES : BODY;
 }
 
 /** A note as a checkpoint has it: whole words. */
@@ -161,11 +280,59 @@ export function encodeNote(text: string): Uint8Array {
   return padded;
 }
 
-/** How many whole entries fill `bytes`; 0 if they do not. */
-export function countEntries(bytes: Uint8Array): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let count = 0;
-  let at = 0;
-  for (; at + EntryFrame.HEADER <= bytes.length; count++) at += entrySizeAt(view, at);
-  return at === bytes.length ? count : 0;
+function decodeCheckpoint(carrier: Uint8Array, group: number, compacted: number): GroupRecord | string {
+  if (carrier.length < GROUP_BYTES) return "is a checkpoint that ends too early";
+  const view = viewOf(carrier);
+  const head = {
+    ...EMPTY_HEAD,
+    group,
+    known: view.getUint32(BODY + 12, true) === 1,
+    term: getInteger(view, BODY),
+    vote: view.getUint32(BODY + 8, true),
+    compacted,
+    last: getInteger(view, BODY + 16),
+  };
+  if (head.last < compacted) return "is a checkpoint that ends before it begins";
+  return { group, size: carrier.length, type: "checkpoint", head, note: carrier.slice(GROUP_BYTES) };
+}
+
+function decodeSealed(carrier: Uint8Array): Chunk[] {
+  const view = viewOf(carrier);
+  const span = carrier.length < DIRECTORY ? undefined : decodeSeal(view);
+  if (span === undefined) return [];
+  if (view.getUint32(KIND, true) === RecordKind.lost) return [{ ...span, bytes: undefined }];
+  const chunks = splitEntries(span.first, carrier.subarray(entriesOffset(view)), span);
+  return chunks.at(-1)?.last === span.last && chunks.every(({ term }) => term === span.term) ? chunks : [];
+}
+
+function decodeSeal(view: DataView): Span | undefined {
+  const first = getInteger(view, INDEX);
+  const last = first + view.getUint32(SEAL_COUNT, true) - 1;
+  const term = getInteger(view, SEAL_TERM);
+  const parent = getInteger(view, SEAL_PARENT);
+  const link: Link = parent === UNKNOWN_PARENT ? {} : linkTo(first, parent);
+  return first > 0 && last >= first && Number.isSafeInteger(last + 1) && term > 0
+    ? { first, last, term, ...link }
+    : undefined;
+}
+
+function withChunks(view: DataView, size: number, chunks: readonly Chunk[]): GroupRecord | string {
+  if (chunks.length === 0) return "holds bytes that are not whole entries";
+  const kind = view.getUint32(KIND, true);
+  const type = kind === RecordKind.entries || kind === RecordKind.sealed ? "append" : "copy";
+  const isSealed = kind !== RecordKind.entries && kind !== RecordKind.copied;
+  return { group: view.getUint32(GROUP, true), size, type, chunks, isSealed };
+}
+
+function isSealedKind(kind: number): boolean {
+  return kind === RecordKind.sealed || kind === RecordKind.sealedCopy;
+}
+
+/** Ties an entry to its place, so that the same bytes of another record do not pass. */
+function checksumOf(entry: Uint8Array, seal: number, nth: number): number {
+  return (crc32c(entry) ^ (seal + nth)) >>> 0;
+}
+
+function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,19 +1,33 @@
-/** One group's log in memory: its state, and the locations of its entries in the shared log. */
+/** One group's log in memory: its state, and the terms and locations of its entries in the shared log. */
 
+import { entriesIn } from "../../core/entry.js";
+import { TermRuns } from "../../storage/wal/log-index.js";
 import { LogState } from "../../storage/wal/log-state.js";
+import type { IndexRange, Span } from "../../traits/repair.js";
+import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import { BODY, GROUP_BYTES } from "./format.js";
+import type { Head } from "./head.js";
 import { RecordLocations } from "./record-locations.js";
+
+/** Reads the entries of a run. The chunks are valid until the next call. */
+export type RunReader = (run: Run) => readonly Chunk[];
 
 export class GroupLog {
   readonly state = new LogState();
   readonly locations = new RecordLocations();
+  readonly isExact = true;
+  readonly #terms = new TermRuns();
+  /** The entries that a record stands in for, because they are lost. */
+  #holes: IndexRange[] = [];
+  /** Copies of lost entries from peers, by index, until the group is written again. */
+  #patches: Map<number, Uint8Array> | undefined;
   #liveBytes: number;
 
   constructor(
     readonly group: number,
-    /** Index of the entry with the checkpoint at which the group's records begin. */
+    /** Index of the carrier with the checkpoint at which the group's records begin. */
     readonly origin: number,
-    /** Bytes of log before that entry. */
+    /** Bytes of log before that carrier. */
     readonly position: number,
     /** The checkpoint's note on the owner of this log. */
     readonly note: Uint8Array,
@@ -26,27 +40,112 @@ export class GroupLog {
     return this.#liveBytes;
   }
 
+  get head(): Head {
+    const { compacted, known, last, term, vote } = this.state;
+    const { group, origin } = this;
+    return { group, known, term, vote, isVoteKnown: true, compacted, last, lastTerm: this.#lastTerm, origin };
+  }
+
+  /** The link of the next entry. */
+  get link(): Link {
+    return linkTo(this.state.last + 1, this.#lastTerm);
+  }
+
+  /** Whether the log on disk lacks entries. */
+  get isDamaged(): boolean {
+    return this.#holes.length > 0;
+  }
+
   truncate(from: number): void {
     this.state.truncate(from);
     this.locations.truncate(this.state.last + 1);
-    this.#measure();
+    this.#terms.truncate(this.state.last + 1);
+    this.#shrink();
   }
 
-  /** Entries were written in the record of `carrier`. The caller has checked that they follow the last one. */
-  append(first: number, count: number, carrier: number, bytes: number): void {
-    this.locations.push(first, carrier, bytes);
-    this.state.last = first + count - 1;
-    this.#liveBytes += BODY + bytes;
+  /** Entries were written in a carrier of this size. The caller has checked that they follow the last one. */
+  append(chunks: readonly Chunk[], carrier: number, size: number): void {
+    this.locations.push(this.state.last + 1, carrier, size - BODY);
+    for (const { bytes, first, last, term } of chunks) {
+      this.#terms.push(first, term);
+      if (bytes === undefined) {
+        const adjacent = this.#holes.at(-1)?.last === first - 1 ? this.#holes.pop() : undefined;
+        this.#holes.push({ first: adjacent?.first ?? first, last });
+      }
+      this.state.last = last;
+    }
+    this.#liveBytes += size;
   }
 
   compact(index: number): void {
     this.state.compact(index);
-    if (this.state.lastIndex === 0) this.locations.clear();
-    this.#measure();
+    this.#terms.compact(index);
+    if (this.state.lastIndex === 0) {
+      this.locations.clear();
+      this.#terms.truncate(0);
+    }
+    this.#shrink();
   }
 
-  #measure(): void {
-    const { bytes, records } = this.locations.sizeFrom(this.state.compacted + 1);
+  isHole(index: number): boolean {
+    return this.#holes.some(({ first, last }) => first <= index && index <= last);
+  }
+
+  patch(first: number, entries: Uint8Array): void {
+    this.#patches ??= new Map();
+    let index = first;
+    for (const entry of entriesIn(entries))
+      if (this.isHole(index++)) this.#patches.set(index - 1, Uint8Array.from(entry));
+  }
+
+  patchAt(index: number): Uint8Array | undefined {
+    return this.#patches?.get(index);
+  }
+
+  /** All entries; those that are lost and not patched have spans of their own. */
+  spans(): Span[] {
+    const spans = this.#terms.spans(this.state.compacted, this.state.last);
+    if (!this.isDamaged) return spans;
+    const isLost = (index: number) => this.isHole(index) && this.patchAt(index) === undefined;
+    const parts: Span[] = [];
+    for (const span of spans) {
+      for (let from = span.first, to = from; to <= span.last; to++) {
+        if (to < span.last && isLost(to + 1) === isLost(from)) continue;
+        parts.push({ ...partOf(span, from, to), isLost: isLost(from) });
+        from = to + 1;
+      }
+    }
+    return parts;
+  }
+
+  /** The log from the compaction point on. */
+  *chunks(read: RunReader): Generator<Chunk> {
+    const { compacted, last: end } = this.state;
+    for (const found of this.#terms.spans(compacted, end)) {
+      const span = { ...found, followsSnapshot: found.parent === undefined };
+      for (let first = span.first; first <= span.last; ) {
+        const { bytes, carrier, last } = this.locations.find(first, end);
+        const isHole = this.isHole(first);
+        // Patches are single entries.
+        const part = partOf(span, first, isHole && this.#patches !== undefined ? first : Math.min(last, span.last));
+        if (isHole) yield { ...part, bytes: this.patchAt(first) };
+        else yield* read({ ...part, carrier, size: BODY + bytes });
+        first = part.last + 1;
+      }
+    }
+  }
+
+  get #lastTerm(): number {
+    return this.state.lastIndex === 0 ? 0 : this.#terms.last;
+  }
+
+  #shrink(): void {
+    const { compacted, last: end } = this.state;
+    this.#holes = this.#holes
+      .map(({ first, last }) => ({ first: Math.max(first, compacted + 1), last: Math.min(last, end) }))
+      .filter(({ first, last }) => first <= last);
+    for (const index of this.#patches?.keys() ?? []) if (!this.isHole(index)) this.#patches?.delete(index);
+    const { bytes, records } = this.locations.sizeFrom(compacted + 1);
     this.#liveBytes = GROUP_BYTES + this.note.length + bytes + records * BODY;
   }
 }

@@ -15,7 +15,7 @@ export interface Location {
   readonly last: number;
   /** Index of the entry that contains the record. */
   readonly carrier: number;
-  /** Bytes of its entries. */
+  /** Bytes of its body. */
   readonly bytes: number;
 }
 

@@ -2,67 +2,67 @@
  * The logs of all groups in the underlying log: writes records, reads them back, and frees space. Everything before the
  * oldest checkpoint in use is cut off. A group that prevents that is written again at the end, with its state and the
  * entries it still has. Because this happens only when more than half of the log is garbage, it at most doubles the
- * bytes written.
+ * bytes written. Damaged segments are left behind in the same way.
  */
 
-import { entrySizeAt } from "../../core/entry.js";
 import { LogState } from "../../storage/wal/log-state.js";
-import { type EntryRun, READ_FAILED, type Storage, StorageError } from "../../traits/storage.js";
-import { BODY, CARRIER_TERM, countEntries, RecordEncoder, RecordKind } from "./format.js";
+import type { LogLayout } from "../../storage/wal/wal.js";
+import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } from "../../traits/storage.js";
+import { CarrierReader, ReadFailure } from "./carrier-reader.js";
+import { type Chunk, linkTo, splitEntries } from "./chunk.js";
+import { CARRIER_TERM, type GroupImage, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import type { Location } from "./record-locations.js";
+import type { Head } from "./head.js";
+import type { HeadChanges } from "./head-table.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
-import type { Replay } from "./replay.js";
+import { Remains } from "./remains.js";
+import { Replay } from "./replay.js";
 
-const INITIAL_BYTES = 4096;
 const NO_NOTE = new Uint8Array(0);
 
-/** A buffer for one record, as large as the largest one so far. */
-class RecordBuffer {
-  bytes = new Uint8Array(INITIAL_BYTES);
-  view = new DataView(this.bytes.buffer);
-
-  reserve(size: number): void {
-    if (size <= this.bytes.length) return;
-    this.bytes = new Uint8Array(size);
-    this.view = new DataView(this.bytes.buffer);
-  }
-}
-
-/** Bytes [from, to) of a buffer: `count` entries. */
-interface Run {
-  readonly from: number;
-  readonly to: number;
-  readonly count: number;
+export interface SharedLogOptions {
+  readonly layout?: LogLayout;
+  readonly recovered?: RecoveredRuns;
+  /** Why the underlying log has failed. */
+  readonly failure?: () => Error | undefined;
+  /** Whether damage may have taken whole groups. Then a group without records counts as damaged, not as new. */
+  readonly lacksGroups?: boolean;
+  /** A group was written again without some of its entries. */
+  readonly onLoss?: (group: number) => void;
 }
 
 export class SharedLog {
+  readonly directory: string;
   readonly #storage: Storage;
-  readonly #groups: Map<number, GroupLog>;
+  readonly #options: Omit<SharedLogOptions, "recovered">;
+  readonly #groups: Map<number, GroupLog | Remains>;
   readonly #encoder = new RecordEncoder();
-  readonly #buffer = new RecordBuffer();
-  /** Index of the next entry in the underlying log. */
+  readonly #reader: CarrierReader;
+  /** Index of the next carrier. */
   #next: number;
   /** Bytes of all records since the log was opened, including those that were cut off. */
   #position: number;
   /** Bytes that were cut off. */
   #cut = 0;
   #liveBytes = 0;
-  /**
-   * The records that were read when the log was opened, and the groups that may still need it because they have not
-   * written yet.
-   */
-  #recovered: RecoveredRuns | undefined;
+  /** The carriers below this index must be cut off, however little garbage there is; 0 if none must. */
+  #floor = 0;
+  /** The groups that have not written since the log was opened, and so may still need what was read then. */
   readonly #unread: Set<number>;
+  /** The groups whose heads have changed since they were last taken. */
+  readonly #changed: Set<number>;
   /** Notes that a group's next checkpoint takes up. */
   readonly #notes = new Map<number, Uint8Array>();
 
   /** `storage` is open, its entries have been replayed, and the next one gets index `next`. */
-  constructor(storage: Storage, replay: Replay, next: number, recovered?: RecoveredRuns) {
+  constructor(storage: Storage, replay: Replay, next: number, { recovered, ...options }: SharedLogOptions = {}) {
+    this.directory = replay.directory;
     this.#storage = storage;
+    this.#options = options;
     this.#groups = replay.groups;
-    this.#recovered = recovered;
+    this.#reader = new CarrierReader(storage, options, recovered);
     this.#unread = new Set(replay.groups.keys());
+    this.#changed = new Set(replay.groups.keys());
     this.#position = replay.position;
     this.#next = next;
     for (const { liveBytes } of this.#groups.values()) this.#liveBytes += liveBytes;
@@ -83,8 +83,24 @@ export class SharedLog {
     return this.#liveBytes;
   }
 
+  /** Whether {@link evacuate} has work left. */
+  get isEvacuating(): boolean {
+    return this.#floor > 0;
+  }
+
   state(group: number): LogState {
-    return this.#groups.get(group)?.state ?? new LogState();
+    return this.logOf(group)?.state ?? new LogState();
+  }
+
+  /** Undefined if the group has no records, or only remains. */
+  logOf(group: number): GroupLog | undefined {
+    const log = this.#groups.get(group);
+    return log instanceof GroupLog ? log : undefined;
+  }
+
+  /** Whether the group is known to have lost entries, the end of its log, or its vote. */
+  isDamaged(group: number): boolean {
+    return this.#groups.get(group)?.isDamaged ?? this.#options.lacksGroups === true;
   }
 
   /** The note on the owner of a group's log; empty if there is none. */
@@ -95,6 +111,14 @@ export class SharedLog {
   /** Durable with the first write of a new group. A group that has a log already gets it when that is written again. */
   setNote(group: number, note: Uint8Array): void {
     this.#notes.set(group, note);
+  }
+
+  /** The heads that have changed since the last call, as of the last carrier. */
+  takeChanges(): { readonly carrier: number; readonly heads: HeadChanges } {
+    const heads = new Map<number, Head | undefined>();
+    for (const group of this.#changed) heads.set(group, this.#groups.get(group)?.head);
+    this.#changed.clear();
+    return { carrier: this.#next - 1, heads };
   }
 
   hardState(group: number, term: number, vote: number): void {
@@ -112,11 +136,14 @@ export class SharedLog {
   append(group: number, first: number, entries: Uint8Array): void {
     const violation = this.state(group).checkAppend(first);
     if (violation !== undefined) throw new Error(`append of ${violation}`);
-    const count = countEntries(entries);
-    if (count === 0) throw new Error(`append of ${entries.length} bytes that are not a run of whole entries`);
     const log = this.#log(group);
-    const carrier = this.#write(this.#encoder.entries(group, RecordKind.entries, first, entries));
-    this.#change(log, () => log.append(first, count, carrier, entries.length));
+    const chunks = splitEntries(first, entries, log.link);
+    if (chunks.length === 0) throw new Error(`append of ${entries.length} bytes that are not a run of whole entries`);
+    for (const chunk of chunks) {
+      const record = this.#encoder.entries(group, RecordKind.sealed, chunk);
+      log.append([chunk], this.#write(record), record.length);
+      this.#liveBytes += record.length;
+    }
   }
 
   /** `index` is above the compaction point. */
@@ -133,40 +160,79 @@ export class SharedLog {
     if (log === undefined) return;
     this.#write(this.#encoder.mark(group, RecordKind.removed, 0));
     this.#groups.delete(group);
+    this.#changed.add(group);
     this.#liveBytes -= log.liveBytes;
   }
 
   /** See Storage.read; `index` is in the log. */
   read(group: number, index: number, count: number, into: Uint8Array): number {
-    const log = this.#groups.get(group);
-    if (log === undefined) throw new Error(`read of entry ${index} of group ${group}, which has no log`);
-    const end = Math.min(index + count, log.state.last + 1);
-    let copied = 0;
-    for (let next = index; next < end; ) {
-      const location = log.locations.find(next, log.state.last);
-      if (!this.#load(location, this.#buffer)) return READ_FAILED;
-      const run = walk(this.#buffer, location, next, end, into.length - copied);
-      if (run.count === 0) break;
-      into.set(this.#buffer.bytes.subarray(run.from, run.to), copied);
-      copied += run.to - run.from;
-      next += run.count;
+    try {
+      return this.#read(group, index, count, into);
+    } catch (error) {
+      if (error instanceof ReadFailure) return READ_FAILED;
+      throw error;
     }
-    if (copied === 0) throw new Error(`read of entry ${index}: it does not fit into ${into.length} bytes`);
-    return copied;
+  }
+
+  /** Reads all records of a group, so that {@link isDamaged} is up to date. */
+  verify(group: number): void {
+    const log = this.logOf(group);
+    if (log === undefined || log.isDamaged) return;
+    for (let next = log.state.compacted + 1; next <= log.state.last; ) {
+      const location = log.locations.find(next, log.state.last);
+      next = location.last + 1;
+      if (this.#reader.entries(location, next) !== undefined) continue;
+      this.rewrite(group);
+      return;
+    }
   }
 
   /** All entries of a group, a record at a time. */
   *runs(group: number): Generator<EntryRun> {
-    const log = this.#groups.get(group);
-    if (log === undefined) return;
-    const buffer = new RecordBuffer();
-    for (let next = log.state.compacted + 1; next <= log.state.last; ) {
-      const location = log.locations.find(next, log.state.last);
-      if (!this.#load(location, buffer)) throw new StorageError(`the entries of group ${group} cannot be read back.`);
-      const { count, from, to } = walk(buffer, location, next);
-      yield { first: next, bytes: buffer.bytes.subarray(from, to) };
-      next += count;
+    const { compacted, last } = this.state(group);
+    for (let next = compacted + 1; next <= last; ) {
+      const run = this.#entriesAt(group, next);
+      if (run === undefined) throw new DamageError(`entry ${next} of group ${group} is damaged`, this.directory);
+      yield { first: next, bytes: run.bytes.slice() };
+      next += run.count;
     }
+  }
+
+  /** Everything that is left of a group. Each chunk is valid until the next read. */
+  image(group: number): GroupImage {
+    const absent = this.#options.lacksGroups === true ? new Remains(group) : new GroupLog(group, 0, 0, NO_NOTE);
+    const log = this.#groups.get(group) ?? absent;
+    const chunks = log.chunks((run) => this.#reader.chunks(run));
+    return { head: log.head, note: this.note(group), isExact: log.isExact, chunks };
+  }
+
+  /**
+   * Writes everything that is left of a group again, with its patches.
+   * @throws {ReadFailure}
+   */
+  rewrite(group: number): void {
+    this.#writeImage(this.image(group));
+    if (this.logOf(group)?.isDamaged === true) this.#options.onLoss?.(group);
+  }
+
+  /** Gives a group another log. @param entries runs without a gap, from the compaction point on */
+  replace(base: Pick<Head, "compacted" | "group" | "term" | "vote">, entries: readonly Uint8Array[]): void {
+    const chunks: Chunk[] = [];
+    for (const run of entries) {
+      const { last = base.compacted, term = 0 } = chunks.at(-1) ?? {};
+      for (const chunk of splitEntries(last + 1, run, linkTo(last + 1, term))) chunks.push(chunk);
+    }
+    const { last = base.compacted, term: lastTerm = 0 } = chunks.at(-1) ?? {};
+    const head = { ...base, known: true, isVoteKnown: true, last, lastTerm, origin: this.#next };
+    this.#writeImage({ head, note: this.note(base.group), isExact: true, chunks });
+  }
+
+  /** Has {@link clean} move all groups out of the present segments, which are then removed. */
+  evacuate(): void {
+    this.#floor = this.#next;
+    this.#options.layout?.endSegment();
+    // Without a write, there would be no new segment.
+    this.#writeCarrierTerm();
   }
 
   /**
@@ -176,64 +242,77 @@ export class SharedLog {
    */
   clean(min: number, step: number): boolean {
     const garbage = this.bytes - this.#liveBytes;
-    if (garbage <= Math.max(min, this.#liveBytes)) return false;
-    const end = this.#next;
+    const end = garbage > Math.max(min, this.#liveBytes) ? this.#next : this.#floor;
+    if (end === 0) return false;
     let budget = step;
-    // Starts with the group whose records begin first. A group that is written again moves to the end.
-    for (const log of this.#groups.values()) {
-      if (budget <= 0 || log.origin >= end) break;
-      budget -= log.liveBytes;
-      if (!this.#checkpoint(log)) return true;
+    try {
+      // Starts with the group whose records begin first. A group that is written again moves to the end.
+      for (const log of this.#groups.values()) {
+        if (budget <= 0 || log.origin >= end) break;
+        budget -= log.liveBytes;
+        this.rewrite(log.group);
+      }
+    } catch (error) {
+      if (error instanceof ReadFailure) return true;
+      throw error;
     }
-    const [oldest] = this.#groups.values();
-    this.#storage.compact((oldest?.origin ?? this.#next) - 1);
-    this.#cut = oldest?.position ?? this.#position;
+    const [{ origin = this.#next, position = this.#position } = {}] = this.#groups.values();
+    this.#storage.compact(origin - 1);
+    this.#cut = position;
+    if (origin >= this.#floor) this.#floor = 0;
     return true;
+  }
+
+  #read(group: number, index: number, count: number, into: Uint8Array): number {
+    const end = Math.min(index + count, this.state(group).last + 1);
+    let copied = 0;
+    for (let next = index; next < end; ) {
+      const run = this.#entriesAt(group, next, end, into.length - copied);
+      if (run === undefined) return copied > 0 ? copied : READ_LATER;
+      if (run.count === 0) break;
+      into.set(run.bytes, copied);
+      copied += run.bytes.length;
+      next += run.count;
+    }
+    if (copied === 0) throw new Error(`read of entry ${index}: it does not fit into ${into.length} bytes`);
+    return copied;
+  }
+
+  /** See CarrierReader.entries. Undefined if the entry at `index` is lost. */
+  #entriesAt(group: number, index: number, end?: number, limit = Number.POSITIVE_INFINITY) {
+    for (let log = this.logOf(group); log !== undefined; log = this.logOf(group)) {
+      if (log.isHole(index)) {
+        const bytes = log.patchAt(index);
+        return bytes && { bytes, count: Number(bytes.length <= limit) };
+      }
+      const run = this.#reader.entries(log.locations.find(index, log.state.last), index, end, limit);
+      if (run !== undefined) return run;
+      // This saves the record's intact entries, and makes holes of the others.
+      this.rewrite(group);
+    }
+    throw new Error(`read of entry ${index} of group ${group}, which has no log`);
   }
 
   /** The log of a group that is about to write; created if there is none. */
   #log(group: number): GroupLog {
-    if (this.#unread.delete(group) && this.#unread.size === 0) this.#recovered = undefined;
-    const present = this.#groups.get(group);
-    if (present !== undefined) return present;
-    const log = new GroupLog(group, this.#next, this.#position, this.#takeNote(group));
-    this.#write(this.#encoder.checkpoint(group, log.state, log.note));
-    this.#groups.set(group, log);
-    this.#liveBytes += log.liveBytes;
+    if (this.#unread.delete(group) && this.#unread.size === 0) this.#reader.recovered = undefined;
+    if (!this.#groups.has(group)) this.rewrite(group);
+    const log = this.logOf(group);
+    if (log === undefined) throw new Error(`write to group ${group}, which must be repaired first`);
+    this.#changed.add(group);
     return log;
   }
 
-  /**
-   * Writes everything that is left of a group again.
-   * @returns whether it could be read
-   */
-  #checkpoint(log: GroupLog): boolean {
-    const { group, locations, state } = log;
-    const copy = new GroupLog(group, this.#next, this.#position, this.#takeNote(group));
-    this.#write(this.#encoder.checkpoint(group, state, copy.note));
-    if (state.known) copy.state.setHardState(state.term, state.vote);
-    copy.state.compacted = state.compacted;
-    copy.state.last = state.compacted;
-    while (copy.state.last < state.last) {
-      const first = copy.state.last + 1;
-      const location = locations.find(first, state.last);
-      if (!this.#load(location, this.#buffer)) return false;
-      const { count, from, to } = walk(this.#buffer, location, first);
-      const entries = this.#buffer.bytes.subarray(from, to);
-      const carrier = this.#write(this.#encoder.entries(group, RecordKind.copied, first, entries));
-      copy.append(first, count, carrier, entries.length);
-    }
+  #writeImage(image: GroupImage): void {
+    const { group } = image.head;
+    const replay = new Replay(this.directory, this.#position);
+    for (const bytes of this.#encoder.image(image)) replay.apply({ first: this.#write(bytes), bytes });
+    const log = replay.groups.get(group) as GroupLog | Remains;
+    this.#liveBytes += log.liveBytes - (this.#groups.get(group)?.liveBytes ?? 0);
     this.#groups.delete(group);
-    this.#groups.set(group, copy);
-    this.#liveBytes += copy.liveBytes - log.liveBytes;
-    return true;
-  }
-
-  /** The note for the checkpoint that is about to be written. */
-  #takeNote(group: number): Uint8Array {
-    const note = this.note(group);
+    this.#groups.set(group, log);
+    this.#changed.add(group);
     this.#notes.delete(group);
-    return note;
   }
 
   #change(log: GroupLog, change: () => void): void {
@@ -242,42 +321,20 @@ export class SharedLog {
     this.#liveBytes += log.liveBytes - before;
   }
 
-  /** @returns the index of the entry that contains the record */
+  /** @returns the index of the carrier */
   #write(record: Uint8Array): number {
     const carrier = this.#next;
     // No entry may come before a hard state.
-    if (carrier === 1 && this.#storage.written === 0) this.#storage.writeHardState({ term: CARRIER_TERM, vote: 0 });
+    if (carrier === 1 && this.#storage.written === 0) this.#writeCarrierTerm();
+    // With a checksum of its own, damage to it leaves the other groups' records intact.
+    this.#options.layout?.endRecord();
     this.#storage.append(carrier, record);
     this.#next = carrier + 1;
     this.#position += record.length;
     return carrier;
   }
 
-  /** @returns whether the record could be read; if not, the storage has reported why */
-  #load({ bytes, carrier }: Location, buffer: RecordBuffer): boolean {
-    buffer.reserve(BODY + bytes);
-    if (this.#recovered?.copy(carrier, buffer.bytes) === true) return true;
-    return this.#storage.read(carrier, 1, buffer.bytes) > 0;
+  #writeCarrierTerm(): void {
+    this.#storage.writeHardState({ term: CARRIER_TERM, vote: this.#options.lacksGroups === true ? LACKS_GROUPS : 0 });
   }
-}
-
-/** Finds the entries of a record from `next` on, before `end`, as many as fit `limit` bytes. */
-function walk(
-  { view }: RecordBuffer,
-  location: Location,
-  next: number,
-  end = Number.POSITIVE_INFINITY,
-  limit = Number.POSITIVE_INFINITY,
-): Run {
-  let from = BODY;
-  for (let skipped = location.first; skipped < next; skipped++) from += entrySizeAt(view, from);
-  let to = from;
-  let count = 0;
-  while (next + count <= location.last && next + count < end) {
-    const after = to + entrySizeAt(view, to);
-    if (after - from > limit) break;
-    to = after;
-    count++;
-  }
-  return { from, to, count };
 }

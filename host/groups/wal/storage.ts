@@ -1,12 +1,13 @@
 /** One group's storage: its part of the shared log. */
 
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
-import { READ_COMPACTED, READ_FAILED, StorageError } from "../../traits/storage.js";
+import { READ_COMPACTED, READ_FAILED, READ_LATER } from "../../traits/storage.js";
 import { encodeNote } from "./format.js";
+import { GroupRepair, groupDamage, type RepairOwner } from "./group-repair.js";
 import type { SharedLog } from "./shared-log.js";
 
 /** The part of the shared log that a group's storage uses. */
-export interface GroupOwner {
+export interface GroupOwner extends RepairOwner {
   /** The log while it is open. */
   readonly log: SharedLog | undefined;
   /** Set once a write or sync has failed. */
@@ -14,16 +15,17 @@ export interface GroupOwner {
   /** Sequence number of the newest write to the log. */
   readonly sequence: number;
   /** The storage has written something that is not durable yet. */
-  wrote(storage: GroupStorage): void;
+  wrote(storage: GroupStorage, isVote?: boolean): void;
   /** Asks for everything written to become durable. */
   sync(): void;
 }
 
 export class GroupStorage implements Storage {
   readonly owner: OwnerNote = {
-    read: () => new TextDecoder().decode(this.#log().note(this.#group)).trimEnd() || undefined,
-    write: async (text) => this.#log().setNote(this.#group, encodeNote(text)),
+    read: () => new TextDecoder().decode(this.#owner.expectWritable().note(this.#group)).trimEnd() || undefined,
+    write: async (text) => this.#owner.expectWritable().setNote(this.#group, encodeNote(text)),
   };
+  readonly repair: GroupRepair;
   readonly #owner: GroupOwner;
   readonly #group: number;
   #events: StorageEvents | undefined;
@@ -31,6 +33,8 @@ export class GroupStorage implements Storage {
   #durable = 0;
   /** For each write that is not durable yet, its sequence number in the shared log. */
   #waiting: number[] = [];
+  /** The same for hard states that have no second copy yet. */
+  #votes: number[] = [];
   /** Set while the storage closes. */
   #closed: (() => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -38,6 +42,7 @@ export class GroupStorage implements Storage {
   constructor(owner: GroupOwner, group: number) {
     this.#owner = owner;
     this.#group = group;
+    this.repair = new GroupRepair(owner, group, () => (this.isOpen ? owner.log : undefined));
   }
 
   get isOpen(): boolean {
@@ -54,9 +59,9 @@ export class GroupStorage implements Storage {
 
   async open(events: StorageEvents): Promise<Recovered> {
     if (this.#events !== undefined) throw new Error(`the storage of group ${this.#group} is already open`);
-    const { failure, log } = this.#owner;
-    if (log === undefined) throw new Error("the log of the groups is not open");
-    if (failure !== undefined) throw new StorageError(`the log of the groups has failed: ${failure.message}`);
+    const log = this.#owner.expectWritable();
+    log.verify(this.#group);
+    if (log.isDamaged(this.#group)) throw groupDamage(log, this.#group);
     this.#events = events;
     this.#written = 0;
     this.#durable = 0;
@@ -67,7 +72,8 @@ export class GroupStorage implements Storage {
 
   writeHardState({ term, vote }: HardState): void {
     this.#log().hardState(this.#group, term, vote);
-    this.#wrote();
+    this.#votes.push(this.#owner.sequence);
+    this.#wrote(true);
   }
 
   truncate(from: number): void {
@@ -93,7 +99,8 @@ export class GroupStorage implements Storage {
     const { compacted, last } = log.state(this.#group);
     if (index <= compacted) return READ_COMPACTED;
     if (index > last) throw new Error(`read of entry ${index}, after last index ${last}`);
-    return log.read(this.#group, index, count, into);
+    const length = log.read(this.#group, index, count, into);
+    return length === READ_LATER && this.#events?.damaged === undefined ? READ_FAILED : length;
   }
 
   sync(): void {
@@ -110,10 +117,12 @@ export class GroupStorage implements Storage {
   }
 
   /**
-   * All writes to the shared log up to this one are durable.
+   * All writes to the shared log up to `durable` are durable. A vote counts only when it has a second copy, as those up to `mirrored` do.
    * @returns whether all writes of this storage are
    */
-  acknowledge(sequence: number): boolean {
+  acknowledge(durable: number, mirrored: number): boolean {
+    while ((this.#votes[0] ?? Number.POSITIVE_INFINITY) <= mirrored) this.#votes.shift();
+    const sequence = Math.min(durable, (this.#votes[0] ?? Number.POSITIVE_INFINITY) - 1);
     const reached = this.#waiting.findIndex((each) => each > sequence);
     const count = reached < 0 ? this.#waiting.length : reached;
     if (count > 0) {
@@ -124,6 +133,14 @@ export class GroupStorage implements Storage {
     if (this.#waiting.length > 0) return false;
     this.#closed?.();
     return true;
+  }
+
+  /** Damage has taken some of the group's entries. */
+  lose(log: SharedLog): void {
+    const events = this.#closing === undefined ? this.#events : undefined;
+    const error = groupDamage(log, this.#group);
+    if (events?.damaged === undefined) events?.failed(error);
+    else events.damaged(error);
   }
 
   /** A write or sync failed. */
@@ -141,6 +158,8 @@ export class GroupStorage implements Storage {
       await settled;
     }
     this.#waiting = [];
+    this.#votes = [];
+    this.repair.scrubSnapshots = undefined;
     this.#events = undefined;
     this.#closed = undefined;
   }
@@ -153,9 +172,9 @@ export class GroupStorage implements Storage {
     return log;
   }
 
-  #wrote(): void {
+  #wrote(isVote = false): void {
     this.#written++;
     this.#waiting.push(this.#owner.sequence);
-    this.#owner.wrote(this);
+    this.#owner.wrote(this, isVote);
   }
 }

@@ -1,21 +1,26 @@
 /**
  * One write-ahead log for many groups: one sync makes durable what all of them wrote since the last. It is stored in a
- * log of the single-node kind (host/storage/wal/), and shares its handling of torn tails, damage, failed syncs and
- * locks.
+ * log of the single-node kind (host/storage/wal/), and shares its handling of torn tails, failed syncs and locks.
  *
  * This is safe because a crash leaves a prefix of all writes, and so a prefix of each group's writes. And a group's old
- * space is freed only when its new copy is durable (shared-log.ts).
+ * space is freed only when its new copy is durable (shared-log.ts). Damaged files are replaced without any peer, at the start
+ * (rebuild.ts) or while the host runs. The nodes of the groups that have lost something then repair that (group-repair.ts).
  *
  * Memory: that of the underlying log; 12 bytes for each record of entries since its group's newest checkpoint; two
  * buffers of the size of the largest record; and, after opening, up to 64 MiB of the log until every group in it has
  * written again.
  */
 
+import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import type { FolderLock } from "../../storage/fs/file-system.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { withoutHint } from "../../storage/wal/errors.js";
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
 import { withGroupHint } from "./errors.js";
-import { RecoveredRuns } from "./recovered-runs.js";
-import { Replay } from "./replay.js";
+import { HeadMirror } from "./head-mirror.js";
+import { HeadTable } from "./head-table.js";
+import { openLog } from "./open.js";
 import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
 
@@ -23,6 +28,12 @@ import { type GroupOwner, GroupStorage } from "./storage.js";
 export const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;
 /** Bytes of groups that are written again before the next sync, so that cleaning does not delay the groups for long. */
 const CLEANING_STEP_BYTES = 1024 * 1024;
+/** Bytes that are verified at a time. */
+const SCRUB_BYTES = 256 * 1024;
+/** The files of the heads may grow by this part of a segment before they are replaced. */
+const SLACK_PER_SEGMENT = 16;
+/** A notice names at most so many damaged regions or groups. */
+const MAX_NAMED = 10;
 
 export interface GroupWalOptions extends WalOptions {
   /** With less garbage than this in the log, in bytes, it is left alone. Default: one segment. */
@@ -38,34 +49,62 @@ export interface GroupWalStats extends WalStats {
   readonly liveBytes: number;
 }
 
+/** Damage in the files of the shared log, or its repair. */
+export interface GroupWalNotice {
+  readonly kind: "damage-found" | "repaired";
+  readonly message: string;
+}
+
+/** The parts that exist only while the log is open. */
+interface Parts {
+  readonly log: SharedLog;
+  readonly lock: FolderLock;
+  readonly table: HeadTable;
+  readonly mirror: HeadMirror;
+  readonly onNotice: (notice: GroupWalNotice) => void;
+}
+
 /**
  * The write-ahead log that the groups of a host share.
  * @example
  * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
  */
 export class GroupWal implements GroupOwner {
-  readonly #directory: string;
-  readonly #wal: WalStorage;
+  /** @internal */
+  readonly fileSystem: CheckedFileSystem;
+  readonly #options: WalOptions & { readonly segmentBytes: number };
   readonly #garbageBytes: number;
   readonly #schedule: (task: () => void) => void;
   readonly #storages = new Map<number, GroupStorage>();
   /** Storages with writes that are not durable yet. */
   readonly #waiting = new Set<GroupStorage>();
-  #log: SharedLog | undefined;
+  /** Checks that run after each sync, until they return true. */
+  readonly #watchers = new Set<() => boolean>();
+  #wal: WalStorage;
+  #parts: Parts | undefined;
   #failure: Error | undefined;
   #syncIsDue = false;
+  /** Whether the table of heads must be synced after the next sync of the log. */
+  #isUrgent = false;
+  #isClosing = false;
+  /** The replacement of damaged files that is in progress. */
+  #healing: Promise<void> | undefined;
+  /** The background reads in flight. */
+  #scrubbing: Promise<unknown> | undefined;
 
   constructor(options: GroupWalOptions) {
     const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES, ...rest } = options;
-    this.#directory = options.folder;
     // Each group has a note of its own.
-    this.#wal = new WalStorage({ ...rest, segmentBytes, notesOwner: false });
+    this.#options = { ...rest, segmentBytes, notesOwner: false };
+    this.#wal = new WalStorage(this.#options);
+    const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
+    this.fileSystem = new CheckedFileSystem(inner, undefined, "start the node again");
     this.#garbageBytes = garbageBytes ?? segmentBytes;
     this.#schedule = schedule ?? setImmediate;
   }
 
   get log(): SharedLog | undefined {
-    return this.#log;
+    return this.#parts?.log;
   }
 
   get failure(): Error | undefined {
@@ -78,40 +117,37 @@ export class GroupWal implements GroupOwner {
 
   /** The groups that the log knows. */
   get groups(): readonly number[] {
-    return this.#log?.groups ?? [];
+    return this.log?.groups ?? [];
   }
 
   get stats(): GroupWalStats {
-    const { bytes: logBytes = 0, liveBytes = 0 } = this.#log ?? {};
+    const { bytes: logBytes = 0, liveBytes = 0 } = this.log ?? {};
     return { ...this.#wal.stats, logBytes, liveBytes };
   }
 
+  /** Whether damaged files are being replaced. */
+  get isDamaged(): boolean {
+    return this.#healing !== undefined;
+  }
+
   /**
-   * Recovers what all groups wrote.
-   * @throws StorageError like WalStorage.open, or if this is the log of a single node
+   * Recovers what all groups wrote, and replaces damaged files.
+   * @throws {StorageError} if the disk fails, the directory is in use, or this is the log of a single node
    */
-  async open(): Promise<void> {
-    if (this.#log !== undefined) throw new Error("the log of the groups is already open");
+  async open(onNotice: (notice: GroupWalNotice) => void = () => undefined): Promise<void> {
+    if (this.#parts !== undefined) throw new Error("the log of the groups is already open");
+    const { folder: directory, lock: held } = this.#options;
+    await this.fileSystem.makeFolder(directory);
+    const lock = held ?? (await this.fileSystem.lockWhenFree(directory));
+    this.#wal = new WalStorage({ ...this.#options, lock });
     this.#failure = undefined;
-    const events: StorageEvents = {
-      durable: (sequence) => this.#durable(sequence),
-      failed: (error) => this.#failed(withGroupHint(error)),
-    };
-    const recovered = await this.#wal.open(events).catch((error: unknown) => {
-      throw withGroupHint(error);
-    });
+    this.#isClosing = false;
     try {
-      const replay = new Replay(this.#directory);
-      const runs = new RecoveredRuns();
-      for (const run of recovered.entries) {
-        replay.apply(run);
-        runs.keep(run);
-      }
-      replay.finish();
-      const next = Math.max(recovered.lastIndex, recovered.compacted) + 1;
-      this.#log = new SharedLog(this.#wal, replay, next, runs);
+      await this.#start(lock, onNotice);
     } catch (error) {
+      this.#parts = undefined;
       await this.#wal.close();
+      if (lock !== held) lock.release();
       throw withGroupHint(error);
     }
   }
@@ -131,28 +167,40 @@ export class GroupWal implements GroupOwner {
     if (this.#storages.get(group)?.isOpen === true) throw new Error(`the storage of group ${group} is still open`);
     this.#storages.delete(group);
     log.remove(group);
+    this.#isUrgent = true;
     this.sync();
   }
 
   /** @throws {StorageError} if the log has failed */
   expectWritable(): SharedLog {
-    if (this.#log === undefined) throw new Error("the log of the groups is not open");
-    if (this.#failure === undefined) return this.#log;
-    throw new StorageError(`the log of the groups has failed: ${this.#failure.message}`);
+    if (this.#parts === undefined) throw new Error("the log of the groups is not open");
+    if (this.#failure === undefined) return this.#parts.log;
+    throw new StorageError(`the log of the groups has failed: ${this.#failure.message}`, undefined, undefined, {
+      cause: this.#failure,
+    });
   }
 
   /** Closes the storages of all groups, then the log. */
   async close(): Promise<void> {
-    if (this.#log === undefined) return;
+    const parts = this.#parts;
+    if (parts === undefined || this.#isClosing) return;
+    this.#isClosing = true;
+    this.#notifyWatchers();
     await Promise.all([...this.#storages.values()].map((storage) => storage.close()));
-    this.#log = undefined;
+    await Promise.allSettled([this.#scrubbing, this.#healing]);
+    // A failure has been reported.
+    await this.flush().catch(() => undefined);
+    this.#parts = undefined;
+    await parts.mirror.close();
     // All records are durable. Their loss must not pass for a torn write.
     this.#wal.repair.committed(Number.POSITIVE_INFINITY);
     await this.#wal.close();
+    if (parts.lock !== this.#options.lock) parts.lock.release();
   }
 
-  wrote(storage: GroupStorage): void {
+  wrote(storage: GroupStorage, isVote = false): void {
     this.#waiting.add(storage);
+    this.#isUrgent ||= isVote;
   }
 
   sync(): void {
@@ -160,21 +208,190 @@ export class GroupWal implements GroupOwner {
     this.#syncIsDue = true;
     this.#schedule(() => {
       this.#syncIsDue = false;
-      if (this.#log !== undefined && this.#failure === undefined) this.#wal.sync();
+      if (this.#parts === undefined || this.#failure !== undefined) return;
+      const { log, mirror } = this.#parts;
+      mirror.capture({ ...log.takeChanges(), sequence: this.#wal.written, isUrgent: this.#isUrgent });
+      this.#isUrgent = false;
+      this.#wal.sync();
+      // An earlier sync may have taken these writes along.
+      mirror.advance(this.#wal.durable);
     });
   }
 
-  #durable(sequence: number): void {
-    for (const storage of [...this.#waiting]) {
-      if (storage.acknowledge(sequence)) this.#waiting.delete(storage);
-    }
-    if (this.#failure !== undefined || this.#log === undefined) return;
-    if (this.#log.clean(this.#garbageBytes, CLEANING_STEP_BYTES)) this.sync();
+  /** @internal */
+  async flush(): Promise<void> {
+    const { written } = this.#wal;
+    this.#isUrgent = true;
+    this.sync();
+    await this.#until(() => (this.#parts?.mirror.mirrored ?? written) >= written);
+    this.expectWritable();
   }
 
-  #failed(error: Error): void {
+  /**
+   * Notes on the disk where the log ends, so that the loss of its last sector is known to have taken nothing more.
+   * @internal
+   */
+  checkpoint(): void {
+    if (!this.#isUsable) return;
+    this.#wal.repair.committed(Number.POSITIVE_INFINITY);
+    this.#parts?.table.save({ sync: true }).catch((error: unknown) => this.#failed(error));
+  }
+
+  /**
+   * Verifies the next chunk of the files, and has damaged ones replaced. Never rejects.
+   * @returns whether a pass is complete
+   * @internal
+   */
+  scrub(): Promise<boolean> {
+    const scrubbed = this.#scrub().catch((error: unknown) => {
+      // Listing the directory has failed, for example. The next pass tries again.
+      if (!(error instanceof StorageError)) this.#failed(error);
+      return true;
+    });
+    this.#scrubbing = scrubbed;
+    return scrubbed;
+  }
+
+  /**
+   * Verifies the next chunk of a group's snapshots. Never rejects.
+   * @returns whether a pass is complete
+   * @internal
+   */
+  async scrubSnapshots(group: number): Promise<boolean> {
+    return (await this.#storages.get(group)?.repair.scrubSnapshots?.()) ?? true;
+  }
+
+  get #isUsable(): boolean {
+    return this.#parts !== undefined && this.#failure === undefined && !this.#isClosing;
+  }
+
+  async #start(lock: FolderLock, onNotice: Parts["onNotice"]): Promise<void> {
+    const fs = this.fileSystem;
+    const wal = this.#wal;
+    const directory = this.#options.folder;
+    const events: StorageEvents = {
+      durable: (sequence) => this.#durable(sequence),
+      failed: (error) => this.#failed(error),
+      damaged: (error) => this.#heal(withoutHint(error), () => this.#replaceSegments()),
+    };
+    const { damage, lacksGroups, next, recovered, replay } = await openLog({ wal, events, fs, directory });
+    const onLoss = (group: number) => this.#storages.get(group)?.lose(log);
+    const log: SharedLog = new SharedLog(wal, replay, next, {
+      layout: wal.layout,
+      recovered,
+      lacksGroups,
+      onLoss,
+      failure: () => this.#failure,
+    });
+    const table = new HeadTable(fs, directory, lock, this.#options.segmentBytes / SLACK_PER_SEGMENT);
+    // Votes that a crash has kept from the table count from now on.
+    const { carrier, heads } = log.takeChanges();
+    table.update(carrier, heads);
+    await table.save({ sync: true });
+    const mirror = new HeadMirror({
+      table,
+      lull: fs.lull,
+      onMirrored: () => this.#acknowledge(),
+      onFailure: (error) => this.#failed(error),
+    });
+    this.#parts = { log, lock, table, mirror, onNotice };
+    if (damage.length > 0) {
+      onNotice({ kind: "damage-found", message: nameSome(damage, "; ") });
+      this.#reportRepair();
+    }
+    if (!replay.hasUnsealed) return;
+    log.evacuate();
+    this.sync();
+  }
+
+  async #scrub(): Promise<boolean> {
+    const table = this.#parts?.table;
+    if (!this.#isUsable || this.isDamaged || table === undefined) return true;
+    if (!(await this.#wal.repair.scrub(SCRUB_BYTES))) return false;
+    const damage = this.isDamaged ? undefined : await table.verify();
+    if (damage !== undefined) this.#heal(damage, () => table.save({ sync: true }));
+    return true;
+  }
+
+  /** One repair runs at a time. Damage that it does not remove is found again by the next pass. */
+  #heal(damage: string, repair: () => Promise<void>): void {
+    if (!this.#isUsable || this.isDamaged) return;
+    this.#healing = Promise.resolve()
+      .then(repair)
+      .then(() => {
+        this.#healing = undefined;
+        if (this.#isUsable) this.#reportRepair();
+      })
+      .catch((error: unknown) => {
+        this.#healing = undefined;
+        this.#failed(error);
+      });
+    this.#parts?.onNotice({ kind: "damage-found", message: `${damage}. The host goes on, and repairs it` });
+  }
+
+  async #replaceSegments(): Promise<void> {
+    // The pass marks the records of a missing file as damaged. A read of one would fail the log.
+    await this.#scrubbing;
+    while (this.#isUsable && !(await this.#wal.repair.scrub(SCRUB_BYTES))) await this.fileSystem.pause();
+    if (!this.#isUsable) return;
+    const log = this.expectWritable();
+    log.evacuate();
+    this.sync();
+    await this.#until(() => !log.isEvacuating || this.#isClosing);
+    await this.flush();
+  }
+
+  #reportRepair(): void {
+    const { log, onNotice } = this.#parts as Parts;
+    const damaged = log.groups.filter((group) => log.isDamaged(group));
+    const rest =
+      damaged.length === 0 ? "No group needs its peers" : `Groups that need a repair: ${nameSome(damaged, ", ")}`;
+    onNotice({ kind: "repaired", message: `the damaged files in ${log.directory} were replaced. ${rest}` });
+  }
+
+  /** Resolves when the condition holds after a sync, or the log has failed. */
+  #until(condition: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const watcher = () => {
+        const isOver = this.#failure !== undefined || condition();
+        if (isOver) resolve();
+        return isOver;
+      };
+      if (!watcher()) this.#watchers.add(watcher);
+    });
+  }
+
+  #notifyWatchers(): void {
+    for (const watcher of this.#watchers) if (watcher()) this.#watchers.delete(watcher);
+  }
+
+  #durable(sequence: number): void {
+    if (this.#failure !== undefined) return;
+    this.#parts?.mirror.advance(sequence);
+    this.#acknowledge();
+    if (this.#isUsable && this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
+  }
+
+  #acknowledge(): void {
+    const mirrored = this.#parts?.mirror.mirrored ?? 0;
+    for (const storage of [...this.#waiting]) {
+      if (this.#failure === undefined && storage.acknowledge(this.#wal.durable, mirrored))
+        this.#waiting.delete(storage);
+    }
+    this.#notifyWatchers();
+  }
+
+  #failed(cause: unknown): void {
+    if (this.#failure !== undefined) return;
+    const error = withGroupHint(cause instanceof Error ? cause : new Error(String(cause)));
     this.#failure = error;
     this.#waiting.clear();
     for (const storage of this.#storages.values()) storage.fail(error);
+    this.#notifyWatchers();
   }
+}
+
+function nameSome(items: readonly (string | number)[], separator: string): string {
+  const more = items.length > MAX_NAMED ? `${separator}and ${items.length - MAX_NAMED} more` : "";
+  return items.slice(0, MAX_NAMED).join(separator) + more;
 }

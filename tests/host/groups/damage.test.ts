@@ -1,66 +1,435 @@
-/** The shared log is not repaired: it refuses damage, and says what to do. */
+/** The shared log by itself, with damage: it keeps everything that is intact, and knows what each group has lost. */
 
-import { expect, test } from "vitest";
-import { GroupWal } from "../../../host/groups/wal/wal.js";
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { entriesIn } from "../../../host/core/entry.js";
+import { UNBOUNDED } from "../../../host/groups/wal/head.js";
+import { GroupWal, type GroupWalNotice } from "../../../host/groups/wal/wal.js";
 import { StoppedNode } from "../../../host/node/stopped-node.js";
-import { READ_FAILED } from "../../../host/traits/storage.js";
-import { entry, Reports } from "../../../sim/conformance/log-model.js";
-import { FaultyDisk } from "../storage/faulty-disk.js";
+import { WalStorage } from "../../../host/storage/wal/wal.js";
+import type { LogRepair } from "../../../host/traits/repair.js";
+import { DamageError, READ_LATER, type Storage } from "../../../host/traits/storage.js";
+import { concat, Reports } from "../../../sim/conformance/log-model.js";
+import { Clock } from "../../support/clocks.js";
+import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
+import { flipBit } from "./group-hosts.js";
 
 const DIRECTORY = "/groups";
 const SEGMENT = `${DIRECTORY}/wal-0000000001.log`;
-const REFUSAL = /wal-0000000001\.log is damaged at byte \d+: .*\. A host of groups is not repaired .* new id/;
+const TABLES = [`${DIRECTORY}/heads`, `${DIRECTORY}/heads.copy`];
+const SECTOR = 512;
+const GROUPS = [1, 2, 3];
+const clock = new Clock(0);
 
-function createWal(disk: FaultyDisk): GroupWal {
-  return new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask });
+/** An entry whose payload names it. */
+function entryOf(group: number, index: number, term: number): Uint8Array {
+  const bytes = Buffer.alloc(40, 0);
+  bytes.writeUInt32LE(term, 0);
+  bytes.writeUInt32LE(24, 8);
+  bytes.fill(".", 16).write(`${group}/${index}/${term}`, 16);
+  return bytes;
 }
 
-/** An open log in which one group has three entries. */
-async function written() {
-  const disk = new FaultyDisk(512);
-  const wal = createWal(disk);
-  await wal.open();
-  const reports = new Reports();
-  const storage = wal.storage(1);
-  await storage.open(reports);
-  storage.writeHardState({ term: 1, vote: 1 });
-  for (const index of [1, 2, 3]) {
-    storage.append(index, entry(1, 400, index));
-    storage.sync();
-    await reports.settled(storage);
+function namesOf(runs: Iterable<Uint8Array>): string[] {
+  const entries = Array.from(runs, (run) =>
+    Array.from(entriesIn(run), (entry) => Buffer.from(entry).toString("latin1", 16)),
+  );
+  return entries.flat().map((name) => name.replace(/[.\0]+$/, ""));
+}
+
+async function openWal(disk: FaultyDisk, notices: GroupWalNotice[] = []): Promise<GroupWal> {
+  const wal = new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask });
+  await wal.open((notice) => notices.push(notice));
+  return wal;
+}
+
+/** A group that has an open storage. */
+class Writer extends Reports {
+  readonly damage: DamageError[] = [];
+
+  private constructor(
+    readonly group: number,
+    readonly storage: Storage,
+  ) {
+    super();
   }
-  return { disk, wal, storage, reports, bytes: () => disk.names.get(SEGMENT)?.cached.bytes ?? new Uint8Array() };
+
+  static async open(wal: GroupWal, group: number): Promise<Writer> {
+    const writer = new Writer(group, wal.storage(group));
+    await writer.storage.open(writer);
+    return writer;
+  }
+
+  damaged(error: DamageError): void {
+    this.damage.push(error);
+  }
+
+  async vote(term: number, vote: number): Promise<void> {
+    this.storage.writeHardState({ term, vote });
+    await this.sync();
+  }
+
+  async append(term: number, ...indexes: number[]): Promise<void> {
+    this.storage.append(indexes[0] ?? 0, concat(indexes.map((index) => entryOf(this.group, index, term))));
+    await this.sync();
+  }
+
+  async sync(): Promise<void> {
+    this.storage.sync();
+    await this.settled(this.storage);
+  }
 }
 
-test.each([
-  ["a changed byte", (bytes: Uint8Array) => bytes.fill(0xa5, 400, 401)],
-  ["zeros in its last sector", (bytes: Uint8Array) => bytes.fill(0, 1536)],
-])("a closed log with %s is refused, and left as it is", async (_, damage) => {
-  const { bytes, disk, wal } = await written();
-  await wal.close();
-  damage(bytes());
-  const before = disk.contents();
-  const error = await createWal(disk).open().catch(String);
-  expect(error).toMatch(REFUSAL);
-  expect(error).not.toMatch(/metalraft recover|restore|backup/);
-  expect(disk.contents()).toEqual(before);
+/** An open log in which each group has voted twice, and has had entries truncated and compacted. */
+async function written(notices?: GroupWalNotice[]) {
+  const disk = new FaultyDisk(SECTOR);
+  const wal = await openWal(disk, notices);
+  const writers = await Promise.all(GROUPS.map((group) => Writer.open(wal, group)));
+  for (const writer of writers) {
+    await writer.vote(1, 1);
+    await writer.append(1, 1, 2);
+    await writer.append(1, 3, 4, 5);
+  }
+  for (const writer of writers) {
+    await writer.vote(2, writer.group);
+    writer.storage.truncate(5);
+    writer.storage.compact(2);
+    await writer.append(2, 5, 6);
+  }
+  await clock.sleep(0);
+  return { disk, wal, writers: writers as [Writer, Writer, Writer] };
+}
+
+const logOf = (group: number) => [`${group}/3/1`, `${group}/4/1`, `${group}/5/2`, `${group}/6/2`];
+
+/** What a group's node would find. The vote is undefined if it is unknown. */
+async function find(wal: GroupWal, group: number) {
+  const storage = wal.storage(group);
+  try {
+    const { compacted, entries, hardState, lastIndex } = await storage.open(new Reports());
+    const names = namesOf(Array.from(entries, ({ bytes }) => bytes));
+    await storage.close();
+    return { isDamaged: false, hardState, last: Math.max(compacted, lastIndex), entries: names };
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+  }
+  const survey = await (await (storage.repair as LogRepair).salvage()).survey(0);
+  const { head, isVoteKnown, spans, term, vote } = survey;
+  const each = spans.flatMap((span) =>
+    Array.from({ length: span.last + 1 - span.first }, (_, i) => survey.read(span, span.first + i).subarray(0, 40)),
+  );
+  return {
+    isDamaged: true,
+    hardState: isVoteKnown ? { term, vote } : undefined,
+    last: head.index,
+    entries: namesOf(each),
+  };
+}
+
+function whole(group: number) {
+  return { isDamaged: false, hardState: { term: 2, vote: group }, last: 6, entries: logOf(group) };
+}
+
+function without(group: number, ...lost: string[]) {
+  return { ...whole(group), isDamaged: true, entries: logOf(group).filter((name) => !lost.includes(name)) };
+}
+
+/** A copy of a disk with changed files. */
+function changed(disk: FaultyDisk, change: (files: Map<string, Uint8Array>, segment: Buffer) => void): FaultyDisk {
+  const files = disk.contents();
+  const segment = files.get(SEGMENT) as Uint8Array;
+  change(files, Buffer.from(segment.buffer, segment.byteOffset, segment.length));
+  return FaultyDisk.of(files, SECTOR);
+}
+
+/** Fills the record with this entry with garbage, headers and all. */
+function destroy(segment: Buffer, name: string): void {
+  const at = segment.indexOf(name);
+  segment.fill(0xa5, at - 100, at);
+}
+
+describe("at a start", () => {
+  test("a flipped bit costs at most the entries of its record, and no vote", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    let hits = 0;
+    for (let at = 0; at < (disk.contents().get(SEGMENT)?.length ?? 0); at += 13) {
+      const opened = await openWal(
+        changed(disk, (_, segment) => segment.writeUInt8(segment.readUInt8(at) ^ (1 << (at % 8)), at)),
+      );
+      const found = await Promise.all(GROUPS.map((group) => find(opened, group)));
+      expect(found.map(({ hardState, last }) => ({ hardState, last }))).toEqual(
+        GROUPS.map(whole).map(({ hardState, last }) => ({ hardState, last })),
+      );
+      const lost = GROUPS.map((group, i) => logOf(group).filter((name) => !found[i]?.entries.includes(name)));
+      expect(
+        found.map(({ isDamaged }) => isDamaged),
+        `byte ${at}`,
+      ).toEqual(lost.map(({ length }) => length > 0));
+      expect(lost.flat().length).toBeLessThanOrEqual(2);
+      hits += lost.flat().length;
+    }
+    expect(hits).toBeGreaterThan(30);
+  });
+
+  test.each([0, 0xa5])("a sector filled with %i costs no vote, and no entry outside it", async (filler) => {
+    const { disk, wal } = await written();
+    await wal.close();
+    for (const [name, bytes] of disk.contents()) {
+      for (let at = 0; at < bytes.length; at += SECTOR) {
+        const opened = await openWal(changed(disk, (files) => files.get(name)?.fill(filler, at, at + SECTOR)));
+        const near =
+          name === SEGMENT ? Buffer.from(bytes).toString("latin1", Math.max(0, at - 240), at + SECTOR + 240) : "";
+        for (const group of GROUPS) {
+          const { entries, hardState, isDamaged, last } = await find(opened, group);
+          expect({ hardState, last }, `${name} at ${at}`).toEqual({ hardState: { term: 2, vote: group }, last: 6 });
+          expect(entries).toEqual(expect.arrayContaining(logOf(group).filter((entry) => !near.includes(entry))));
+          if (!isDamaged) expect(entries).toEqual(logOf(group));
+        }
+      }
+    }
+  });
+
+  test("damage in compacted entries needs no repair, and is told", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const notices: GroupWalNotice[] = [];
+    const opened = await openWal(
+      changed(disk, (_, segment) => destroy(segment, "2/1/1")),
+      notices,
+    );
+    for (const group of GROUPS) expect(await find(opened, group)).toEqual(whole(group));
+    expect(notices).toEqual([
+      { kind: "damage-found", message: expect.stringMatching(/wal-0000000001\.log is damaged at byte \d+/) },
+      { kind: "repaired", message: expect.stringContaining("No group needs its peers") },
+    ]);
+  });
+
+  test("a truncated entry does not come back in place of a lost one", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const opened = await openWal(
+      changed(disk, (_, segment) => segment.fill(0xa5, segment.indexOf("2/5/2") - 260, segment.indexOf("2/5/2"))),
+    );
+    expect(await find(opened, 2)).toMatchObject({ isDamaged: true, last: 6, entries: ["2/3/1", "2/4/1", "2/5/1"] });
+  });
+
+  test("the entries of a removed group do not stand in for those of its successor", async () => {
+    const { disk, wal, writers } = await written();
+    await writers[0].storage.close();
+    const from = disk.contents().get(SEGMENT)?.length;
+    wal.remove(1);
+    const successor = await Writer.open(wal, 1);
+    await successor.vote(1, 1);
+    await successor.append(1, 1, 2);
+    const to = disk.contents().get(SEGMENT)?.length;
+    await writers[1].append(2, 7);
+    await wal.close();
+    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0xa5, from, to)));
+    expect(await find(opened, 1)).toEqual({ isDamaged: true, hardState: { term: 1, vote: 1 }, last: 2, entries: [] });
+  });
+
+  test("zeros in place of an acknowledged last write are damage, even right after a kill", async () => {
+    const { disk } = await written();
+    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0, segment.indexOf("3/5/2") - 120)));
+    // Nothing says where the log ended.
+    expect(await find(opened, 3)).toMatchObject({ isDamaged: true, hardState: { term: 2, vote: 3 }, last: UNBOUNDED });
+  });
+
+  test("flipped bits in the last writes concern only their groups, even if the table of heads lacks them", async () => {
+    const { disk, writers } = await written();
+    const older = disk.contents();
+    await writers[0].append(2, 7, 8);
+    await writers[1].append(2, 7);
+    flipBit(disk, "1/7/2");
+    flipBit(disk, "2/7/2");
+    const opened = await openWal(
+      changed(disk, (files) => {
+        for (const name of TABLES) files.set(name, older.get(name) as Uint8Array);
+      }),
+    );
+    expect(await find(opened, 1)).toEqual({ ...without(1), last: 8, entries: [...logOf(1), "1/8/2"] });
+    expect(await find(opened, 2)).toEqual({ ...without(2), last: 7 });
+    expect(await find(opened, 3)).toEqual(whole(3));
+  });
+
+  test("the two tables of heads mend each other", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const opened = await openWal(
+      changed(disk, (files, segment) => {
+        for (const [i, name] of TABLES.entries()) files.get(name)?.fill(0xa5, 70 + 64 * i, 72 + 64 * i);
+        destroy(segment, "3/5/2");
+      }),
+    );
+    expect([await find(opened, 1), await find(opened, 2)]).toEqual([whole(1), whole(2)]);
+  });
+
+  test("without a table, a gap hides the votes and ends of all groups, and perhaps whole groups", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const damaged = changed(disk, (files, segment) => {
+      for (const name of TABLES) files.delete(name);
+      destroy(segment, "2/5/2");
+    });
+    await (await openWal(damaged)).close();
+    // The log is intact by now, and still knows.
+    const opened = await openWal(damaged);
+    expect(await find(opened, 1)).toEqual({ ...without(1), hardState: undefined, last: UNBOUNDED });
+    expect(await find(opened, 3)).toEqual(whole(3));
+    expect(await find(opened, 4)).toEqual({ isDamaged: true, hardState: undefined, last: UNBOUNDED, entries: [] });
+  });
+
+  test("power may fail at any call of a rebuild", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    flipBit(disk, "2/4/1");
+    for (let calls = 0, isDone = false; !isDone; calls++) {
+      const copy = changed(disk, () => undefined);
+      copy.hold();
+      void openWal(copy).then(
+        () => {
+          isDone = true;
+        },
+        () => undefined,
+      );
+      for (let i = 0; i <= calls; i++) {
+        await new Promise((resolve) => setImmediate(resolve));
+        copy.releaseOne();
+      }
+      copy.crash(drawFrom(calls));
+      const opened = await openWal(copy);
+      expect([await find(opened, 1), await find(opened, 2)], `${calls} calls`).toEqual([whole(1), without(2, "2/4/1")]);
+    }
+  });
+
+  test("a damaged log of a single node is refused, and left as it is", async () => {
+    const disk = new FaultyDisk(SECTOR);
+    const single = new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() });
+    await single.open(new Reports());
+    single.writeHardState({ term: 1, vote: 1 });
+    single.append(1, entryOf(1, 1, 1));
+    single.repair.committed(1);
+    await single.close();
+    flipBit(disk, "1/1/1");
+    const before = disk.contents();
+    await expect(openWal(disk)).rejects.toThrow("not the log of a group host");
+    expect(disk.contents()).toEqual(before);
+  });
+
+  test.each([false, true])("the recovery of a single node refuses the directory; damaged: %s", async (isDamaged) => {
+    const { disk, wal } = await written();
+    await wal.close();
+    if (isDamaged) flipBit(disk, "2/4/1");
+    const before = disk.contents();
+    const stopped = new StoppedNode({ id: 1, folder: DIRECTORY, fileSystem: disk.mount(), acceptsLoss: true });
+    await expect(stopped.write([{ id: 1 }])).rejects.toThrow(/the shared log of a host of groups.*GroupHost\.recover/);
+    stopped.release();
+    expect(disk.contents()).toEqual(before);
+  });
 });
 
-test("damage in an open log stops the groups with the same hint", async () => {
-  const { bytes, reports, storage, wal } = await written();
-  bytes().fill(0xa5, 400, 401);
-  expect(storage.read(1, 1, new Uint8Array(1024))).toBe(READ_FAILED);
-  expect(reports.failures[0]?.message).toMatch(REFUSAL);
-  await wal.close();
+describe("while the log is open", () => {
+  test("a vote is durable only with its second copy, and other groups do not wait for that", async () => {
+    const { disk, writers } = await written();
+    const [voter, other] = writers;
+    disk.hold();
+    voter.storage.writeHardState({ term: 3, vote: 2 });
+    let isAppended = false;
+    void other.append(2, 7).then(() => {
+      isAppended = true;
+    });
+    await clock.until(() => isAppended || void disk.releaseOne());
+    expect(voter.storage.durable).toBeLessThan(voter.storage.written);
+    await clock.until(() => voter.storage.durable === voter.storage.written || void disk.releaseOne());
+    disk.crash(drawFrom(1));
+    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0xa5, segment.indexOf("3/6/2"))));
+    expect((await find(opened, 1)).hardState).toEqual({ term: 3, vote: 2 });
+  });
+
+  test("a read that meets damage loses one entry, which a copy replaces", async () => {
+    const notices: GroupWalNotice[] = [];
+    const { disk, wal, writers } = await written(notices);
+    const { damage, storage } = writers[1];
+    const repair = storage.repair as LogRepair;
+    flipBit(disk, "2/4/1");
+    const into = new Uint8Array(1024);
+    expect(namesOf([into.subarray(0, storage.read(3, 4, into))])).toEqual(["2/3/1"]);
+    expect(storage.read(4, 1, into)).toBe(READ_LATER);
+    expect(damage).not.toEqual([]);
+    expect(repair.spans().filter(({ isLost }) => isLost)).toMatchObject([{ first: 4, last: 4, term: 1 }]);
+    await clock.until(() => notices.at(-1)?.kind === "repaired" && !disk.names.has(SEGMENT));
+    // The loss is durable, and the damaged file is gone.
+    expect(await find(await openWal(FaultyDisk.of(disk.contents(), SECTOR)), 2)).toEqual(without(2, "2/4/1"));
+    repair.patch(4, entryOf(2, 4, 1));
+    await repair.rewrite();
+    await wal.close();
+    const opened = await openWal(disk, notices);
+    for (const group of GROUPS) expect(await find(opened, group)).toEqual(whole(group));
+    expect(notices.map(({ kind }) => kind)).toEqual(["damage-found", "repaired"]);
+  });
+
+  test.each([
+    ["a segment's header", SEGMENT],
+    ["a table of heads", TABLES[1] as string],
+    ["the checkpoint", `${DIRECTORY}/checkpoint`],
+  ])("scrubbing finds rot in %s, and no group notices", async (_, name) => {
+    const notices: GroupWalNotice[] = [];
+    const { disk, wal, writers } = await written(notices);
+    disk.names.get(name)?.scatter({ at: 0, before: Uint8Array.of(), bytes: Uint8Array.of(0xa5, 0xa5) });
+    while (!(await wal.scrub()));
+    await clock.until(() => notices.length === 2);
+    expect(notices).toMatchObject([
+      { kind: "damage-found", message: expect.stringContaining(name) },
+      { kind: "repaired" },
+    ]);
+    expect(writers.flatMap(({ damage, failures }) => [...damage, ...failures])).toEqual([]);
+    await wal.close();
+    const opened = await openWal(disk, notices);
+    for (const group of GROUPS) expect(await find(opened, group)).toEqual(whole(group));
+    expect(notices).toHaveLength(2);
+  });
+
+  test("a segment that vanishes costs its entries, and the log goes on", async () => {
+    const { disk, wal, writers } = await written();
+    disk.volume.changeName({ remove: SEGMENT });
+    while (!(await wal.scrub()));
+    await clock.until(() => !wal.isDamaged);
+    await writers[0].append(2, 7);
+    await wal.close();
+    expect(await find(await openWal(disk), 1)).toEqual({ ...without(1), last: 7, entries: ["1/7/2"] });
+  });
 });
 
-test.each([false, true])("the recovery of a single node refuses the directory; damaged: %s", async (isDamaged) => {
-  const { bytes, disk, wal } = await written();
-  await wal.close();
-  if (isDamaged) bytes().fill(0xa5, 400, 401);
-  const before = disk.contents();
-  const stopped = new StoppedNode({ id: 1, folder: DIRECTORY, fileSystem: disk.mount(), acceptsLoss: true });
-  await expect(stopped.write([{ id: 1 }])).rejects.toThrow("the shared log of a host of groups");
-  stopped.release();
-  expect(disk.contents()).toEqual(before);
+describe("a log of format 1", () => {
+  const segment = () => Uint8Array.from(readFileSync(new URL("format-1.log", import.meta.url)));
+  const commandsOf = (group: number) => ["", ...[1, 2, 3, 4].map((command) => `group ${group} command ${command}`)];
+
+  test("opens whole, and is rewritten, so that rot costs single entries", async () => {
+    const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
+    const notices: GroupWalNotice[] = [];
+    const wal = await openWal(disk, notices);
+    expect(wal.groups).toEqual([1, 2]);
+    const intact = (group: number) => ({
+      isDamaged: false,
+      hardState: { term: 1, vote: 1 },
+      last: 5,
+      entries: commandsOf(group),
+    });
+    expect([await find(wal, 1), await find(wal, 2)]).toEqual([intact(1), intact(2)]);
+    await clock.until(() => !disk.names.has(SEGMENT));
+    await wal.close();
+    expect(notices).toEqual([]);
+    flipBit(disk, "group 2 command 3");
+    const opened = await openWal(disk);
+    expect(await find(opened, 1)).toEqual(intact(1));
+    expect(await find(opened, 2)).toEqual({ ...intact(2), isDamaged: true, entries: commandsOf(2).toSpliced(3, 1) });
+  });
+
+  test("with damage keeps its intact records, and trusts no vote from before the gap", async () => {
+    const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
+    flipBit(disk, "group 2 command 1");
+    const found = await find(await openWal(disk), 1);
+    expect(found).toEqual({ isDamaged: true, hardState: undefined, last: 5, entries: commandsOf(1).toSpliced(1, 2) });
+  });
 });

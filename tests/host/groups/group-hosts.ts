@@ -1,25 +1,31 @@
 /** Hosts of many groups in the test's process, with simulated disks and a network in memory. */
 
+import { GroupTimers } from "../../../host/groups/timers.js";
 import {
+  DiskSnapshotStore,
   type EntryPosition,
   GroupHost,
+  type GroupNotice,
+  type GroupOptions,
   GroupWal,
   type ManualTimers,
   MemoryNetwork,
-  MemorySnapshotStore,
   MemoryTransport,
   NotLeaderError,
   type RaftNode,
   type SnapshotThresholds,
   type TransportEvents,
 } from "../../../host/index.js";
+import { EVENT_LOOP, type Runtime } from "../../../host/node/runtime.js";
 import { TickClock } from "../../support/clocks.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
 import { QUICK, Recorder, text } from "../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const HOSTS = [1, 2, 3];
-const MEMBERS = HOSTS.map((id) => ({ id, address: `memory:${id}` }));
+/** The number of the timers for a host's alarms is so much above its id. */
+const ALARMS = 100;
+export const MEMBERS = HOSTS.map((id) => ({ id, address: `memory:${id}` }));
 
 /** A transport whose connections a test can break. */
 class BreakableTransport extends MemoryTransport {
@@ -43,15 +49,19 @@ export interface HostPart {
 
 export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   readonly network = new MemoryNetwork();
-  readonly #disks = new Map(HOSTS.map((id) => [id, new FaultyDisk()]));
-  readonly #snapshots = new Map<string, MemorySnapshotStore>();
+  readonly #disks: ReadonlyMap<number, FaultyDisk>;
+  readonly notices: (GroupNotice & { readonly id: number })[] = [];
+  /** Whether the groups have snapshot stores, and compare their states. */
+  hasSnapshots = true;
+  comparesStates = false;
   readonly #groups: readonly number[];
   readonly #thresholds: SnapshotThresholds;
 
-  constructor(groups: number, thresholds: SnapshotThresholds = {}) {
+  constructor(groups: number, thresholds: SnapshotThresholds = {}, sectorBytes?: number) {
     super(HOSTS.length, new TickClock());
     this.#groups = Array.from({ length: groups }, (_, i) => i + 1);
     this.#thresholds = thresholds;
+    this.#disks = new Map(HOSTS.map((id) => [id, new FaultyDisk(sectorBytes)]));
   }
 
   async startAll(): Promise<void> {
@@ -72,6 +82,8 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
       tick: 1,
       random: random(id),
       capacity: QUICK,
+      runtime: runtimeOn(this.clock.timers(ALARMS + id)),
+      onNotice: (notice) => this.notices.push({ ...notice, id }),
       onFailure: (_group, error) => this.failures.push(error),
     });
     const part = { id, host, wal, transport, clock, machines: new Map<number, Recorder>() };
@@ -81,13 +93,23 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     return part;
   }
 
-  async add({ host, id, machines }: HostPart, group: number): Promise<RaftNode<EntryPosition>> {
+  async add(
+    { host, machines, wal }: HostPart,
+    group: number,
+    options: Partial<GroupOptions<EntryPosition>> = {},
+  ): Promise<RaftNode<EntryPosition>> {
     const machine = new Recorder();
     machines.set(group, machine);
-    const key = `${id} ${group}`;
-    const snapshots = this.#snapshots.get(key) ?? new MemorySnapshotStore();
-    this.#snapshots.set(key, snapshots);
-    return host.add(group, { members: MEMBERS, machine, snapshots, snapshot: this.#thresholds });
+    const stored = this.hasSnapshots ? { snapshots: snapshotsOf(wal, group), snapshot: this.#thresholds } : {};
+    const compared = this.comparesStates ? { comparedState: () => machine.applied.map(text) } : {};
+    return host.add(group, { members: MEMBERS, machine, ...stored, ...compared, ...options });
+  }
+
+  /** The messages of the notices of a kind, about a group or about the shared logs. */
+  told(kind: GroupNotice["kind"], group?: number): string[] {
+    return this.notices
+      .filter((notice) => notice.kind === kind && notice.group === group)
+      .map(({ message }) => message);
   }
 
   /** Power fails: the host is gone, and its disk has what was durable and parts of the rest. */
@@ -95,6 +117,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
     const { transport } = this.member(id);
     this.running.delete(id);
     this.clock.release(id);
+    this.clock.release(ALARMS + id);
     await transport.stop();
     this.disk(id).crash(drawFrom(id));
   }
@@ -145,7 +168,38 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
   protected async stopMember({ host }: HostPart, id: number): Promise<void> {
     await host.stop();
     this.clock.release(id);
+    this.clock.release(ALARMS + id);
   }
+}
+
+export function snapshotsOf({ fileSystem }: GroupWal, group: number): DiskSnapshotStore {
+  return new DiskSnapshotStore({ folder: `/snapshots/${group}`, fileSystem });
+}
+
+/** Flips a bit in the last copy of this text in each of the files under a path that has it. */
+export function flipBit(disk: FaultyDisk, content: string, path = "/groups/wal-"): void {
+  const found = [...disk.names].flatMap(([name, inode]) => {
+    const at = name.startsWith(path) ? Buffer.from(inode.durable.bytes).lastIndexOf(content) : -1;
+    return at < 0 ? [] : [{ inode, at }];
+  });
+  if (found.length === 0) throw new Error(`no file has "${content}"`);
+  for (const { at, inode } of found) {
+    const before = inode.durable.bytes.slice(at, at + 1);
+    inode.scatter({ at, before, bytes: before.map((byte) => byte ^ 1) });
+  }
+}
+
+/** A runtime whose alarms follow these timers. */
+function runtimeOn(clock: ManualTimers): Runtime {
+  const timers = new GroupTimers(clock, { tick: 1 });
+  timers.start();
+  const after = (ms: number, task: () => void) => {
+    const alarm = timers.node();
+    alarm.start(task);
+    alarm.arm(0, ms, 0);
+    return () => alarm.stop();
+  };
+  return { ...EVENT_LOOP, after };
 }
 
 function random(seed: number): () => number {

@@ -114,8 +114,7 @@ describe("many groups", () => {
     for (let i = 0; i < 600; i++) await cluster.write(1, 1, command);
     await cluster.allQuiescent();
     for (const id of [1, 2, 3]) {
-      const bytes = [...cluster.disk(id).contents().values()].reduce((sum, file) => sum + file.length, 0);
-      expect(bytes).toBeLessThan(4 * 32 * 1024);
+      expect(cluster.disk(id).volume.bytesOf(/^\/groups\//)).toBeLessThan(4 * 32 * 1024);
     }
   });
 

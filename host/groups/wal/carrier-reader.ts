@@ -1,0 +1,74 @@
+/** Reads the groups' entries back from the carriers of the underlying log, also from damaged ones. */
+
+import { entrySizeAt } from "../../core/entry.js";
+import type { LogLayout } from "../../storage/wal/wal.js";
+import { READ_LATER, type Storage, StorageError } from "../../traits/storage.js";
+import { type Chunk, type Run, selectRun } from "./chunk.js";
+import { BODY, decodeRecord, entriesOffset, rescueRecord } from "./format.js";
+import type { Location } from "./record-locations.js";
+import type { RecoveredRuns } from "./recovered-runs.js";
+
+const INITIAL_BYTES = 8192;
+
+/** The underlying log has failed, and has reported why. */
+export class ReadFailure extends StorageError {}
+
+/** Its results are valid until its next call. Its methods throw a {@link ReadFailure}. */
+export class CarrierReader {
+  /** As large as the largest carrier so far. */
+  #buffer = new Uint8Array(INITIAL_BYTES);
+
+  constructor(
+    private readonly storage: Storage,
+    private readonly options: { readonly layout?: LogLayout; readonly failure?: () => Error | undefined },
+    /** Undefined once it is no longer needed. */
+    public recovered: RecoveredRuns | undefined,
+  ) {}
+
+  /**
+   * The entries of a record from `next` on, before `end`, as many as fit `limit` bytes.
+   * @returns undefined if the record is damaged
+   */
+  entries(
+    location: Location,
+    next: number,
+    end = Number.POSITIVE_INFINITY,
+    limit = Number.POSITIVE_INFINITY,
+  ): { readonly bytes: Uint8Array; readonly count: number } | undefined {
+    const carrier = this.#load(location.carrier, BODY + location.bytes);
+    if (carrier === undefined) return undefined;
+    const view = new DataView(carrier.buffer, carrier.byteOffset, carrier.length);
+    let from = entriesOffset(view);
+    for (let skipped = location.first; skipped < next; skipped++) from += entrySizeAt(view, from);
+    let to = from;
+    let count = 0;
+    while (next + count <= location.last && next + count < end) {
+      const after = to + entrySizeAt(view, to);
+      if (after - from > limit) break;
+      to = after;
+      count++;
+    }
+    return { bytes: carrier.subarray(from, to), count };
+  }
+
+  /** The entries of a run. If its record is damaged, only those are lost that the seal does not vouch for. */
+  chunks(run: Run): Chunk[] {
+    const carrier = this.#load(run.carrier, run.size);
+    const unverified = () => this.options.layout?.readUnverified(run.carrier, run.size) ?? new Uint8Array(0);
+    const record = carrier === undefined ? rescueRecord(unverified()) : decodeRecord(carrier);
+    return selectRun(typeof record === "object" && "chunks" in record ? record.chunks : [], run);
+  }
+
+  /** @returns undefined if the carrier is damaged */
+  #load(carrier: number, size: number): Uint8Array | undefined {
+    const kept = this.recovered?.find(carrier);
+    if (kept !== undefined) return kept;
+    if (size > this.#buffer.length) this.#buffer = new Uint8Array(size);
+    const length = this.storage.read(carrier, 1, this.#buffer);
+    if (length < 0) {
+      const cause = this.options.failure?.();
+      throw new ReadFailure(`the log of the groups has failed: ${cause?.message}`, undefined, undefined, { cause });
+    }
+    return length === READ_LATER ? undefined : this.#buffer.subarray(0, length);
+  }
+}
