@@ -9,6 +9,6 @@ export { type HostRunResult, runHostWorld } from "./run.js";
 export { drawServerSwarm } from "./servers/swarm.js";
 export { type HostSettings, MAX_HOSTS } from "./settings.js";
 export { shrinkHostTrace } from "./shrink.js";
-export { drawHostSwarm, drawNodeSwarm } from "./swarm.js";
+export { drawGroupSwarm, drawHostSwarm, drawNodeSwarm } from "./swarm.js";
 export { formatHostTrace, type HostTrace, parseHostTrace, readHostTrace, writeHostTrace } from "./trace.js";
 export { ENDLESS_TICK, Watchdog } from "./watchdog.js";

@@ -1,6 +1,7 @@
 /** One run of the host world, and its result. */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
+import { GroupWorld } from "./groups/group-world.js";
 import { formatHostFaults, type HostFault } from "./kernel/faults.js";
 import type { Script } from "./kernel/script.js";
 import type { World } from "./kernel/world.js";
@@ -88,7 +89,8 @@ async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
 
 /** A world that has not begun. */
 export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): World {
-  const { servers } = settings;
+  const { groups, servers } = settings;
+  if (groups !== undefined) return new GroupWorld({ ...settings, groups }, core, script);
   if (servers !== undefined) return new ServerWorld({ ...settings, servers }, core, script);
   const application = settings.application ?? {
     createLog: (violate) => new KvAppliedLog(violate),

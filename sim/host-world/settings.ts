@@ -17,6 +17,8 @@ export interface HostSettings extends NodeSettings, KvSettings {
   readonly sabotage: Sabotage;
   /** Makes it a world of whole servers. Otherwise it is a world of nodes. */
   readonly servers?: ServerScenario | undefined;
+  /** Makes it a world of group hosts, with so many groups. */
+  readonly groups?: number | undefined;
   /** The application on the nodes; the key-value store by default. */
   readonly application?: ApplicationFactory | undefined;
 }

@@ -30,13 +30,29 @@ const SESSIONS = [2, 1024, 1024];
 const CLIENTS = [1, 4, 4, 8];
 /** One run of a campaign in this many is a world of servers. */
 const SERVERS = 4;
+/** And one in this many is a world of group hosts. */
+const GROUP_HOSTS = 8;
+const GROUPS = [1, 3, 3, 6];
+const HOSTS_OF_GROUPS = [2, 3, 3, 3, 3, 5];
+/** Multipliers for the rates of rot, which each of those worlds has. */
+const ROT_FACTORS = [1, 3, 10];
 const KEYS = [1, 6, 6, 12];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x2f0b4a91;
 
-/** A world of nodes, or one of servers. */
+/** A world of nodes, of servers, or of group hosts. */
 export function drawHostSwarm(seed: number): Partial<HostSettings> {
+  if (seed % GROUP_HOSTS === GROUP_HOSTS / 2) return drawGroupSwarm(seed);
   return seed % SERVERS === SERVERS - 1 ? drawServerSwarm(seed) : drawNodeSwarm(seed);
+}
+
+export function drawGroupSwarm(seed: number): Partial<HostSettings> {
+  const random = new Random(new Random(seed).next() ^ ~SALT);
+  const pick = (values: readonly number[]) => values[random.below(values.length)] as number;
+  const drawn = drawNodeSwarm(seed);
+  const faults = new Map(drawn.faults).set("scattered-rot", pick(ROT_FACTORS)).set("bit-rot", pick(ROT_FACTORS) / 3);
+  const capacity = { ...HOST_CAPACITY, ...drawn.capacity, leaseDrift: 0 };
+  return { ...drawn, faults, capacity, nodes: pick(HOSTS_OF_GROUPS), groups: pick(GROUPS) };
 }
 
 export function drawNodeSwarm(seed: number): Partial<HostSettings> {

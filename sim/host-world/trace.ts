@@ -30,6 +30,7 @@ const FORMAT = 1;
 const MAX_INJECTIONS = 1_000_000;
 /** Limits for the settings in a file from elsewhere: far beyond real runs, but quick to handle. */
 const MAX_CLIENTS = 1000;
+const MAX_GROUPS = 100;
 const MAX_KEYS = 1000;
 const MAX_DRAWN = 1_000_000_000;
 
@@ -80,6 +81,7 @@ const settingsSchema = v.object({
       lockers: clientCount,
     }),
   ),
+  groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),
   thinking: positive,
   chaos: positive,
   segmentBytes: positive,

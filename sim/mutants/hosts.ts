@@ -1,5 +1,6 @@
 /** All mutants of the hosts. */
 
+import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
@@ -11,6 +12,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...STORAGE_MUTANTS,
   ...NODE_MUTANTS,
   ...REPAIR_MUTANTS,
+  ...GROUP_MUTANTS,
   ...STORE_MUTANTS,
   ...SERVER_MUTANTS,
 ];

@@ -1,0 +1,175 @@
+/**
+ * A world of group hosts: production GroupHosts (host/groups/) with their shared logs, on simulated disks. Some groups are busy, and
+ * some are idle. Data rots on any number of hosts while one copy remains (rot.ts). Nothing that was acknowledged may be lost, and all
+ * groups must come back under the same ids. The members never change.
+ */
+
+import type { CoreModule } from "../../../host/core/module.js";
+import type { RaftNode } from "../../../host/node/raft-node.js";
+import type { EntryPosition } from "../../../host/traits/machine.js";
+import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import type { Script } from "../kernel/script.js";
+import { World, type WorldTotals } from "../kernel/world.js";
+import type { GroupContext, GroupSettings } from "./context.js";
+import { GroupRecord } from "./group-record.js";
+import { SimulatedGroupHost } from "./host.js";
+import { RotBurst } from "./rot.js";
+
+const MICROSECONDS = 1000;
+/** A client proposes up to so many commands at once, of up to so many bytes, and waits so many ms for them. */
+const MAX_COMMANDS = 4;
+const MAX_COMMAND_BYTES = 120;
+const PATIENCE_MS = 1000;
+/** After the faults, all groups must work within so many ms, and all rot must be found within so many more. */
+const RECOVERY_MS = 60_000;
+const SCRUBBING_MS = 120_000;
+
+export class GroupWorld extends World implements GroupContext {
+  readonly hosts: SimulatedGroupHost[] = [];
+  readonly records: GroupRecord[] = [];
+  readonly operator: ChaosOperator = {
+    snapshot: ({ id }) => this.#act("snapshot", this.hosts[id - 1]?.running?.node(this.#drawGroup())?.snapshot()),
+    transfer: () => this.#act("transfer", this.#leader(this.#drawGroup())?.transfer()),
+    replaceAny: () => undefined,
+    meetDisaster: async () => undefined,
+  };
+  #burst: { readonly at: number; readonly rot: RotBurst } | undefined;
+  #operations = 0;
+
+  constructor(
+    readonly settings: GroupSettings,
+    readonly module: CoreModule,
+    script?: Script,
+  ) {
+    super(settings, script);
+    for (let group = 0; group < settings.groups; group++) {
+      this.records.push(new GroupRecord(group, (rule, detail) => this.violate(rule, detail)));
+    }
+    for (let id = 1; id <= settings.nodes; id++) this.hosts.push(new SimulatedGroupHost(this, id));
+  }
+
+  begin(): void {
+    for (const host of this.hosts) host.boot();
+    for (let client = 0; client < this.settings.clients; client++) this.spawn(this.#runClient());
+    this.chaos.begin();
+  }
+
+  async finish(): Promise<number | undefined> {
+    this.calm();
+    for (const host of this.hosts) host.spare();
+    const begun = this.queue.now;
+    const wait = (ms: number, problem: () => string | undefined) =>
+      this.stepUntil(problem, this.queue.now + ms * MICROSECONDS, (found) => `${found}, ${ms} ms after the faults`);
+    const unwritten = new Set(this.records);
+    for (const record of this.records) this.spawn(this.#insist(record).then(() => unwritten.delete(record)));
+    const unavailable = () => [...unwritten].map(({ group }) => `group ${group} takes no write`)[0];
+    if (!(await wait(RECOVERY_MS, () => unavailable() ?? this.#findLag()))) return undefined;
+    const recovery = (this.queue.now - begun) / MICROSECONDS / this.settings.capacity.electionTimeout;
+    for (const { answered, group } of this.records) {
+      const applied = new Set(this.hosts[0]?.applied(group));
+      const lost = answered.find((index) => !applied.has(index));
+      if (lost !== undefined) this.violate("durability", `group ${group} has lost the acknowledged command ${lost}`);
+    }
+    const unhealed = () =>
+      this.hosts.find(({ running, volume }) => volume.hasScatteredRot || running?.health.isDamaged !== false);
+    const describe = (host?: SimulatedGroupHost) =>
+      host && `host ${host.id} is still damaged: ${host.volume.damaged().join(", ")}`;
+    return (await wait(SCRUBBING_MS, () => describe(unhealed()))) ? Math.ceil(recovery) : undefined;
+  }
+
+  totals(): WorldTotals {
+    const sum = (of: (record: GroupRecord) => number) => this.records.reduce((total, record) => total + of(record), 0);
+    const commits = sum(({ applications }) => applications.last);
+    return { commits, operations: this.#operations, answered: sum(({ answered }) => answered.length) };
+  }
+
+  leaderId(): number | undefined {
+    return this.#leader(0)?.status.id;
+  }
+
+  mayDamage(target: ChaosTarget): boolean {
+    this.#clearSuspicion();
+    if (!this.faults.on || this.#burst !== undefined) return false;
+    return 2 * this.hosts.filter((host) => host.isSuspect || host === target).length < this.hosts.length;
+  }
+
+  override scatterRot({ id }: ChaosTarget): string | undefined {
+    const { hosts, queue, random } = this;
+    this.#clearSuspicion();
+    if (this.#burst === undefined && hosts.every(({ isSuspect, running }) => !isSuspect && running !== undefined)) {
+      this.#burst = { at: queue.now, rot: new RotBurst(this, hosts) };
+      // Some hosts meet the damage at a start, the others while they run.
+      const ended = random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
+      for (const host of ended) queue.at(queue.now, EventLabel.CHAOS, host.id, () => host.end("kill"));
+    }
+    const what = this.#burst?.at === queue.now ? this.#burst.rot.hit(hosts[id - 1] as SimulatedGroupHost) : undefined;
+    const damaged = hosts.filter(({ volume }) => volume.hasScatteredRot);
+    if (what !== undefined && damaged.length === hosts.length) this.probe("rot on all hosts of groups");
+    return what;
+  }
+
+  protected check(): void {
+    for (const host of this.hosts) host.look();
+  }
+
+  #clearSuspicion(): void {
+    if (this.#burst?.at === this.queue.now) return;
+    for (const host of this.hosts) {
+      if (host.isSuspect && !host.volume.isDamaged && host.running?.health.isDamaged === false) host.isSuspect = false;
+    }
+    if (this.hosts.every(({ isSuspect }) => !isSuspect)) this.#burst = undefined;
+  }
+
+  #act(fault: "snapshot" | "transfer", action: Promise<unknown> | undefined): void {
+    if (action !== undefined) this.faults.count(fault);
+    action?.catch(() => undefined);
+  }
+
+  /** The last group is drawn least often. */
+  #drawGroup(): number {
+    return this.random.below(1 + this.random.below(this.records.length));
+  }
+
+  /** Of several, the one with the latest term. */
+  #leader(group: number): RaftNode<EntryPosition> | undefined {
+    const nodes = this.hosts.flatMap(({ running }) => running?.node(group) ?? []);
+    return nodes.filter(({ isLeader }) => isLeader).sort((a, b) => b.term - a.term)[0];
+  }
+
+  #findLag(): string | undefined {
+    for (const { applications, group } of this.records) {
+      const behind = this.hosts.find(
+        (host) => host.running === undefined || host.applied(group).at(-1) !== applications.last,
+      );
+      if (behind !== undefined) return `host ${behind.id} is behind in group ${group}`;
+    }
+    return undefined;
+  }
+
+  async #runClient(): Promise<void> {
+    while (this.isServing) {
+      const record = this.records[this.#drawGroup()] as GroupRecord;
+      await Promise.all(Array.from({ length: 1 + this.random.below(MAX_COMMANDS) }, () => this.#write(record)));
+      await this.sleep(1 + this.random.below(this.settings.thinking));
+    }
+  }
+
+  async #insist(record: GroupRecord): Promise<void> {
+    while (this.isRunning && !(await this.#write(record))) await this.sleep(this.settings.capacity.heartbeat);
+  }
+
+  /** @returns whether the command was acknowledged */
+  async #write(record: GroupRecord): Promise<boolean> {
+    const nodes = this.hosts.map(({ running }) => running?.node(record.group));
+    // A request wakes a quiescent follower whose leader is gone.
+    const node = this.#leader(record.group) ?? nodes[this.random.below(nodes.length)];
+    if (node === undefined) return false;
+    const command = new TextEncoder().encode(`${++this.#operations}`.padEnd(this.random.below(MAX_COMMAND_BYTES), "."));
+    const outcome = await this.within(PATIENCE_MS, () => node.propose(command));
+    // A process that has ended may still finish its last event.
+    if (outcome.kind !== "ok" || !this.hosts.some(({ running }) => running?.node(record.group) === node)) return false;
+    record.responded(outcome.value, command, node.term);
+    return true;
+  }
+}

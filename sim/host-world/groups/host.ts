@@ -1,0 +1,245 @@
+/**
+ * A machine in a world of group hosts: its disk, and the processes that run a production GroupHost on it, one after the other. A process
+ * may fail because of an injected disk error, but for no other reason.
+ */
+
+import { Header } from "../../../host/core/abi.js";
+import { GroupHost, type GroupNotice } from "../../../host/groups/host.js";
+import { GroupWal } from "../../../host/groups/wal/wal.js";
+import type { RaftNode } from "../../../host/node/raft-node.js";
+import { DiskSnapshotStore } from "../../../host/storage/snapshot/disk.js";
+import type { EntryPosition } from "../../../host/traits/machine.js";
+import { DamageError } from "../../../host/traits/storage.js";
+import { isPacket } from "../../../host/transport/requests/format.js";
+import { DIRECTORY } from "../disk/directory.js";
+import { describeError, isSimulated } from "../disk/errors.js";
+import { Mount } from "../disk/mount.js";
+import { Volume } from "../disk/volume.js";
+import type { ChaosTarget, Ending } from "../kernel/chaos.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import { Incarnation } from "../kernel/incarnation.js";
+import { addressOf, SimTransport } from "../kernel/network.js";
+import { CheckedMachine } from "../nodes/checked-machine.js";
+import { type GroupContext, type HostOnDisk, snapshotDirectory } from "./context.js";
+import { type GroupRecord, IndexMachine } from "./group-record.js";
+import { rotAnywhere } from "./rot.js";
+
+/** Longest time until a process is started again, in microseconds. */
+const RESTART_TIME = 1_500_000;
+
+interface Process {
+  readonly incarnation: Incarnation;
+  readonly host: GroupHost<EntryPosition>;
+  readonly machines: IndexMachine[];
+  /** The groups whose nodes take part. */
+  readonly started: Set<number>;
+  isUp: boolean;
+}
+
+class GroupVolume extends Volume {
+  override rot(): boolean {
+    return rotAnywhere(this);
+  }
+}
+
+/** Shows each group's record the messages of its node. */
+class RecordingTransport extends SimTransport {
+  constructor(
+    private readonly world: GroupContext,
+    private readonly process: Incarnation,
+  ) {
+    super(world.network, process, () => undefined);
+  }
+
+  override send(to: number, bytes: Uint8Array): void {
+    const group = new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.group, true);
+    if (this.process.alive && !isPacket(bytes)) this.world.records[group]?.sent(this.process.id, to, bytes);
+    super.send(to, bytes);
+  }
+}
+
+export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
+  readonly state = "member";
+  readonly volume: Volume;
+  /** Whether its disk was damaged since it was last known to be whole. */
+  isSuspect = false;
+  #process: Process | undefined;
+  #ending: Ending = "power";
+  #outage = 0;
+
+  constructor(
+    private readonly world: GroupContext,
+    readonly id: number,
+  ) {
+    const { faults, queue } = world;
+    // No sync lies and no write strays: they lose data without a trace, and nobody replaces a host here.
+    this.volume = new GroupVolume({ node: id, queue, random: world.fork(), faults, mayDamage: () => false });
+  }
+
+  get running(): GroupHost<EntryPosition> | undefined {
+    return this.#process?.isUp === true && this.#process.incarnation.alive ? this.#process.host : undefined;
+  }
+
+  /** Chaos and diagrams see the node of group 0. */
+  get up(): { readonly node: RaftNode<EntryPosition> } | undefined {
+    const node = this.running?.node(0);
+    return node && { node };
+  }
+
+  /** The indexes of the commands that a group's machine has applied. */
+  applied(group: number): readonly number[] {
+    return this.#process?.machines[group]?.indexes ?? [];
+  }
+
+  boot(): void {
+    if (this.#process?.incarnation.alive === true) return;
+    this.#process = this.#start();
+  }
+
+  end(ending: Ending, calls = 0, outage = 0): void {
+    const incarnation = this.#process?.incarnation;
+    if (incarnation?.alive !== true) {
+      if (ending === "power") this.volume.powerLoss(outage);
+      return;
+    }
+    this.#ending = ending;
+    this.#outage = outage;
+    if (calls === 0) this.#end();
+    else incarnation.endAfter(calls);
+  }
+
+  stop(): void {
+    const process = this.#process;
+    if (process === undefined || this.running === undefined) return;
+    process.isUp = false;
+    process.host.stop().then(
+      () => {
+        if (!process.incarnation.alive) return;
+        const { openFiles, owner } = this.volume;
+        if (openFiles > 0 || owner !== undefined) {
+          this.world.violate("leaks", `host ${this.id} was stopped and holds ${openFiles} files or the lock`);
+        }
+        this.end("kill");
+      },
+      (error: unknown) => this.#failed(process.incarnation, error),
+    );
+  }
+
+  pause(until: number): void {
+    if (this.#process !== undefined) this.#process.incarnation.pausedUntil = until;
+  }
+
+  /** Faults stop: planned ends of the process are cancelled. */
+  spare(): void {
+    this.#process?.incarnation.endAfter(Number.POSITIVE_INFINITY);
+    this.volume.room = Number.POSITIVE_INFINITY;
+  }
+
+  /** Checks the nodes that have begun to take part. */
+  look(): void {
+    const process = this.#process;
+    this.isSuspect ||= this.volume.isDamaged;
+    if (process?.incarnation.alive !== true || process.started.size === this.world.records.length) return;
+    for (const record of this.world.records) {
+      const status = process.started.has(record.group) ? undefined : process.host.node(record.group)?.status;
+      if (status?.running !== true) continue;
+      process.started.add(record.group);
+      record.started(status);
+    }
+  }
+
+  #start(): Process {
+    const { id, volume, world } = this;
+    const { queue, settings } = world;
+    const random = world.fork();
+    const incarnation = new Incarnation({
+      id,
+      queue,
+      random,
+      rate: 1,
+      isTearable: () => volume.isTearable,
+      onEvent: () => undefined,
+      onEnd: () => this.#end(),
+    });
+    const fileSystem = new Mount(volume, incarnation);
+    const wal = new GroupWal({
+      folder: DIRECTORY,
+      segmentBytes: settings.segmentBytes,
+      fileSystem,
+      random: () => random.next(),
+      schedule: (task) => incarnation.nextTurn(task),
+    });
+    const host = new GroupHost<EntryPosition>({
+      cluster: 1n,
+      id,
+      transport: new RecordingTransport(world, incarnation),
+      wal,
+      clock: incarnation.timers,
+      runtime: incarnation,
+      random: () => incarnation.random(),
+      capacity: settings.capacity,
+      core: world.module,
+      onNotice: (notice) => void (incarnation.alive && this.#noticed(process, notice)),
+      onFailure: (_group, error) => this.#failed(incarnation, error),
+    });
+    const process: Process = { incarnation, host, machines: [], started: new Set(), isUp: false };
+    const start = async () => {
+      await host.start();
+      for (const record of world.records) await this.#add(process, record, fileSystem);
+      process.isUp = true;
+    };
+    start().catch((error: unknown) => this.#failed(incarnation, error));
+    return process;
+  }
+
+  async #add({ host, incarnation, machines }: Process, record: GroupRecord, fileSystem: Mount): Promise<void> {
+    const { id, world } = this;
+    const machine = new IndexMachine();
+    machines.push(machine);
+    await host.add(record.group, {
+      members: world.hosts.map((member) => ({ id: member.id, address: addressOf(member.id) })),
+      machine: new CheckedMachine(id, machine, record.applications, () => incarnation.alive),
+      snapshots: new DiskSnapshotStore({ folder: snapshotDirectory(record.group), fileSystem }),
+      snapshot: { entries: world.settings.snapshotEntries, bytes: 0 },
+      onLeader: (leader, term) => {
+        if (incarnation.alive && leader === id && record.leads(id, term)) world.elections++;
+      },
+    });
+  }
+
+  #noticed({ started }: Process, { group, kind, message }: GroupNotice): void {
+    const { id, volume, world } = this;
+    // A file that cannot be read counts as damaged.
+    if (kind === "damage-found" && !this.isSuspect && !volume.isDamaged && world.faults.counts.eio === 0) {
+      world.violate("torn tails", `host ${id} takes a crash for damage: ${message}`);
+    }
+    if (group !== undefined && message.endsWith("takes no part until that is repaired")) started.delete(group);
+    if (kind === "entries-lost") world.probe("groups that report lost entries");
+    if (kind !== "repaired") return;
+    if (group === undefined)
+      world.probe(started.size > 0 ? "shared logs repaired while running" : "shared logs rebuilt");
+    else world.probe(started.has(group) ? "groups repaired while running" : "groups repaired at a start");
+  }
+
+  #failed(incarnation: Incarnation, error: unknown): void {
+    if (!incarnation.alive) return;
+    const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
+    // More has rotted since the group's log was opened. The next start repairs it.
+    const isLate = cause instanceof DamageError && this.isSuspect && this.running === undefined;
+    if (isLate) this.world.probe("damage met while starting");
+    else if (!isSimulated(error)) this.world.violate("node failure", `host ${this.id}: ${describeError(error)}`);
+    this.end("kill");
+  }
+
+  #end(): void {
+    const { network, queue, random } = this.world;
+    const incarnation = this.#process?.incarnation;
+    if (incarnation === undefined) return;
+    incarnation.alive = false;
+    network.detach(incarnation);
+    if (this.#ending === "power") this.volume.powerLoss(this.#outage);
+    else this.volume.kill();
+    this.#ending = "power";
+    queue.at(queue.now + random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () => this.boot());
+  }
+}

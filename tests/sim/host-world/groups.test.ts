@@ -1,0 +1,42 @@
+/** Worlds of group hosts: rot on any number of them loses nothing, and all groups come back. */
+
+import { expect, test } from "vitest";
+import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
+import { recordHostRun, replayHostTrace } from "../../../sim/host-world/replay.js";
+import { formatHostTrace, parseHostTrace } from "../../../sim/host-world/trace.js";
+
+const PROBES = [
+  "rot on all hosts of groups",
+  "shared logs rebuilt",
+  "shared logs repaired while running",
+  "groups repaired at a start",
+  "groups repaired while running",
+];
+const MAX_SEEDS = 30;
+const WORLD = {
+  nodes: 3,
+  groups: 3,
+  steps: 8000,
+  clients: 1,
+  thinking: 200,
+  chaos: 150,
+  snapshotEntries: 0,
+  faults: parseHostFaults("scattered-rot:20,bit-rot,power:0.2,lost,torn-sector,drop"),
+};
+
+test("hosts and groups are repaired, at a start and while they run", async () => {
+  const missing = new Set(PROBES);
+  for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {
+    const { answered, detail, probes, rule } = await runHostWorld({ ...WORLD, seed });
+    expect([rule, detail], `seed ${seed}`).toEqual([null, null]);
+    expect(answered).toBeGreaterThan(0);
+    for (const probe of Object.keys(probes)) missing.delete(probe);
+  }
+  expect([...missing]).toEqual([]);
+}, 120_000);
+
+test("a trace repeats a run", async () => {
+  const { result, trace } = await recordHostRun({ ...WORLD, steps: 3000, seed: 1 });
+  const replayed = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
+  expect(replayed.result.digest).toBe(result.digest);
+}, 120_000);
