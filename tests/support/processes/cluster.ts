@@ -287,8 +287,8 @@ export class ServeCluster extends ProcessCluster {
   /** Types a line on the console of the leading board, until the response is ok. */
   async onConsole(ids: readonly number[], line: string): Promise<void> {
     await eventually(line, async () => {
-      const response = await this.board(await this.leader(ids)).ask(line);
-      return response.startsWith("ok") || undefined;
+      const leader = await this.leader(ids);
+      return (ids.includes(leader) && (await this.board(leader).ask(line)).startsWith("ok")) || undefined;
     });
   }
 

@@ -1,0 +1,70 @@
+/**
+ * Boards and servers of an earlier release beside those of this one. METALRAFT_EARLIER is a clone of that release, after
+ * `npm run build` and `node host/tools/firmware.mjs posix-fast`.
+ */
+
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, it } from "vitest";
+import { boardIsBuilt } from "../../support/processes/board.js";
+import { type Kind, ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
+import { Kept } from "../../support/processes/kept.js";
+
+const EARLIER = process.env["METALRAFT_EARLIER"] ?? "";
+const OLDER: StartOptions = {
+  program: join(EARLIER, "build/firmware/posix-fast/metalraft-node"),
+  script: join(EARLIER, "dist/host/cli/main.js"),
+};
+const ALL = [1, 2, 3];
+const KINDS: Kind[][] = [
+  ["board", "board", "board"],
+  ["server", "board", "board"],
+  ["board", "server", "server"],
+];
+const CASES = KINDS.flatMap((kinds) => [false, true].map((isEncrypted) => ({ kinds, isEncrypted })));
+
+async function plan({ isEncrypted, kinds }: (typeof CASES)[number]) {
+  const cluster = await ServeCluster.mixed(...kinds);
+  const kept = new Kept(cluster);
+  const datagramKey = join(cluster.directory, "datagrams.key");
+  writeFileSync(datagramKey, randomBytes(32).toString("hex"));
+  const start = (id: number, release: StartOptions = {}) =>
+    cluster.start(id, { first: ALL, ...release, ...(isEncrypted && { datagramKey }) });
+  let writes = 0;
+  /** Writes while each member leads in turn, and while each is down. */
+  const exercise = async () => {
+    for (const id of ALL) {
+      await cluster.transfer(ALL, id);
+      await kept.write(`key-${writes++ % 16}`, `${writes}`);
+      const others = ALL.filter((other) => other !== id);
+      await cluster.kill(id);
+      await kept.write(`key-${writes++ % 16}`, `${writes}`, others);
+      await cluster.start(id);
+    }
+    await kept.expectOn(ALL);
+  };
+  const replace = async (id: number, release?: StartOptions) => {
+    await cluster.kill(id);
+    await start(id, release);
+    await exercise();
+  };
+  return { cluster, exercise, replace, start };
+}
+
+describe.skipIf(!boardIsBuilt || EARLIER === "").each(CASES)("$kinds, encrypted: $isEncrypted", (one) => {
+  it("upgrade node by node, go back, and get an identity with the last", { timeout: 180_000 }, async () => {
+    const { cluster, exercise, replace, start } = await plan(one);
+    await Promise.all(ALL.map((id) => start(id, OLDER)));
+    await exercise();
+    await replace(1);
+    await replace(2);
+    await replace(1, OLDER);
+    await replace(3);
+    await replace(1);
+    const identity = await cluster.identity();
+    await replace(2, OLDER);
+    await replace(2);
+    expect(await cluster.identity()).toBe(identity);
+  });
+});
