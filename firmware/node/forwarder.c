@@ -29,7 +29,8 @@ int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, m
   if (!node->running) return METALRAFT_STATUS_STOPPED;
   if (mr_bootstrap_is_apart(node)) return MR_STATUS_FOUNDED_APART;
   const uint64_t deadline = mr_node_deadline(node);
-  if (leads(node) && forwarder->count == 0) return mr_pending_propose(node, command, length, deadline, done, context);
+  const int is_direct = leads(node) && forwarder->count == 0 && !mr_origin_is_tentative(node->log.origin);
+  if (is_direct) return mr_pending_propose(node, command, length, deadline, done, context);
   if (length > capacity) return METALRAFT_STATUS_TOO_LARGE;
   if (forwarder->count == MR_NODE_PENDING || length > capacity - forwarder->used) return METALRAFT_STATUS_BUSY;
   if (length > 0) memcpy(forwarder->bytes + MR_RPC_REQUEST_BYTES + forwarder->used, command, length);

@@ -107,13 +107,13 @@ static int drop(mr_node *node, const mr_hello *hello, int is_refused) {
   return 0;
 }
 
-int mr_hello_admits_message(mr_node *node, const uint8_t *message) {
+int mr_hello_admits_message(mr_node *node, const uint8_t *message, uint32_t length) {
   mr_hello *hello = entry_of(node, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
   const int is_known = hello->kind != MR_PEER_UNKNOWN;
   if (is_known && !matches(node, hello)) return drop(node, hello, 1);
   if (hello->kind != MR_PEER_LEGACY) hello->sent = 0;
-  if (is_known && mr_origin_admits(node, hello, message)) return node->running;
-  return turns_out_legacy(node, hello) ? mr_origin_admits(node, hello, message) && node->running : drop(node, hello, 0);
+  if (is_known && mr_origin_admits(node, hello, message, length)) return node->running;
+  return turns_out_legacy(node, hello) ? mr_origin_admits(node, hello, message, length) && node->running : drop(node, hello, 0);
 }
 
 int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc) {

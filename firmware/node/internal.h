@@ -61,17 +61,19 @@ void mr_wire_tick(mr_node *node, uint64_t now);
 uint32_t mr_origin_of(const uint8_t *configuration);
 /* The other half, with which the node starts. */
 uint32_t mr_origin_first_identity(const mr_node *node, int has_members);
+/* Whether an origin has an identity that may still change. */
+int mr_origin_is_tentative(uint32_t origin);
 /* Whether two origins may have the same initial ids, and whether they may be of one cluster. */
 int mr_origins_have_same_ids(uint32_t one, uint32_t other);
 int mr_origins_match(uint32_t one, uint32_t other);
 /* Whether a peer's hello has this node's identity and, unless that is final, its term. */
 int mr_origin_is_shared(const mr_node *node, const mr_hello *hello);
 /* Whether a message of the core counts, by its sender's hello. Stores a leader's identity first, which may fail the node. */
-int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message);
+int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length);
 /* Makes the identity final when that is due. */
 void mr_origin_tick(mr_node *node);
 /* False for an empty log beside a member with a final identity: this node could win only with the votes of other erased boards. */
-int mr_origin_may_campaign(const mr_node *node);
+int mr_origin_may_campaign(mr_node *node);
 
 /* hello.c */
 
@@ -79,7 +81,7 @@ void mr_hello_send(mr_node *node, uint32_t peer);
 void mr_hello_receive(mr_node *node, const mr_rpc *rpc);
 /* Whether a message may go to a peer, and whether one from it counts. All three ask for its hello if that is needed. */
 int mr_hello_may_send(mr_node *node, uint32_t peer);
-int mr_hello_admits_message(mr_node *node, const uint8_t *message);
+int mr_hello_admits_message(mr_node *node, const uint8_t *message, uint32_t length);
 int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc);
 /* Whether a peer is known to run another machine. */
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer);

@@ -114,7 +114,7 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
     else node->counts.refused++;
     return;
   }
-  if (!mr_hello_admits_message(node, message)) return;
+  if (!mr_hello_admits_message(node, message, length)) return;
   /* A leader sends several chunks of a snapshot at once, and the core holds only one between two flushes. */
   const int has_next_chunk = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT &&
                              (mr_get_u32(message + METALRAFT_HEADER_OFFSET_FLAGS) & METALRAFT_MESSAGE_FLAG_LAST) == 0;

@@ -192,6 +192,8 @@ typedef struct mr_node {
   int image_is_lost;
   uint64_t image_index;
   int configuration_changed;
+  /* Requests for votes that were not sent, because the log is empty and the cluster is founded. */
+  uint32_t withheld_votes;
   /* Why the last datagram was dropped. */
   const char *drop_reason;
   uint64_t drops_logged;

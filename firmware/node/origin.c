@@ -10,7 +10,8 @@
  *   1. A node that starts with an empty log draws a tentative identity.
  *   2. A node stores its leader's identity, or its lack of one, before it takes that leader's entries.
  *   3. A tentative identity becomes final when the node knows of a committed entry. Every later leader has that entry, and by
- *      rule 2 the same identity or none.
+ *      rule 2 the same identity or none. Until then the leader takes no commands, so a node that may still change its
+ *      identity has none in its log.
  *   4. A leader without an identity got its log from older firmware. It takes a member's final identity, or draws a final one
  *      once all members have shown in its term that they have none.
  */
@@ -18,6 +19,8 @@
 #include "internal.h"
 
 #define VALUE_BITS UINT32_C(0x7fff)
+/* Withheld requests for votes after which that is logged. A member that only starts late has heard of its leader by then. */
+#define REPORT_AFTER 8u
 
 static uint32_t identity_of(uint32_t origin) { return origin & ~MR_ORIGIN_IDS; }
 
@@ -61,7 +64,13 @@ int mr_origin_is_shared(const mr_node *node, const mr_hello *hello) {
   return identity_of(own ^ hello->origin) == 0 && (mr_origin_is_final(own) || is_of_term(hello, node->core.state->term));
 }
 
-int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message) {
+/* Whether a leader's message shows that an entry is committed. */
+static int shows_commit(const uint8_t *message, uint32_t length) {
+  if (message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT) return 1;
+  return length >= METALRAFT_MESSAGE_FORMAT_APPEND && mr_get_u64(message + METALRAFT_HEADER_SIZE + METALRAFT_APPEND_OFFSET_COMMIT) > 0;
+}
+
+int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *message, uint32_t length) {
   const uint32_t kind = message[METALRAFT_HEADER_OFFSET_KIND];
   const uint64_t term = mr_get_u64(message + METALRAFT_HEADER_OFFSET_TERM);
   const uint32_t own = node->log.origin;
@@ -74,8 +83,8 @@ int mr_origin_admits(mr_node *node, const mr_hello *hello, const uint8_t *messag
   if (!is_from_leader || term < node->core.state->term) return 1;
   if (hello->kind == MR_PEER_KEEPS_IDENTITY && !is_of_term(hello, term)) return 0;
   const int is_new = own == 0 && node->core.state->members == 0 && node->log.state.last == 0;
-  if (is_new) store(node, hello->origin);
-  else store_identity(node, identity_of(hello->origin));
+  const uint32_t final = shows_commit(message, length) && identity_of(hello->origin) != 0 ? MR_ORIGIN_FINAL : 0;
+  store(node, ((is_new ? hello->origin : own) & MR_ORIGIN_IDS) | identity_of(hello->origin) | final);
   return 1;
 }
 
@@ -117,4 +126,13 @@ void mr_origin_tick(mr_node *node) {
   }
 }
 
-int mr_origin_may_campaign(const mr_node *node) { return node->log.state.last != 0 || identity_of_members(node, 1) == 0; }
+int mr_origin_is_tentative(uint32_t origin) { return identity_of(origin) != 0 && !mr_origin_is_final(origin); }
+
+int mr_origin_may_campaign(mr_node *node) {
+  if (node->log.state.last != 0 || identity_of_members(node, 1) == 0) return 1;
+  if (++node->withheld_votes == REPORT_AFTER) {
+    mr_node_log(node, "this node's log is empty, and another member's is that of a founded cluster: it waits for that cluster's "
+                      "leader. To found a new one, erase the logs of all members");
+  }
+  return 0;
+}

@@ -403,6 +403,13 @@ export class Engine<Result> implements NodeContext {
 
   propose(command: Uint8Array): Promise<Result> {
     if (!isBytes(command)) return Promise.reject(notBytesError("the command", command));
+    const hold = this.#options.transport.commandHold;
+    if (hold === undefined) return this.#proposeNow(command);
+    const copy = new Uint8Array(command);
+    return hold.then(() => this.#proposeNow(copy));
+  }
+
+  #proposeNow(command: Uint8Array): Promise<Result> {
     const refused = this.append(command);
     if (refused !== undefined) return Promise.reject(refused);
     const { core } = this;
@@ -421,7 +428,7 @@ export class Engine<Result> implements NodeContext {
     if (command.length > this.#carried && core.members > 1) {
       return new TooLargeError(command.length, this.#carried, "transport");
     }
-    if (this.#backlog !== undefined) return errorOf(StatusCode.BUSY, core);
+    if ((this.#backlog ?? this.#options.transport.commandHold) !== undefined) return errorOf(StatusCode.BUSY, core);
     const status = core.propose(command);
     if (status === StatusCode.TOO_LARGE) return new TooLargeError(command.length, core.maxPayload);
     if (status !== StatusCode.OK) return errorOf(status, core);

@@ -28,6 +28,8 @@ export interface Transport {
   /** The longest message that it carries, in bytes, if there is a limit: a node with peers refuses commands that would
    * need longer ones. It may change. */
   readonly maxMessageBytes?: number;
+  /** While this is a promise, no command may enter the log. A proposal waits for it once, and is refused as busy if there is another. */
+  readonly commandHold?: Promise<void> | undefined;
   /** Starts receiving. Rejects with a {@link TransportError} that says what to do, e.g. when a port is taken. */
   start(events: TransportEvents): Promise<void>;
   /** Sets the address of a peer. Called again when the address changes, and also before `start`. The transport defines

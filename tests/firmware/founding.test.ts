@@ -1,8 +1,9 @@
 /** Boards as processes: admission to a cluster, joining, and a machine in C. */
 
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { crc32c } from "../../host/base/crc32c.js";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../support/processes/board.js";
 import { ServeCluster } from "../support/processes/cluster.js";
 import { eventually, temporaryDirectory } from "../support/processes/harness.js";
@@ -40,6 +41,18 @@ function logs(board: Board, text: string): Promise<boolean> {
   return eventually(text, () => board.log.includes(text) || undefined);
 }
 
+/** Makes a flash look as older firmware leaves it: the last word of each sector's header is 0 (firmware/flash/flash_format.c). */
+function removeOrigin(file: string): void {
+  const flash = readFileSync(file);
+  for (let sector = 0; sector < flash.length; sector += 4096) {
+    const header = flash.subarray(sector + 16, sector + 128);
+    if (header.toString("latin1", 4, 8) !== "MRFS") continue;
+    header.writeUInt32LE(0, 108);
+    header.writeUInt32LE(crc32c(header.subarray(4)), 0);
+  }
+  writeFileSync(file, flash);
+}
+
 describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
   it.each([1, 300])(
     "refuse one that was tried alone for %i writes, and it acknowledges nothing more",
@@ -58,6 +71,29 @@ describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
       await logs(two, "node 1 is refused: it was founded with other members");
     },
   );
+
+  it("do not lead on a log that older firmware wrote alone, if their settings name others", async () => {
+    const { members, options } = await layout(3);
+    const tried = await started({ ...options(1), members: members(1) });
+    for (let i = 0; i < 300; i++) await until(tried, "put mode test", /^ok/);
+    await tried.kill();
+    removeOrigin(options(1).flash);
+    const one = await started({ ...options(1), members: members(1, 2, 3) });
+    expect(await one.ask("put mode off")).toMatch(/^refused: this node was founded with other members/);
+    await one.kill();
+    expect(await until(await started({ ...options(1), members: members(1) }), "get mode", /^value/)).toMatch(/ test$/);
+  });
+
+  it("say why they do not found their cluster again beside one that has its log", async () => {
+    const { members, options } = await layout(2);
+    const start = (id: number) => started({ ...options(id), members: members(1, 2) });
+    const [one, two] = await Promise.all([start(1), start(2)]);
+    await until(two, "put mode test", /^ok/);
+    await Promise.all([one.kill(), two.kill()]);
+    rmSync(options(1).flash);
+    await started({ ...options(2), members: members(1, 2), flags: ["--election-timeout", "100000"] });
+    await logs(await start(1), "this node's log is empty, and another member's is that of a founded cluster");
+  });
 
   it("refuse one of another cluster that has the same ids", async () => {
     const [first, second] = [await layout(2), await layout(2)];

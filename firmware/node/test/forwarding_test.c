@@ -67,6 +67,11 @@ static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *bytes) {
   return drawn < 25 ? 2 : 1;
 }
 
+/* A board may be cut off from the founding on, and says so. */
+static void log_unexpected(uint32_t id, const char *line) {
+  if (strstr(line, "it waits for that cluster's leader") == NULL) fprintf(stderr, "board %lu: %s\n", (unsigned long)id, line);
+}
+
 static void done(void *context, const mr_completion *completion) {
   uint8_t *outcome = context;
   if (*outcome != 0) cluster_give_up("a command has completed twice");
@@ -91,6 +96,7 @@ static void run(uint64_t seed, uint32_t totals[3]) {
   cluster_open();
   cluster_run(machine_of);
   cluster_disturb(copies);
+  cluster_log_to(log_unexpected);
   for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
   for (uint32_t number = 0; number < COMMANDS; number++) {
     submit(number);

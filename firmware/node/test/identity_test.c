@@ -66,10 +66,14 @@ static void run(uint32_t beats) {
   }
 }
 
-static void check_final_identities(void) {
+static void check_identities(int has_older) {
   uint32_t seen = 0;
   for (uint32_t id = 1; id <= MEMBERS; id++) {
-    if (!cluster_has_power(id) || (identity_of(id) & FINAL) == 0) continue;
+    if (!cluster_has_power(id)) continue;
+    /* Without commands, such a log has at most one entry from each term. */
+    const int is_tentative = identity_of(id) != 0 && (identity_of(id) & FINAL) == 0;
+    expect(has_older || !is_tentative || state_of(id)->last <= state_of(id)->term, "a board without a final identity has a command");
+    if ((identity_of(id) & FINAL) == 0) continue;
     expect(seen == 0 || seen == identity_of(id), "two boards have different final identities");
     seen = identity_of(id);
   }
@@ -92,8 +96,8 @@ static void run_with_faults(int has_older) {
     if (below(150) == 0) isolated = below(2) * id;
     if (below(100) == 0) cluster_cut_power(id, 1 + below(4));
     if (below(150) == 0) restart(id, has_older && below(3) == 0);
-    if (below(10) == 0 && state_of(id)->leader != 0) mr_node_submit(cluster_board(id), (const uint8_t *)"?", 1, ignore, NULL);
-    check_final_identities();
+    if (below(3) == 0 && state_of(id)->leader != 0) mr_node_submit(cluster_board(id), (const uint8_t *)"?", 1, ignore, NULL);
+    check_identities(has_older);
   }
   rivalries += (unsigned)has_rivals;
 }

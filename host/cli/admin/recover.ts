@@ -14,6 +14,7 @@ import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
 import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
+import { drawFinalIdentity } from "../../transport/udp/identity.js";
 import { clusterId, directoryPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
@@ -155,7 +156,8 @@ async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before:
   const common = { listen: own.raft, http: own.http, join: [], ...start, ...addresses, members: initialMembers };
   // The lost nodes keep the old identity, and so can never reach this cluster.
   const drawn = identity.identity && formatCluster(drawIdentity(randomBytes));
-  await writeIdentity(data, { ...identity, cluster: name, identity: drawn, start: common });
+  const boardIdentity = identity.transport === "udp" ? drawFinalIdentity(Math.random) : undefined;
+  await writeIdentity(data, { ...identity, cluster: name, identity: drawn, boardIdentity, start: common });
 }
 
 function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, snapshotIndex, term }: StoppedState) {

@@ -125,6 +125,10 @@ export class TracedTransport implements Transport {
     private readonly trail: WriteTrail,
   ) {}
 
+  get commandHold(): Promise<void> | undefined {
+    return this.inner.commandHold;
+  }
+
   start(events: TransportEvents): Promise<void> {
     const { trail } = this;
     return this.inner.start({

@@ -27,15 +27,20 @@ const ORIGIN_BYTES = 4;
 const HELLO_BYTES = ORIGIN_BYTES + 32;
 /** Far more than a board's members: the oldest peer gives way, and is asked for its hello again. */
 const MAX_PEERS = 64;
-/** The firmware has these four too, with their reasons. */
+/** The firmware has these five too, with their reasons. */
 const LEGACY_AFTER = 4;
 const LEGACY_AFTER_IF_FINAL = 16;
 const LEGACY_HELLO_INTERVAL = 64;
 const SILENT_AFTER = 8;
+const REPORT_AFTER = 8;
 
 const FOUNDED_APART =
   "it was founded apart from this node. Stop the one that does not belong here. To use it again, empty its data directory " +
   "or erase its log, and add it under a new id";
+
+const WAITS_FOR_LEADER =
+  "this node's log is empty, and another member's is that of a founded cluster: it waits for that cluster's leader. To found a " +
+  "new one, empty the data directories and erase the logs of all members";
 
 export interface HellosOptions {
   readonly id: NodeId;
@@ -66,6 +71,7 @@ export class Hellos {
   readonly #machineDigest: Buffer;
   readonly #identity: BoardIdentity | undefined;
   readonly #peers = new Map<NodeId, Peer>();
+  #withheldVotes = 0;
 
   constructor(options: HellosOptions) {
     this.#options = options;
@@ -91,12 +97,20 @@ export class Hellos {
     await this.#identity?.stop();
   }
 
+  /** {@link BoardIdentity.commandHold} */
+  get commandHold(): Promise<void> | undefined {
+    return this.#identity?.commandHold;
+  }
+
   /** Whether a message may go to a peer. Sends a hello ahead of it if one is due. */
   maySend(to: NodeId, message: Uint8Array): boolean {
     const identity = this.#identity;
     const peer = this.#peer(to);
     const { hello } = peer;
-    if (messageKindOf(message) === MessageKind.VOTE_REQUEST && identity?.mayCampaign() === false) return this.#drop(to);
+    if (messageKindOf(message) === MessageKind.VOTE_REQUEST && identity?.mayCampaign() === false) {
+      if (++this.#withheldVotes >= REPORT_AFTER) this.#options.onRefused(undefined, WAITS_FOR_LEADER);
+      return this.#drop(to);
+    }
     if (hello === undefined ? !this.#runsStore : !this.#matches(to, hello)) return this.#drop(to);
     if (identity === undefined) return true;
     peer.sent += 1;

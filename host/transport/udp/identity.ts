@@ -4,7 +4,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
-import { Header, MessageFormat, MessageKind } from "../../core/abi.js";
+import { Append, Header, MessageFormat, MessageKind } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 
 const NONE = 0;
@@ -93,6 +93,12 @@ export function messageKindOf(message: Uint8Array): number | undefined {
   return magic === MessageFormat.MAGIC ? message[Header.kind] : undefined;
 }
 
+/** Whether a leader's message shows that an entry is committed. */
+function showsCommit(message: DataView): boolean {
+  if (message.getUint8(Header.kind) === MessageKind.INSTALL_SNAPSHOT) return true;
+  return message.byteLength >= MessageFormat.APPEND && message.getBigUint64(Header.size + Append.commit, true) > 0n;
+}
+
 export class BoardIdentity {
   readonly #node: () => BoardIdentityNode;
   readonly #store: BoardIdentityStore;
@@ -103,6 +109,7 @@ export class BoardIdentity {
   #identity: number | undefined;
   #isWriting = false;
   #write: Promise<void> = Promise.resolve();
+  #hold: { readonly promise: Promise<void>; readonly release: () => void } | undefined;
   #cancel: () => void = () => undefined;
 
   constructor({ node, runtime = SYSTEM, store }: BoardIdentityOptions, peers: Peers) {
@@ -121,7 +128,20 @@ export class BoardIdentity {
   stop(): Promise<void> {
     this.#isRunning = false;
     this.#cancel();
+    this.#release();
     return this.#write;
+  }
+
+  /** Pending while this node leads and its identity is not final and durable; otherwise undefined. */
+  get commandHold(): Promise<void> | undefined {
+    if (this.#hold === undefined && this.#holdsCommands()) {
+      let release: () => void = () => undefined;
+      const promise = new Promise<void>((resolve) => {
+        release = resolve;
+      });
+      this.#hold = { promise, release };
+    }
+    return this.#hold?.promise;
   }
 
   /** The identity, final or not. */
@@ -153,14 +173,15 @@ export class BoardIdentity {
       if (claimsLead && peer.identity !== NONE && ((own ^ peer.identity) & VALUE_BITS) !== 0) return "outdated";
     } else if (isFromLeader) {
       if (this.#identity === undefined) return "wait";
-      const term = Number(new DataView(message.buffer, message.byteOffset).getBigUint64(Header.term, true));
+      const view = new DataView(message.buffer, message.byteOffset, message.length);
+      const term = Number(view.getBigUint64(Header.term, true));
       if (term < this.#node().status.term) return "admitted";
       if (peer.kind === "keeps-identity" && peer.term !== term) return "outdated";
       // One write at a time: a former leader's must not overtake its successor's.
       if (!this.#isDurable()) return "wait";
-      this.#set(peer.identity);
+      this.#set(peer.identity !== NONE && showsCommit(view) ? IS_FINAL | peer.identity : peer.identity);
     }
-    return !isFromLeader || this.#isDurable() ? "admitted" : "wait";
+    return !isFromLeader || this.current === this.#store.boardIdentity ? "admitted" : "wait";
   }
 
   /** False for an empty log beside a member with a final identity: this node could win only with the votes of other erased members. */
@@ -168,7 +189,17 @@ export class BoardIdentity {
     return this.#node().status.lastIndex !== 0 || !this.#members().some((peer) => isFinal(peer?.identity ?? NONE));
   }
 
-  /** Whether the store has the number. That it is final may follow later, because every member can find that out again. */
+  #holdsCommands(): boolean {
+    if (!this.#isRunning || isFinal(this.#store.boardIdentity)) return false;
+    return this.current !== NONE && this.#node().status.role === "LEADER";
+  }
+
+  #release(): void {
+    this.#hold?.release();
+    this.#hold = undefined;
+  }
+
+  /** Whether the store has the number, final or not. */
   #isDurable(): boolean {
     const stored = this.#store.boardIdentity;
     if (this.#identity === undefined) return isFinal(stored);
@@ -179,6 +210,7 @@ export class BoardIdentity {
   #poll(): void {
     this.#advance();
     this.#save();
+    if (!this.#holdsCommands()) this.#release();
     if (!isFinal(this.#store.boardIdentity)) this.#cancel = this.#runtime.after(CHECK_MS, () => this.#poll());
   }
 
@@ -240,10 +272,14 @@ export class BoardIdentity {
       () => {
         this.#isWriting = false;
         this.#save();
+        if (!this.#holdsCommands()) this.#release();
       },
       (error: unknown) => {
         this.#isWriting = false;
-        this.#peers.onError(`the cluster's identity cannot be saved, so no new leader is followed: ${reasonOf(error)}`);
+        this.#release();
+        this.#peers.onError(
+          `the cluster's identity cannot be saved, so this node takes no entries: ${reasonOf(error)}`,
+        );
       },
     );
   }

@@ -112,6 +112,11 @@ export class UdpTransport implements Transport {
     return this.#options.maxMessageBytes;
   }
 
+  /** A new cluster takes no commands until its identity is final. */
+  get commandHold(): Promise<void> | undefined {
+    return this.#hellos.commandHold;
+  }
+
   /**
    * Where this node listens, in the form that `addPeer` takes. If port 0 was requested, this has the one that the
    * system chose.

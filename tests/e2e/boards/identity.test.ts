@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { boardIsBuilt } from "../../support/processes/board.js";
 import { type Kind, ServeCluster } from "../../support/processes/cluster.js";
+import { eventually, runCli } from "../../support/processes/harness.js";
 import { Kept } from "../../support/processes/kept.js";
 
 const ALL = [1, 2, 3];
@@ -52,5 +53,17 @@ describe.skipIf(!boardIsBuilt)("a cluster with boards", { timeout: 60_000 }, () 
     await cluster.logs(1, "node 2 is refused: it was founded apart from this node");
     await new Kept(cluster).write("after", "yes", [1, 3]);
     expect(await cluster.status(2)).toMatchObject({ leader: 0, commit: 0 });
+  });
+
+  it("keeps out the members that a recovery has left behind", async () => {
+    const cluster = await ServeCluster.mixed("server", "board", "board");
+    const before = await found(cluster, "heat");
+    await cluster.kill(1);
+    const ran = await runCli(["recover", "--data", cluster.data(1), "--members", cluster.member(1), "--yes"]);
+    expect(ran.code).toBe(0);
+    cluster.startAgain(1);
+    expect(await cluster.identity([1])).not.toBe(before);
+    await cluster.logs(1, "is refused: it was founded apart from this node");
+    await eventually("the value", async () => (await cluster.local(1, "mode")) === "heat" || undefined);
   });
 });

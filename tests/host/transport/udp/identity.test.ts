@@ -90,6 +90,9 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
         await inner.start({ ...events, message: (message) => receive(message) && events.message(message) });
         if (!isOlder) hellos.start();
       },
+      get commandHold() {
+        return hellos.commandHold;
+      },
       addPeer: (peer) => inner.addPeer(peer),
       removePeer: (peer) => inner.removePeer(peer),
       send: (to, message) => (isOlder || hellos.maySend(to, message)) && inner.send(to, message),
@@ -140,6 +143,9 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
       if (random.oneIn(50)) await this.restart(id, hasOlder && random.oneIn(3));
       else if (node.isLeader) node.propose(text("command")).catch(() => undefined);
       expect(new Set(this.identities.filter((identity) => identity !== 0)).size).toBeLessThan(2);
+      // Without commands, a log has at most one entry from each term.
+      const { lastIndex, term } = this.member(id).node.status;
+      if (!hasOlder && this.identities[id - 1] === 0) expect(lastIndex).toBeLessThanOrEqual(term);
     }
     this.loss = 0;
     this.isolated = 0;
@@ -147,17 +153,20 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
     return this.agreed();
   }
 
-  /** Waits until all nodes follow a leader and have one final identity. */
+  /** Waits until all nodes follow a leader, and have its log and one final identity. */
   async agreed(): Promise<number> {
+    const states = () =>
+      this.ids.map((id) => {
+        const { commit, durable, lastIndex, leader, term } = this.member(id).node.status;
+        return { leader, term, commit, durable, lastIndex, identity: this.identities[id - 1] };
+      });
     const isAgreed = () =>
-      this.identities.every((identity, _, [first]) => identity !== 0 && identity === first) &&
-      this.ids.every((id) => this.member(id).node.status.leader !== 0);
+      states().every(
+        ({ commit, durable, identity, lastIndex, leader }) =>
+          leader !== 0 && identity !== 0 && commit === lastIndex && durable === lastIndex,
+      ) && new Set(states().map((state) => JSON.stringify(state))).size === 1;
     for (let ms = 0; ms < 10 * FAULTY_MS && !isAgreed(); ms += STEP) await this.step();
-    expect({ isAgreed: isAgreed(), refusals: this.refusals, failures: this.failures }).toEqual({
-      isAgreed: true,
-      refusals: [],
-      failures: [],
-    });
+    expect([isAgreed(), this.refusals, this.failures], JSON.stringify(states())).toEqual([true, [], []]);
     return this.identities[0] ?? 0;
   }
 
