@@ -177,7 +177,7 @@ class Survey implements LogSurvey {
     if (kind === RecordKind.entries) this.#append(index, record.subarray(RECORD_HEADER_BYTES), location);
     else if (kind === RecordKind.truncate) this.#truncate(index);
     else if (kind === RecordKind.compact) this.#compact(index);
-    else if (kind === RecordKind.hardState) {
+    else if (kind === RecordKind.hardState && record.length >= RECORD_HEADER_BYTES + HARD_STATE_BYTES) {
       const body = RECORD_HEADER_BYTES;
       this.adoptVote({ term: getInteger(view, body), vote: view.getUint32(body + 8, true) });
     }
