@@ -91,8 +91,10 @@ export {
   type Refused,
   resultOf,
   type SessionAnswer,
+  type SessionErrorCode,
   type SessionRefusal,
   SessionRefusedError,
+  type SessionResponse,
 } from "./session/responses.js";
 export type { WalStats } from "./storage/fs/checked-file-system.js";
 export type { FileSystem, FolderLock, OpenMode, WalFile } from "./storage/fs/file-system.js";

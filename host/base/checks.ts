@@ -38,7 +38,7 @@ export function expectObject(what: string, value: unknown, methods: readonly str
  * A non-empty string.
  * @throws {TypeError}
  */
-export function expectText(what: string, value: unknown): void {
+export function expectText(what: string, value: unknown): asserts value is string {
   if (typeof value !== "string" || value === "")
     throw new TypeError(`${what} is ${kindOf(value)}: give a non-empty string`);
 }

@@ -6,7 +6,8 @@
  * recovered again.
  */
 
-import { expectNodeId, expectText } from "../base/checks.js";
+import { expectNodeId } from "../base/checks.js";
+import { type DirectoryOption, directoryOf } from "../base/directory-option.js";
 import { Entry, EntryKind, EntryKindName, MemberRole } from "../core/abi.js";
 import {
   type ConfigurationInfo,
@@ -41,9 +42,8 @@ export const TERM_LEAP = 1_000_000;
 const DAMAGE_HINT =
   "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
 
-export interface StoppedNodeOptions {
+export interface StoppedNodeOptions extends DirectoryOption {
   readonly id: NodeId;
-  readonly folder: string;
   readonly fileSystem?: FileSystem;
   /** With a damaged directory, go on without what is lost. By default it is refused. */
   readonly acceptsLoss?: boolean;
@@ -107,12 +107,12 @@ export class StoppedNode {
   constructor({
     acceptsLoss = false,
     fileSystem = new NodeFileSystem(),
-    folder: directory,
     id,
     storage,
+    ...location
   }: StoppedNodeOptions) {
     expectNodeId("id", id);
-    expectText("folder", directory);
+    const directory = directoryOf(location);
     this.#id = id;
     this.#acceptsLoss = acceptsLoss;
     this.#directory = directory;

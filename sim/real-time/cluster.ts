@@ -57,6 +57,8 @@ export interface RealTimeOptions<Result, Machine extends StateMachine<Result>> e
   /** Default: in memory. */
   readonly transport?: TransportName;
   /** The directory for the nodes' logs and snapshots, one subdirectory each. Default: in memory. */
+  readonly directory?: string;
+  /** @deprecated Use `directory`. */
   readonly folder?: string;
   /** Makes the state machine for each run of a node. */
   readonly machine: (id: NodeId) => Machine & StateMachine<Result>;
@@ -291,7 +293,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   }
 
   #addStorage(id: NodeId): void {
-    const { folder: directory } = this.#options;
+    const { folder, directory = folder } = this.#options;
     this.#openers.set(id, storageOpener(directory === undefined ? undefined : join(directory, `node-${id}`)));
   }
 }

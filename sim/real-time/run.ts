@@ -61,6 +61,8 @@ export interface RealTimeRunOptions {
    * serve`: there, boards may be members, which keep none. Then all requests for them must be refused. */
   readonly keepsSessions?: boolean;
   /** The directory for the nodes' files. Default: in memory. */
+  readonly directory?: string;
+  /** @deprecated Use `directory`. */
   readonly folder?: string;
   /** The core to run; the shipped one unless stated. */
   readonly core?: CoreModule;
@@ -147,7 +149,7 @@ function partsOf(settings: Settings): Parts {
   const {
     clients = DEFAULT_CLIENTS,
     core,
-    folder: directory,
+    directory = settings.folder,
     keepsSessions,
     nodes,
     timeout = settings.patience,
@@ -173,7 +175,7 @@ function partsOf(settings: Settings): Parts {
     },
     core,
     random: () => random.next() / 2 ** 32,
-    ...(directory === undefined ? {} : { folder: directory }),
+    ...(directory === undefined ? {} : { directory }),
     ...(timeout === undefined ? {} : { timeout }),
   });
   return {
@@ -224,7 +226,7 @@ type Recovered = RealTimeRunResult["recovered"];
 
 function resultOf(parts: Parts, settings: Settings, recovered: Recovered, wallMs: number): RealTimeRunResult {
   const { clients, cluster, operator } = parts;
-  const { core, folder: directory, keepsSessions, nodes, seconds, seed, transport } = settings;
+  const { core, directory = settings.folder, keepsSessions, nodes, seconds, seed, transport } = settings;
   const broken = [...cluster.checker.broken, ...cluster.failures.map(({ message }) => message)];
   const { carried, lost } = cluster.links.counts;
   return {

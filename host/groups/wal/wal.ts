@@ -11,6 +11,7 @@
  * written again.
  */
 
+import { directoryOf } from "../../base/directory-option.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import type { FolderLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -72,7 +73,7 @@ interface Parts {
 export class GroupWal implements GroupOwner {
   /** @internal */
   readonly fileSystem: CheckedFileSystem;
-  readonly #options: WalOptions & { readonly segmentBytes: number };
+  readonly #options: WalOptions & { readonly directory: string; readonly segmentBytes: number };
   readonly #garbageBytes: number;
   readonly #schedule: (task: () => void) => void;
   readonly #storages = new Map<number, GroupStorage>();
@@ -95,7 +96,7 @@ export class GroupWal implements GroupOwner {
   constructor(options: GroupWalOptions) {
     const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES, ...rest } = options;
     // Each group has a note of its own.
-    this.#options = { ...rest, segmentBytes, notesOwner: false };
+    this.#options = { ...rest, directory: directoryOf(options), segmentBytes, notesOwner: false };
     this.#wal = new WalStorage(this.#options);
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
     this.fileSystem = new CheckedFileSystem(inner, undefined, "start the node again");
@@ -136,7 +137,7 @@ export class GroupWal implements GroupOwner {
    */
   async open(onNotice: (notice: GroupWalNotice) => void = () => undefined): Promise<void> {
     if (this.#parts !== undefined) throw new Error("the log of the groups is already open");
-    const { folder: directory, lock: held } = this.#options;
+    const { directory, lock: held } = this.#options;
     await this.fileSystem.makeFolder(directory);
     const lock = held ?? (await this.fileSystem.lockWhenFree(directory));
     this.#wal = new WalStorage({ ...this.#options, lock });
@@ -268,7 +269,7 @@ export class GroupWal implements GroupOwner {
   async #start(lock: FolderLock, onNotice: Parts["onNotice"]): Promise<void> {
     const fs = this.fileSystem;
     const wal = this.#wal;
-    const directory = this.#options.folder;
+    const directory = this.#options.directory;
     const events: StorageEvents = {
       durable: (sequence) => this.#durable(sequence),
       failed: (error) => this.#failed(error),

@@ -4,7 +4,8 @@
  */
 
 import { resolve } from "node:path";
-import { expectObject, expectText } from "../../base/checks.js";
+import { expectObject } from "../../base/checks.js";
+import { type DirectoryOption, directoryOf } from "../../base/directory-option.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
 import { CheckedFileSystem } from "../fs/checked-file-system.js";
@@ -24,9 +25,8 @@ import {
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "./store.js";
 import { FileWriter } from "./writer.js";
 
-export interface DiskSnapshotStoreOptions {
-  /** The directory of the snapshots of one node; created if it does not exist. Each group of a host needs its own. */
-  readonly folder: string;
+/** The directory holds the snapshots of one node, and is created if it does not exist. Each group of a host needs its own. */
+export interface DiskSnapshotStoreOptions extends DirectoryOption {
   readonly fileSystem?: FileSystem;
 }
 
@@ -52,10 +52,9 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   constructor(options: DiskSnapshotStoreOptions) {
     expectObject("the options object of a snapshot store", options);
-    expectText("folder", options.folder);
-    this.folder = options.folder;
-    this.place = options.folder;
-    this.path = options.fileSystem === undefined ? resolve(options.folder) : undefined;
+    this.folder = directoryOf(options);
+    this.place = this.folder;
+    this.path = options.fileSystem === undefined ? resolve(this.folder) : undefined;
     const inner = options.fileSystem ?? new NodeFileSystem();
     this.fs = new CheckedFileSystem(inner);
     this.prefetcher = new Prefetcher(inner);

@@ -8,7 +8,8 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { expectObject, expectText } from "../../base/checks.js";
+import { expectObject } from "../../base/checks.js";
+import { type DirectoryOption, directoryOf } from "../../base/directory-option.js";
 import type { LogRepair, Salvage } from "../../traits/repair.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
@@ -44,9 +45,8 @@ export const MAX_SEGMENT_BYTES = 1024 * 1024 * 1024;
 /** An empty file that exists while the node is an outlier. */
 const OUTLIER_NAME = "corrupt";
 
-export interface WalOptions {
-  /** The log's directory; created if it does not exist. */
-  readonly folder: string;
+/** The directory is created if it does not exist. */
+export interface WalOptions extends DirectoryOption {
   /** A segment is closed before it would grow beyond this; MIN_SEGMENT_BYTES to MAX_SEGMENT_BYTES. */
   readonly segmentBytes?: number;
   readonly fileSystem?: FileSystem;
@@ -115,8 +115,7 @@ export class WalStorage implements Storage {
 
   constructor(options: WalOptions) {
     expectObject("the options object of a log", options);
-    expectText("folder", options.folder);
-    this.folder = options.folder;
+    this.folder = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
@@ -125,7 +124,7 @@ export class WalStorage implements Storage {
     // A node whose log fails has stopped.
     this.fs = new CheckedFileSystem(inner, options.onSync, "start the node again");
     this.prefetcher = new Prefetcher(inner);
-    this.owner = options.notesOwner === false ? undefined : new OwnerFile(options.folder, inner);
+    this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.folder, inner);
   }
 
   get written(): number {

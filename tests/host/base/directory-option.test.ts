@@ -1,0 +1,28 @@
+/** The option `directory`, and its deprecated name `folder`. */
+
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { type DirectoryOption, directoryOf } from "../../../host/base/directory-option.js";
+import { DiskSnapshotStore, GroupWal, StoppedNode, WalStorage } from "../../../host/index.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+
+test.each(["directory", "folder"] as const)("the stores take their directory from the option %s", async (name) => {
+  const root = temporaryDirectory();
+  const at = (inner: string): DirectoryOption => ({ [name]: join(root, inner) });
+  for (const store of [new WalStorage(at("log")), new GroupWal(at("groups")), new DiskSnapshotStore(at("snapshots"))]) {
+    await store.open();
+    await store.close();
+  }
+  expect(readdirSync(root).sort()).toEqual(["groups", "log", "snapshots"]);
+  expect(() => new StoppedNode({ id: 1, ...at("absent") })).toThrow(join(root, "absent"));
+});
+
+test.each([
+  [{}, "directory is undefined"],
+  [{ directory: "" }, "directory is"],
+  [{ folder: "" }, "folder is"],
+  [{ directory: "a", folder: "b" }, "give only directory"],
+])("%j is refused", (options, message) => {
+  expect(() => directoryOf(options)).toThrow(message);
+});
