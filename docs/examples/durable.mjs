@@ -7,7 +7,7 @@ import { DiskSnapshotStore, RaftError, RaftNode, RealTimers, TcpTransport, WalSt
 import { Bank, transfer } from "./bank.mjs";
 
 const cluster = 0xba2cn;
-const folder = mkdtempSync(join(tmpdir(), "bank-"));
+const directory = mkdtempSync(join(tmpdir(), "bank-"));
 
 async function start(machine) {
   const node = new RaftNode({
@@ -15,8 +15,8 @@ async function start(machine) {
     id: 1,
     members: [{ id: 1, address: "127.0.0.1:7001" }],
     transport: new TcpTransport({ cluster, id: 1, host: "127.0.0.1", port: 7001 }),
-    storage: new WalStorage({ folder }),
-    snapshots: new DiskSnapshotStore({ folder }),
+    storage: new WalStorage({ directory }),
+    snapshots: new DiskSnapshotStore({ directory }),
     timers: new RealTimers(),
     machine,
   });
@@ -49,4 +49,4 @@ const second = await start(bank);
 await upToDate(second);
 console.log(bank.accounts.get("ada")); // 100
 await second.stop();
-rmSync(folder, { recursive: true });
+rmSync(directory, { recursive: true });

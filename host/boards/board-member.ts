@@ -158,8 +158,8 @@ export class BoardMember {
       machine: this.#machine,
       comparedState: () => [this.#machine.snapshot()],
       transport,
-      storage: new WalStorage({ folder: data }),
-      snapshots: new DiskSnapshotStore({ folder: data }),
+      storage: new WalStorage({ directory: data }),
+      snapshots: new DiskSnapshotStore({ directory: data }),
       timers: new RealTimers(),
       capacity: {
         ...BOARD_CAPACITY,

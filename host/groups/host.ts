@@ -98,7 +98,7 @@ const MAX_GROUP = 0xffffffff;
 /**
  * The nodes of many Raft groups in one process, on one transport and one log.
  * @example
- * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
+ * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ directory: "data/1" }) });
  * await host.start();
  * const node = await host.add(17, { members, machine });
  */

@@ -27,17 +27,17 @@ export async function foundDirectory(
   snapshot: BootstrapState,
   disk: Pick<WalOptions, "fileSystem" | "random"> = {},
 ): Promise<WrittenConfiguration> {
-  const log = new WalStorage({ ...disk, folder: directory });
+  const log = new WalStorage({ ...disk, directory });
   await log.open({ durable: () => undefined, failed: () => undefined });
   await log.close();
   const node = new StoppedNode({
     ...disk,
-    folder: directory,
+    directory,
     id,
-    storage: (lock) => new WalStorage({ ...disk, folder: directory, lock }),
+    storage: (lock) => new WalStorage({ ...disk, directory, lock }),
   });
   try {
-    const store = new DiskSnapshotStore({ ...disk, folder: directory });
+    const store = new DiskSnapshotStore({ ...disk, directory });
     const writer = store.begin(snapshot.info);
     try {
       for (const piece of snapshot.pieces()) await writer.write(piece);

@@ -17,7 +17,7 @@ import {
 } from "../core/configuration.js";
 import { entrySizeAt, entrySizeOf } from "../core/entry.js";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
-import type { FileSystem, FolderLock } from "../storage/fs/file-system.js";
+import type { DirectoryLock, FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { snapshotIndex } from "../storage/snapshot/format.js";
@@ -49,7 +49,7 @@ export interface StoppedNodeOptions extends DirectoryOption {
   readonly acceptsLoss?: boolean;
   /** Creates the write-ahead log that is written to. It is not open yet, but its directory is already locked. Tests can
    * watch it. */
-  readonly storage?: (lock: FolderLock) => Storage;
+  readonly storage?: (lock: DirectoryLock) => Storage;
 }
 
 /** The contents of a directory. */
@@ -91,7 +91,7 @@ export interface WrittenConfiguration {
 /**
  * The directory of a stopped node, locked until `release`.
  * @example
- * const stopped = new StoppedNode({ id: 1, folder: "data/1" });
+ * const stopped = new StoppedNode({ id: 1, directory: "data/1" });
  * const { lastIndex, configuration } = await stopped.read();
  * stopped.release();
  */
@@ -99,8 +99,8 @@ export class StoppedNode {
   readonly #id: NodeId;
   readonly #directory: string;
   readonly #fs: FileSystem;
-  readonly #storage: (lock: FolderLock) => Storage;
-  readonly #lock: FolderLock;
+  readonly #storage: (lock: DirectoryLock) => Storage;
+  readonly #lock: DirectoryLock;
   readonly #acceptsLoss: boolean;
 
   /** @throws {StorageError} if there is no such directory, or the node is running. */
@@ -117,7 +117,7 @@ export class StoppedNode {
     this.#acceptsLoss = acceptsLoss;
     this.#directory = directory;
     this.#fs = new CheckedFileSystem(fileSystem);
-    this.#storage = storage ?? ((lock) => new WalStorage({ folder: directory, fileSystem, lock }));
+    this.#storage = storage ?? ((lock) => new WalStorage({ directory, fileSystem, lock }));
     this.#lock = lock(this.#fs, directory);
   }
 
@@ -149,7 +149,7 @@ export class StoppedNode {
   }
 
   async #withSalvage<T>(use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage) => Promise<T>): Promise<T> {
-    const options = { folder: this.#directory, fileSystem: this.#fs };
+    const options = { directory: this.#directory, fileSystem: this.#fs };
     const salvage = await new WalStorage({ ...options, lock: this.#lock }).repair.salvage();
     const store = new DiskSnapshotStore(options);
     try {
@@ -173,7 +173,7 @@ export class StoppedNode {
         yield entry;
       }
       await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
-      const store = new DiskSnapshotStore({ folder: this.#directory, fileSystem: this.#fs });
+      const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
       for (const index of damagedSnapshots) await store.remove(index);
     });
   }
@@ -197,7 +197,7 @@ export class StoppedNode {
         damagedSnapshots = message;
       };
       const stored = this.#snapshots();
-      const store = new DiskSnapshotStore({ folder: this.#directory, fileSystem: this.#fs });
+      const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
       const load = (index: number) => examine(store, index);
       const snapshot = await chooseSnapshot(store, stored, log, notice, DAMAGE_HINT, load).finally(() => store.close());
       const isLogSuperseded = snapshot !== undefined && !continuesFrom(log, snapshot);
@@ -294,7 +294,7 @@ export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]
   }
 }
 
-function lock(fs: FileSystem, directory: string): FolderLock {
+function lock(fs: FileSystem, directory: string): DirectoryLock {
   try {
     return fs.lock(directory);
   } catch (error) {

@@ -25,8 +25,8 @@ export async function openDataDirectory(
   try {
     return {
       record: new ReplicaRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), fullNameOf(machine), id),
-      storage: new WalStorage({ ...options, folder: directory, fileSystem, lock }),
-      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
+      storage: new WalStorage({ ...options, directory, fileSystem, lock }),
+      snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);
         return `${directory}/machine`;

@@ -68,7 +68,7 @@ export function openPersistence(
     ...(signal === undefined ? {} : { signal }),
   });
   const storage = new WalStorage({
-    folder: data,
+    directory: data,
     fileSystem,
     // node.json says more.
     notesOwner: false,
@@ -76,7 +76,7 @@ export function openPersistence(
     onSync,
     onNotice: (torn) => events.tornTail(torn),
   });
-  const snapshots = new ReportedSnapshots({ folder: data, fileSystem }, ({ index }) => {
+  const snapshots = new ReportedSnapshots({ directory: data, fileSystem }, ({ index }) => {
     const begun = runtime.now();
     // A node has not applied the snapshot that it receives from a leader.
     const isReceived = index > applied();

@@ -52,7 +52,7 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
       seconds,
       transport,
       seed,
-      folder: directory,
+      directory,
       faults: mix,
       core: moduleOf(flags.core),
       onProgress: (answered) => progress.update(progress.elapsed / (seconds * 1000), `${answered} operations answered`),

@@ -6,7 +6,7 @@
  * lie belong to the simulator.
  */
 
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../host/storage/fs/file-system.js";
+import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "../../host/storage/fs/file-system.js";
 import { NodeFileSystem } from "../../host/storage/fs/node-file-system.js";
 import { MemoryStorage } from "../../host/storage/memory.js";
 import { DiskSnapshotStore } from "../../host/storage/snapshot/disk.js";
@@ -36,10 +36,10 @@ export function storageOpener(directory: string | undefined): OpenStorage {
 
 function openOnDisk(directory: string): NodeStorage {
   const fileSystem = new HaltingFileSystem();
-  const storage = new WalStorage({ folder: directory, fileSystem });
+  const storage = new WalStorage({ directory, fileSystem });
   return {
     storage,
-    snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
+    snapshots: new DiskSnapshotStore({ directory, fileSystem }),
     halt: () => fileSystem.halt(),
   };
 }
@@ -60,7 +60,7 @@ class HaltingFileSystem implements FileSystem {
   async makeFolder(directory: string): Promise<void> {
     if (!this.#halted) await this.#inner.makeFolder(directory);
   }
-  lock(directory: string): FolderLock {
+  lock(directory: string): DirectoryLock {
     return this.#inner.lock(directory);
   }
   list(directory: string): string[] {

@@ -41,7 +41,7 @@ async function inDirectory<T>(use: (directory: string) => Promise<T>): Promise<T
   }
 }
 
-const openLog = (directory: string) => new WalStorage({ folder: directory, random: () => SALT, notesOwner: false });
+const openLog = (directory: string) => new WalStorage({ directory, random: () => SALT, notesOwner: false });
 
 function entry(term: number): Uint8Array {
   const bytes = Buffer.alloc(Entry.size + 8, "payload!").fill(0, 0, Entry.size);
@@ -86,7 +86,8 @@ export const log: Target = {
 };
 
 const GROUPS = "/groups";
-const openGroups = (disk: FaultyDisk) => new GroupWal({ folder: GROUPS, fileSystem: disk.mount(), random: () => SALT });
+const openGroups = (disk: FaultyDisk) =>
+  new GroupWal({ directory: GROUPS, fileSystem: disk.mount(), random: () => SALT });
 
 /** One file of a log with two groups. */
 async function writeGroups(name: string): Promise<Buffer> {

@@ -72,7 +72,7 @@ async function download(node: SocketAddress, file: string, timeoutMs: number): P
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
   // A name of its own, even if other backups run at the same time.
   const partial = `${file}.${randomBytes(4).toString("hex")}.part`;
-  const names = { folder: dirname(file), partial, final: file };
+  const names = { directory: dirname(file), partial, final: file };
   const position = { index: Number(index), term: Number(term) };
   const writer = new FileWriter(new CheckedFileSystem(new NodeFileSystem()), names, position, () => undefined);
   removeAtEnd(partial);

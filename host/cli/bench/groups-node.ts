@@ -43,7 +43,7 @@ class GroupProcess {
     const { host, port } = parseAddress(own.address);
     const maxQueueMessages = MESSAGES_PER_GROUP * options.groups;
     this.#transport = new TcpTransport({ cluster: 1n, id, host, port, maxQueueMessages });
-    this.#wal = new GroupWal({ folder: directory });
+    this.#wal = new GroupWal({ directory });
     const capacity = { quiesceRounds };
     this.#host = new GroupHost({ cluster: 1n, id, transport: this.#transport, wal: this.#wal, capacity });
   }

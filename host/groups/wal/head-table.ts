@@ -8,7 +8,7 @@
  */
 
 import { openStored, readSectors } from "../../storage/fs/bad-sectors.js";
-import type { FileSystem, FolderLock, WalFile } from "../../storage/fs/file-system.js";
+import type { DirectoryLock, FileSystem, WalFile } from "../../storage/fs/file-system.js";
 import { describeDamage } from "../../storage/wal/errors.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, type Row, RowKind } from "./head.js";
@@ -82,7 +82,7 @@ export class HeadTable {
   constructor(
     private readonly fs: FileSystem,
     private readonly directory: string,
-    private readonly lock: FolderLock,
+    private readonly lock: DirectoryLock,
     private readonly slackBytes: number,
   ) {}
 

@@ -13,7 +13,7 @@
 
 import { directoryOf } from "../../base/directory-option.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
-import type { FolderLock } from "../../storage/fs/file-system.js";
+import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { withoutHint } from "../../storage/wal/errors.js";
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
@@ -59,7 +59,7 @@ export interface GroupWalNotice {
 /** The parts that exist only while the log is open. */
 interface Parts {
   readonly log: SharedLog;
-  readonly lock: FolderLock;
+  readonly lock: DirectoryLock;
   readonly table: HeadTable;
   readonly mirror: HeadMirror;
   readonly onNotice: (notice: GroupWalNotice) => void;
@@ -68,7 +68,7 @@ interface Parts {
 /**
  * The write-ahead log that the groups of a host share.
  * @example
- * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ folder: "data/1" }) });
+ * const host = new GroupHost({ cluster: 7n, id: 1, transport, wal: new GroupWal({ directory: "data/1" }) });
  */
 export class GroupWal implements GroupOwner {
   /** @internal */
@@ -266,7 +266,7 @@ export class GroupWal implements GroupOwner {
     return this.#parts !== undefined && this.#failure === undefined && !this.#isClosing;
   }
 
-  async #start(lock: FolderLock, onNotice: Parts["onNotice"]): Promise<void> {
+  async #start(lock: DirectoryLock, onNotice: Parts["onNotice"]): Promise<void> {
     const fs = this.fileSystem;
     const wal = this.#wal;
     const directory = this.#options.directory;

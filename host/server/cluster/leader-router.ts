@@ -109,14 +109,14 @@ export interface LeaderRouterOptions {
 
 export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
-  readonly #routetime: ServerRuntime;
+  readonly #runtime: ServerRuntime;
   /** Called at each change of the leader. */
   readonly #listeners = new Set<() => void>();
 
   constructor(options: LeaderRouterOptions) {
     const { runtime = SYSTEM_RUNTIME } = options;
     this.#options = options;
-    this.#routetime = runtime;
+    this.#runtime = runtime;
   }
 
   /** For requests to a particular member. */
@@ -151,7 +151,7 @@ export class LeaderRouter {
 
   async #route<Result>(work: Work<Result>, isCall: boolean): Promise<Outcome<Result>> {
     const { isRemoved } = this.#options;
-    const runtime = this.#routetime;
+    const runtime = this.#runtime;
     const { origin } = work;
     let uncertain = false;
     // Every round waits, and the deadline ends the last one.
@@ -178,7 +178,7 @@ export class LeaderRouter {
         this.#listeners.delete(wake);
         resolve();
       };
-      const cancel = this.#routetime.after(ms, wake);
+      const cancel = this.#runtime.after(ms, wake);
       this.#listeners.add(wake);
     });
   }
@@ -201,7 +201,7 @@ export class LeaderRouter {
         else reject(error instanceof TooLargeError ? commandTooLarge("the command", error.limit) : error);
       };
       const outcome = origin.admit?.()?.then(() => act(remaining)) ?? act(remaining);
-      const cancel = this.#routetime.after(Math.max(0, Math.ceil(remaining)), () => {
+      const cancel = this.#runtime.after(Math.max(0, Math.ceil(remaining)), () => {
         fail(new OutcomeUnknownError(`no outcome within ${Math.ceil(remaining)} ms`));
       });
       outcome.then(
@@ -247,7 +247,7 @@ export class LeaderRouter {
     const listener = () => {
       cancel?.();
       const { leader: next } = this.#options.node.status;
-      if (next !== 0 && next !== leader) cancel = this.#routetime.after(LAST_WORD_MS, callback);
+      if (next !== 0 && next !== leader) cancel = this.#runtime.after(LAST_WORD_MS, callback);
     };
     this.#listeners.add(listener);
     return () => {

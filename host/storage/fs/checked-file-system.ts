@@ -5,7 +5,7 @@
 
 import { describeFileError } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
+import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "./file-system.js";
 
 /** Disk operations since the log was opened. */
 export interface WalStats {
@@ -45,11 +45,11 @@ export class CheckedFileSystem implements FileSystem {
     return attemptLater("create the folder", directory, () => this.inner.makeFolder(directory), this.next);
   }
 
-  lock(directory: string): FolderLock {
+  lock(directory: string): DirectoryLock {
     return attempt("lock the folder", directory, () => this.inner.lock(directory), this.next);
   }
 
-  async lockWhenFree(directory: string): Promise<FolderLock> {
+  async lockWhenFree(directory: string): Promise<DirectoryLock> {
     const { inner } = this;
     if (inner.lockWhenFree === undefined) return this.lock(directory);
     return attemptLater(

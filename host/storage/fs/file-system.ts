@@ -28,7 +28,7 @@ export interface WalFile {
 }
 
 /** Exclusive ownership of a directory. */
-export interface FolderLock {
+export interface DirectoryLock {
   release(): void;
   /** Resolves when the next owner of the directory is sure to find what was durable before the call. Rejects if the directory
    * may already belong to another one. If this method is missing, ownership cannot be lost. */
@@ -43,9 +43,9 @@ export interface FileSystem {
   /** Creates the directory and its parents if necessary, durably. */
   makeFolder(directory: string): Promise<void>;
   /** Locks the directory for this instance. Throws a StorageError that names the owner if there is one. */
-  lock(directory: string): FolderLock;
+  lock(directory: string): DirectoryLock;
   /** The same, but waits for an owner in another container or on another host to end. */
-  lockWhenFree?(directory: string): Promise<FolderLock>;
+  lockWhenFree?(directory: string): Promise<DirectoryLock>;
   /** Lets other work run before a long read continues. If this method is missing, it continues at once. */
   pause?(): Promise<void>;
   /** Resolves when these bytes of a file can be read without waiting for the disk. Never rejects. */
@@ -59,3 +59,6 @@ export interface FileSystem {
   remove(file: string): Promise<void>;
   syncFolder(directory: string): Promise<void>;
 }
+
+/** @deprecated Use {@link DirectoryLock}. */
+export type FolderLock = DirectoryLock;

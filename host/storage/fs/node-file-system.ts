@@ -7,7 +7,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "./file-system.js";
+import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
 import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
 import { prefetch } from "./prefetch.js";
@@ -41,11 +41,11 @@ export class NodeFileSystem implements FileSystem {
     }
   }
 
-  lock(directory: string): FolderLock {
+  lock(directory: string): DirectoryLock {
     return lockDirectory(directory);
   }
 
-  lockWhenFree(directory: string): Promise<FolderLock> {
+  lockWhenFree(directory: string): Promise<DirectoryLock> {
     return lockDirectoryWhenFree(directory, this.waiting);
   }
 

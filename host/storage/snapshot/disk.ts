@@ -36,11 +36,11 @@ const reserved = new Map<string, DiskSnapshotStore>();
 /**
  * Snapshots in a directory, one file each.
  * @example
- * const node = new RaftNode({ ...options, snapshots: new DiskSnapshotStore({ folder: "data/1" }) });
+ * const node = new RaftNode({ ...options, snapshots: new DiskSnapshotStore({ directory: "data/1" }) });
  */
 export class DiskSnapshotStore implements SnapshotStore {
   readonly place: string;
-  private readonly folder: string;
+  private readonly directory: string;
   /** The directory's full path, if it is on the disk of this machine. */
   private readonly path: string | undefined;
   private readonly fs: FileSystem;
@@ -52,9 +52,9 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   constructor(options: DiskSnapshotStoreOptions) {
     expectObject("the options object of a snapshot store", options);
-    this.folder = directoryOf(options);
-    this.place = this.folder;
-    this.path = options.fileSystem === undefined ? resolve(this.folder) : undefined;
+    this.directory = directoryOf(options);
+    this.place = this.directory;
+    this.path = options.fileSystem === undefined ? resolve(this.directory) : undefined;
     const inner = options.fileSystem ?? new NodeFileSystem();
     this.fs = new CheckedFileSystem(inner);
     this.prefetcher = new Prefetcher(inner);
@@ -64,18 +64,18 @@ export class DiskSnapshotStore implements SnapshotStore {
     if (this.path === undefined) return;
     if (reserved.has(this.path)) {
       throw new StorageError(
-        `the folder ${this.folder} has the snapshots of another node of this process: give each node, and each group, one of ` +
+        `the folder ${this.directory} has the snapshots of another node of this process: give each node, and each group, one of ` +
           "its own",
-        this.folder,
+        this.directory,
       );
     }
     reserved.set(this.path, this);
   }
 
   async open(): Promise<readonly number[]> {
-    await this.fs.makeFolder(this.folder);
-    const names = this.fs.list(this.folder);
-    for (const name of names.filter(isPartial)) await this.fs.remove(`${this.folder}/${name}`);
+    await this.fs.makeFolder(this.directory);
+    const names = this.fs.list(this.directory);
+    for (const name of names.filter(isPartial)) await this.fs.remove(`${this.directory}/${name}`);
     return names
       .map(snapshotIndex)
       .filter((index) => index !== undefined)
@@ -83,7 +83,7 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   async info(index: number): Promise<SnapshotInfo> {
-    await this.fs.prefetch?.(snapshotFile(this.folder, index), 0, SNAPSHOT_HEADER_BYTES);
+    await this.fs.prefetch?.(snapshotFile(this.directory, index), 0, SNAPSHOT_HEADER_BYTES);
     const file = this.openFile(index);
     file.close();
     return file.info;
@@ -111,13 +111,13 @@ export class DiskSnapshotStore implements SnapshotStore {
   prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
     const from = blockOffset(Math.floor(offset / BLOCK_BYTES));
     const to = blockOffset(Math.ceil((offset + length) / BLOCK_BYTES));
-    return this.prefetcher.need(snapshotFile(this.folder, index), from, to - from);
+    return this.prefetcher.need(snapshotFile(this.directory, index), from, to - from);
   }
 
   begin(position: EntryPosition): SnapshotWriter {
     const { index } = position;
-    const partial = partialFile(this.folder, index, ++this.attempts);
-    const names = { folder: this.folder, partial, final: snapshotFile(this.folder, index) };
+    const partial = partialFile(this.directory, index, ++this.attempts);
+    const names = { directory: this.directory, partial, final: snapshotFile(this.directory, index) };
     const writer = new FileWriter(this.fs, names, position, (ended) => {
       this.writers.delete(ended);
       // A file of this index may just have been replaced.
@@ -130,9 +130,9 @@ export class DiskSnapshotStore implements SnapshotStore {
   async remove(index: number): Promise<void> {
     if (this.reading?.info.index === index) this.stopReading();
     const name = `snapshot-${String(index).padStart(16, "0")}.snap`;
-    if (!this.fs.list(this.folder).includes(name)) return;
-    await this.fs.remove(snapshotFile(this.folder, index));
-    await this.fs.syncFolder(this.folder);
+    if (!this.fs.list(this.directory).includes(name)) return;
+    await this.fs.remove(snapshotFile(this.directory, index));
+    await this.fs.syncFolder(this.directory);
   }
 
   async close(): Promise<void> {
@@ -148,6 +148,6 @@ export class DiskSnapshotStore implements SnapshotStore {
   }
 
   private openFile(index: number): SnapshotFile {
-    return SnapshotFile.open(this.fs, snapshotFile(this.folder, index), index);
+    return SnapshotFile.open(this.fs, snapshotFile(this.directory, index), index);
   }
 }

@@ -19,7 +19,7 @@ import type { SnapshotInfo, SnapshotWriter } from "./store.js";
 const BLOCKS_PER_WRITE = 16;
 
 export interface FileNames {
-  readonly folder: string;
+  readonly directory: string;
   /** Its name until it is committed. */
   readonly partial: string;
   readonly final: string;
@@ -60,7 +60,7 @@ export class FileWriter implements SnapshotWriter {
 
   async commit(): Promise<SnapshotInfo> {
     const { index, term } = this.position;
-    const { final, folder: directory, partial } = this.names;
+    const { final, directory, partial } = this.names;
     let bytes = 0;
     await this.enqueue(async () => {
       bytes = this.block * BLOCK_BYTES + this.filled;

@@ -20,7 +20,7 @@ export const RECORD_BYTES = 512;
 
 export interface RewriteOptions {
   readonly fs: FileSystem;
-  readonly folder: string;
+  readonly directory: string;
   readonly segmentBytes: number;
   readonly random: () => number;
 }
@@ -64,14 +64,14 @@ export class Rewrite {
 
   /** Makes the new segments the log. */
   async commit(): Promise<void> {
-    const { folder: directory, fs } = this.#options;
+    const { directory, fs } = this.#options;
     const name = segmentFile(directory, this.#number);
     fs.rename(name + PENDING_BASE, name);
     await fs.syncFolder(directory);
   }
 
   async #begin(): Promise<void> {
-    const { folder: directory, fs, random } = this.#options;
+    const { directory, fs, random } = this.#options;
     const previous = this.segments.at(-1);
     const segment = new Segment(directory, this.#number + this.segments.length, random());
     const header = {

@@ -14,7 +14,7 @@ import type { LogRepair, Salvage } from "../../traits/repair.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
 import { CheckedFileSystem, type WalStats } from "../fs/checked-file-system.js";
-import type { FileSystem, FolderLock } from "../fs/file-system.js";
+import type { DirectoryLock, FileSystem } from "../fs/file-system.js";
 import type { LockWaiting } from "../fs/lock/directory-lock.js";
 import { NodeFileSystem } from "../fs/node-file-system.js";
 import { OwnerFile } from "../fs/owner-file.js";
@@ -52,7 +52,7 @@ export interface WalOptions extends DirectoryOption {
   readonly fileSystem?: FileSystem;
   /** The lock of a directory that the caller has locked and will release. By default the storage takes a lock of its
    * own. */
-  readonly lock?: FolderLock;
+  readonly lock?: DirectoryLock;
   /** How to wait for a directory that a node in another container, or on another host, still uses. */
   readonly waiting?: LockWaiting;
   /** Whether a node notes in `owner.json` whose log this is; true by default. */
@@ -80,7 +80,7 @@ interface Parts {
   readonly log: Log;
   readonly writer: Writer;
   readonly reader: LogReader;
-  readonly lock: FolderLock;
+  readonly lock: DirectoryLock;
   readonly events: StorageEvents;
   readonly scrubber: Scrubber;
   /** Whether damage was found since the log was opened or rewritten. */
@@ -90,7 +90,7 @@ interface Parts {
 /**
  * A write-ahead log in a directory.
  * @example
- * const node = new RaftNode({ ...options, storage: new WalStorage({ folder: "data/1" }) });
+ * const node = new RaftNode({ ...options, storage: new WalStorage({ directory: "data/1" }) });
  */
 export class WalStorage implements Storage {
   readonly repair: LogRepair = this.makeRepair();
@@ -103,9 +103,9 @@ export class WalStorage implements Storage {
     },
     readUnverified: (index, length) => this.openParts().reader.readUnverified(index, length),
   };
-  private readonly folder: string;
+  private readonly directory: string;
   private readonly segmentBytes: number;
-  private readonly held: FolderLock | undefined;
+  private readonly held: DirectoryLock | undefined;
   private readonly random: () => number;
   private readonly onNotice: (notice: TornTail) => void;
   private readonly fs: CheckedFileSystem;
@@ -115,7 +115,7 @@ export class WalStorage implements Storage {
 
   constructor(options: WalOptions) {
     expectObject("the options object of a log", options);
-    this.folder = directoryOf(options);
+    this.directory = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
@@ -124,7 +124,7 @@ export class WalStorage implements Storage {
     // A node whose log fails has stopped.
     this.fs = new CheckedFileSystem(inner, options.onSync, "start the node again");
     this.prefetcher = new Prefetcher(inner);
-    this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.folder, inner);
+    this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.directory, inner);
   }
 
   get written(): number {
@@ -142,8 +142,8 @@ export class WalStorage implements Storage {
 
   async open(events: StorageEvents): Promise<Recovered> {
     if (this.parts !== undefined) throw new Error("the storage is already open");
-    await this.fs.makeFolder(this.folder);
-    const lock = this.held ?? (await this.fs.lockWhenFree(this.folder));
+    await this.fs.makeFolder(this.directory);
+    const lock = this.held ?? (await this.fs.lockWhenFree(this.directory));
     try {
       const wasCheckpointBad = this.isCheckpointBad();
       const parts = await this.start(events, lock);
@@ -153,7 +153,7 @@ export class WalStorage implements Storage {
       const entriesFrom = (index: number) => this.runs(parts.log, index);
       const entries = { [Symbol.iterator]: () => entriesFrom(compacted + 1) };
       // Power may have failed while the file was created, before the first term.
-      const repaired = wasCheckpointBad && hardState.term > 0 ? [`${this.folder}/${CHECKPOINT_NAME}`] : [];
+      const repaired = wasCheckpointBad && hardState.term > 0 ? [`${this.directory}/${CHECKPOINT_NAME}`] : [];
       return { hardState, compacted, entries, entriesFrom, lastIndex, repaired };
     } catch (error) {
       this.release(lock);
@@ -222,16 +222,16 @@ export class WalStorage implements Storage {
 
   /** Earlier releases wrote no checkpoint. */
   private isCheckpointBad(): boolean {
-    return this.fs.list(this.folder).includes(CHECKPOINT_NAME) && !readCheckpoint(this.fs, this.folder).isIntact;
+    return this.fs.list(this.directory).includes(CHECKPOINT_NAME) && !readCheckpoint(this.fs, this.directory).isIntact;
   }
 
   /** Unless somebody else releases it. */
-  private release(lock: FolderLock): void {
+  private release(lock: DirectoryLock): void {
     if (lock !== this.held) lock.release();
   }
 
-  private async start(events: StorageEvents, lock: FolderLock): Promise<Parts> {
-    const recovered = await recover(this.fs, this.folder);
+  private async start(events: StorageEvents, lock: DirectoryLock): Promise<Parts> {
+    const recovered = await recover(this.fs, this.directory);
     // Reading a long log takes a while. From here on, the directory is changed.
     if (lock.confirm !== undefined) await lock.confirm();
     if (recovered !== undefined) {
@@ -243,7 +243,13 @@ export class WalStorage implements Storage {
 
     const log = new Log(recovered?.replay.state ?? new LogState(), recovered?.replay.index ?? new LogIndex());
     const reader = new LogReader(this.fs, log);
-    const options = { fs: this.fs, folder: this.folder, segmentBytes: this.segmentBytes, random: this.random, lock };
+    const options = {
+      fs: this.fs,
+      directory: this.directory,
+      segmentBytes: this.segmentBytes,
+      random: this.random,
+      lock,
+    };
     const writerEvents = {
       durable: (sequence: number) => events.durable(sequence),
       failed: (error: Error) => events.failed(error),
@@ -257,14 +263,14 @@ export class WalStorage implements Storage {
   }
 
   private async removeUnfinished(): Promise<void> {
-    const { folder: directory, fs } = this;
+    const { directory, fs } = this;
     await discardRewrite(fs, directory);
     for (const name of fs.list(directory).filter(isUnfinishedSegment)) await fs.remove(`${directory}/${name}`);
   }
 
   /** Removes the segments before the first one of the log. */
   private async removeReplaced(first: number): Promise<void> {
-    const { folder: directory, fs } = this;
+    const { directory, fs } = this;
     const replaced = listSegments(fs, directory).numbers.filter((number) => number < first);
     // The process that renamed the base may have been killed before it synced the directory.
     if (replaced.length > 0) await fs.syncFolder(directory);
@@ -287,13 +293,13 @@ export class WalStorage implements Storage {
 
   private makeRepair(): LogRepair {
     const isDamaged = () => this.parts?.isDamaged === true;
-    const isOutlier = () => this.fs.list(this.folder).includes(OUTLIER_NAME);
+    const isOutlier = () => this.fs.list(this.directory).includes(OUTLIER_NAME);
     return {
       get isOutlier() {
         return isOutlier();
       },
       setOutlier: async (wanted) => {
-        const { folder: directory, fs } = this;
+        const { directory, fs } = this;
         if (wanted) fs.open(`${directory}/${OUTLIER_NAME}`, "create").close();
         else if (isOutlier()) await fs.remove(`${directory}/${OUTLIER_NAME}`);
         await fs.syncFolder(directory);
@@ -318,14 +324,14 @@ export class WalStorage implements Storage {
     const { scrubber, writer } = this.openParts();
     if (!(await scrubber.scrub(bytes))) return false;
     await writer.checkpointIdle();
-    if (this.closing || readCheckpoint(this.fs, this.folder).isIntact) return true;
-    this.found(damage(`${this.folder}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
+    if (this.closing || readCheckpoint(this.fs, this.directory).isIntact) return true;
+    this.found(damage(`${this.directory}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
     return true;
   }
 
   private async salvage(): Promise<Salvage> {
     if (this.parts !== undefined) throw new Error("the storage is open");
-    const { folder: directory, fs, random, segmentBytes } = this;
+    const { directory, fs, random, segmentBytes } = this;
     const lock = this.held ?? (await fs.lockWhenFree(directory));
     return {
       survey: (snapshotIndex) => survey(fs, directory, snapshotIndex),
@@ -334,7 +340,7 @@ export class WalStorage implements Storage {
         await discardRewrite(fs, directory);
         const known = readCheckpoint(fs, directory).checkpoint?.number ?? 0;
         const number = Math.max(known, ...listSegments(fs, directory).numbers) + 1;
-        const rewrite = new Rewrite({ fs, folder: directory, random, segmentBytes }, number);
+        const rewrite = new Rewrite({ fs, directory, random, segmentBytes }, number);
         await rewrite.write(base, entries);
         await lock.confirm?.();
         await rewrite.commit();
@@ -366,7 +372,7 @@ export class WalStorage implements Storage {
   private writable(): Log {
     const { log, writer } = this.openParts();
     if (writer.failure === undefined) return log;
-    throw new StorageError(`the storage accepts no writes after a failure: ${writer.failure.message}`, this.folder);
+    throw new StorageError(`the storage accepts no writes after a failure: ${writer.failure.message}`, this.directory);
   }
 }
 

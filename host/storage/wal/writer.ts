@@ -14,7 +14,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { isIoError } from "../fs/bad-sectors.js";
-import type { FileSystem, FolderLock, WalFile } from "../fs/file-system.js";
+import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { type Checkpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
@@ -26,13 +26,13 @@ import { createSegment, Segment } from "./segment.js";
 
 export interface WriterOptions {
   readonly fs: FileSystem;
-  readonly folder: string;
+  readonly directory: string;
   /** A new segment follows when the next batch would make the current one larger than this. */
   readonly segmentBytes: number;
   /** Draws a random u32. */
   readonly random: () => number;
   /** Of the directory. */
-  readonly lock: FolderLock;
+  readonly lock: DirectoryLock;
 }
 
 export interface WriterEvents {
@@ -91,8 +91,8 @@ export class Writer {
     location: Pick<SegmentHeader, "number" | "previousLength">,
   ): Promise<Writer> {
     const salt = options.random();
-    const file = await createSegment(options.fs, options.folder, { ...location, salt, state: log.state });
-    const segment = new Segment(options.folder, location.number, salt);
+    const file = await createSegment(options.fs, options.directory, { ...location, salt, state: log.state });
+    const segment = new Segment(options.directory, location.number, salt);
     log.index.segments.push(segment);
     const writer = new Writer(options, log, events, segment, file);
     try {
@@ -256,7 +256,7 @@ export class Writer {
       await rewrite.write(state, reader.entries());
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      await discardRewrite(options.fs, options.folder);
+      await discardRewrite(options.fs, options.directory);
       this.finishRewrite(error);
       return false;
     } finally {
@@ -290,7 +290,7 @@ export class Writer {
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {
-    const { folder: directory, fs } = this.options;
+    const { directory, fs } = this.options;
     this.saved = checkpoint;
     this.candidate = undefined;
     const written = this.saving.then(async () => {
@@ -321,8 +321,8 @@ export class Writer {
     const salt = options.random();
     const header = { number: active.number + 1, salt, previousLength: active.durable, state };
     const full = this.file;
-    this.file = await createSegment(options.fs, options.folder, header);
-    this.active = new Segment(options.folder, header.number, salt);
+    this.file = await createSegment(options.fs, options.directory, header);
+    this.active = new Segment(options.directory, header.number, salt);
     this.log.index.segments.push(this.active);
     this.isAbandoned = false;
     // If this fails, the new segment is the one that remains to be closed.
@@ -371,7 +371,7 @@ export class Writer {
   private async remove(file: string): Promise<void> {
     if (this.failure !== undefined) return;
     await this.confirm();
-    const { folder: directory, fs } = this.options;
+    const { directory, fs } = this.options;
     // The damage that led to a rewrite may be that it is gone.
     if (fs.list(directory).includes(file.slice(directory.length + 1))) await fs.remove(file);
     await fs.syncFolder(directory);

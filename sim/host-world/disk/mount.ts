@@ -3,7 +3,7 @@
  * process is gone, calls that take time never return, the others fail, and none of them has an effect.
  */
 
-import type { FileSystem, FolderLock, OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
+import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
 import { readWhole, writeWhole } from "../../../host/storage/fs/whole.js";
 import type { Process } from "../kernel/process.js";
 import { Inode, type Write } from "./inode.js";
@@ -49,7 +49,7 @@ export class Mount implements FileSystem {
     await this.later("makeFolder", SYNC_TIME);
   }
 
-  lock(_directory: string): FolderLock {
+  lock(_directory: string): DirectoryLock {
     this.call("lock");
     const { process, volume } = this;
     if (volume.owner?.alive === true) throw new DiskError("ELOCKED");

@@ -163,7 +163,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     });
     const fileSystem = new Mount(volume, incarnation);
     const wal = new GroupWal({
-      folder: DIRECTORY,
+      directory: DIRECTORY,
       segmentBytes: settings.segmentBytes,
       fileSystem,
       random: () => random.next(),
@@ -199,7 +199,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     await host.add(record.group, {
       members: world.hosts.map((member) => ({ id: member.id, address: addressOf(member.id) })),
       machine: new CheckedMachine(id, machine, record.applications, () => incarnation.alive),
-      snapshots: new DiskSnapshotStore({ folder: snapshotDirectory(record.group), fileSystem }),
+      snapshots: new DiskSnapshotStore({ directory: snapshotDirectory(record.group), fileSystem }),
       snapshot: { entries: world.settings.snapshotEntries, bytes: 0 },
       onLeader: (leader, term) => {
         if (incarnation.alive && leader === id && record.leads(id, term)) world.elections++;

@@ -8,7 +8,7 @@
 
 import type { MemberInfo } from "../../../host/core/configuration.js";
 import { StoppedNode, type StoppedState } from "../../../host/node/stopped-node.js";
-import type { FileSystem, FolderLock } from "../../../host/storage/fs/file-system.js";
+import type { DirectoryLock, FileSystem } from "../../../host/storage/fs/file-system.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { shuffled } from "../../base/random.js";
 import { CheckedStorage } from "../disk/checked-storage.js";
@@ -242,8 +242,8 @@ export class Disaster {
     const { sabotage } = this.world.settings;
     const mounted = new Mount(volume, incarnation);
     const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
-    const storage = (lock: FolderLock) => this.#storage(host, incarnation, fileSystem, lock);
-    const node = new StoppedNode({ id, folder: DIRECTORY, fileSystem, storage });
+    const storage = (lock: DirectoryLock) => this.#storage(host, incarnation, fileSystem, lock);
+    const node = new StoppedNode({ id, directory: DIRECTORY, fileSystem, storage });
     try {
       return await act(node);
     } finally {
@@ -255,13 +255,13 @@ export class Disaster {
   }
 
   /** The storage that the tool writes to, with the same checks as the node's. */
-  #storage(host: SimulatedHost, incarnation: Incarnation, fileSystem: FileSystem, lock: FolderLock): CheckedStorage {
+  #storage(host: SimulatedHost, incarnation: Incarnation, fileSystem: FileSystem, lock: DirectoryLock): CheckedStorage {
     const { world } = this;
     const { id, log, votes } = host;
     const random = this.#random;
     const { segmentBytes } = world.settings;
     const wal = new WalStorage({
-      folder: DIRECTORY,
+      directory: DIRECTORY,
       notesOwner: false,
       fileSystem,
       lock,

@@ -80,7 +80,7 @@ export function makeRunning(world: NodeContext, disk: DiskState, events: Running
   const fileSystem = sabotage.fileSystem?.(mounted) ?? mounted;
   const onNotice = () => world.probe("torn tails cut off");
   const wal = new WalStorage({
-    folder: DIRECTORY,
+    directory: DIRECTORY,
     notesOwner: false,
     segmentBytes,
     fileSystem,
@@ -105,7 +105,7 @@ export function makeRunning(world: NodeContext, disk: DiskState, events: Running
       starts: () => !running.isUp,
       voted: (detail) => world.violate("votes", `node ${id} ${detail}`),
     }),
-    snapshots: new CheckedSnapshots(new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }), {
+    snapshots: new CheckedSnapshots(new DiskSnapshotStore({ directory: DIRECTORY, fileSystem }), {
       record: snapshots,
       takes: () => running.machine.takes(),
       isAlive: () => incarnation.alive,

@@ -300,7 +300,7 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "recovery-without-a-lock",
-    rule: "Nobody else writes to a folder that is recovered.",
+    rule: "Nobody else writes to a directory that is recovered.",
     file: STOPPED_NODE,
     text: "return fs.lock(directory);",
     instead: "return { release: () => undefined };",

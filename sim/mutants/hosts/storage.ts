@@ -180,7 +180,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "lock-ignored",
-    rule: "A folder belongs to one living process.",
+    rule: "A directory belongs to one living process.",
     file: "host/storage/fs/lock/directory-lock.ts",
     text: "if (rivals.areGone(own)) return",
     instead: "return",
@@ -188,7 +188,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "acknowledged-without-the-lock",
-    rule: "What is written to a folder that another has taken over is not acknowledged.",
+    rule: "What is written to a directory that another has taken over is not acknowledged.",
     file: WRITER,
     text: "    await file.sync();\n    await this.confirm();\n",
     instead: "    await file.sync();\n",

@@ -63,8 +63,8 @@ async function startAsNode(): Promise<Member> {
     id,
     members: addresses.map((address, at) => ({ id: at + 1, address })),
     transport: new TcpTransport({ cluster: 1n, id, ...parseAddress(addresses[id - 1] ?? "") }),
-    storage: new WalStorage({ folder: directory }),
-    snapshots: new DiskSnapshotStore({ folder: directory }),
+    storage: new WalStorage({ directory }),
+    snapshots: new DiskSnapshotStore({ directory }),
     timers: new RealTimers(),
     machine: {
       apply: (command) => (bytes[0] = (bytes[0] ?? 0) + command.length),

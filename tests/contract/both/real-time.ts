@@ -57,7 +57,7 @@ export class RealTimeDriver extends Driver {
       capacity: { ...SCRIPT_CAPACITY, ...setting.capacity },
       timeout: TIMEOUT,
       node: { proposalTimeout: TIMEOUT, changeTimeout: TIMEOUT, transferTimeout: TIMEOUT },
-      ...(directory === undefined ? {} : { folder: directory }),
+      ...(directory === undefined ? {} : { directory }),
     });
   }
 

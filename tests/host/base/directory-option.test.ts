@@ -2,7 +2,7 @@
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type DirectoryOption, directoryOf } from "../../../host/base/directory-option.js";
 import { DiskSnapshotStore, GroupWal, StoppedNode, WalStorage } from "../../../host/index.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
@@ -10,7 +10,10 @@ import { temporaryDirectory } from "../../support/processes/harness.js";
 test.each(["directory", "folder"] as const)("the stores take their directory from the option %s", async (name) => {
   const root = temporaryDirectory();
   const at = (inner: string): DirectoryOption => ({ [name]: join(root, inner) });
-  for (const store of [new WalStorage(at("log")), new GroupWal(at("groups")), new DiskSnapshotStore(at("snapshots"))]) {
+  const log = new WalStorage(at("log"));
+  await log.open({ durable: vi.fn(), failed: vi.fn() });
+  await log.close();
+  for (const store of [new GroupWal(at("groups")), new DiskSnapshotStore(at("snapshots"))]) {
     await store.open();
     await store.close();
   }

@@ -38,7 +38,7 @@ function namesOf(runs: Iterable<Uint8Array>): string[] {
 }
 
 async function openWal(disk: FaultyDisk, notices: GroupWalNotice[] = []): Promise<GroupWal> {
-  const wal = new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask });
+  const wal = new GroupWal({ directory: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask });
   await wal.open((notice) => notices.push(notice));
   return wal;
 }
@@ -305,7 +305,7 @@ describe("at a start", () => {
 
   test("a damaged log of a single node is refused, and left as it is", async () => {
     const disk = new FaultyDisk(SECTOR);
-    const single = new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() });
+    const single = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
     await single.open(new Reports());
     single.writeHardState({ term: 1, vote: 1 });
     single.append(1, entryOf(1, 1, 1));
@@ -322,7 +322,7 @@ describe("at a start", () => {
     await wal.close();
     if (isDamaged) flipBit(disk, "2/4/1");
     const before = disk.contents();
-    const stopped = new StoppedNode({ id: 1, folder: DIRECTORY, fileSystem: disk.mount(), acceptsLoss: true });
+    const stopped = new StoppedNode({ id: 1, directory: DIRECTORY, fileSystem: disk.mount(), acceptsLoss: true });
     await expect(stopped.write([{ id: 1 }])).rejects.toThrow(/the shared log of a host of groups.*GroupHost\.recover/);
     stopped.release();
     expect(disk.contents()).toEqual(before);

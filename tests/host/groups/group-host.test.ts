@@ -25,7 +25,7 @@ function directory(): string {
 
 function options(place = directory()): GroupHostOptions {
   const transport = new MemoryTransport(new MemoryNetwork(), 1);
-  return { cluster: 1n, id: 1, transport, wal: new GroupWal({ folder: join(place, "log") }), capacity: QUICK };
+  return { cluster: 1n, id: 1, transport, wal: new GroupWal({ directory: join(place, "log") }), capacity: QUICK };
 }
 
 function group(): GroupOptions<EntryPosition> {
@@ -40,7 +40,7 @@ function made(given = options()): GroupHost<EntryPosition> {
 
 test.each([
   ["no log", { wal: undefined }, "wal is undefined"],
-  ["the log of a single node", { wal: new WalStorage({ folder: "unused" }) }, "wal has no method storage()"],
+  ["the log of a single node", { wal: new WalStorage({ directory: "unused" }) }, "wal has no method storage()"],
   ["a tick of no length, at which no timer would ever fire", { tick: 0 }, "tick is 0: give ms above 0"],
   ["a tick that is no number", { tick: Number.NaN }, "tick is NaN"],
   ["a clock that is none", { clock: {} }, "clock has no method now()"],
@@ -120,7 +120,7 @@ describe("a host", () => {
   test("removes a group with its snapshots: a later one of its number begins anew", async () => {
     const host = made();
     await host.start();
-    const snapshots = new DiskSnapshotStore({ folder: directory() });
+    const snapshots = new DiskSnapshotStore({ directory: directory() });
     const node = await host.add(4, { ...group(), snapshots });
     await until(() => node.isLeader);
     await node.propose(text("old"));
@@ -138,7 +138,7 @@ describe("a host", () => {
     const host = made();
     await host.start();
     const shared = directory();
-    const snapshots = () => new DiskSnapshotStore({ folder: shared });
+    const snapshots = () => new DiskSnapshotStore({ directory: shared });
     await host.add(1, { ...group(), snapshots: snapshots() });
     const second = () => host.add(2, { ...group(), snapshots: snapshots() });
     await expect(second()).rejects.toThrow("has the snapshots of another node of this process");

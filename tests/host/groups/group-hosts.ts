@@ -70,7 +70,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
 
   /** Starts a host on the disk it had before, with a node in every group. */
   async start(id: number): Promise<HostPart> {
-    const wal = new GroupWal({ folder: "/groups", fileSystem: this.disk(id).mount(), segmentBytes: 32 * 1024 });
+    const wal = new GroupWal({ directory: "/groups", fileSystem: this.disk(id).mount(), segmentBytes: 32 * 1024 });
     const transport = new BreakableTransport(this.network, id);
     const clock = this.clock.timers(id);
     const host = new GroupHost<EntryPosition>({
@@ -173,7 +173,7 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
 }
 
 export function snapshotsOf({ fileSystem }: GroupWal, group: number): DiskSnapshotStore {
-  return new DiskSnapshotStore({ folder: `/snapshots/${group}`, fileSystem });
+  return new DiskSnapshotStore({ directory: `/snapshots/${group}`, fileSystem });
 }
 
 /** Flips a bit in the last copy of this text in each of the files under a path that has it. */

@@ -29,7 +29,7 @@ class TcpGroups extends InProcessCluster<Part> {
 
   async start(id: number): Promise<void> {
     const transport = new TcpTransport({ cluster: 3n, id, host: "127.0.0.1", port: 0 });
-    const wal = new GroupWal({ folder: join(this.#directory, String(id)) });
+    const wal = new GroupWal({ directory: join(this.#directory, String(id)) });
     const capacity = { electionTimeout: 500, electionJitter: 500, heartbeat: 50 };
     const host = new GroupHost<EntryPosition>({ cluster: 3n, id, transport, wal, capacity });
     await host.start();

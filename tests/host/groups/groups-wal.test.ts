@@ -35,7 +35,7 @@ async function ticks(): Promise<void> {
 }
 
 function make(disk: FaultyDisk, options: { segmentBytes?: number; garbageBytes?: number; random?: () => number } = {}) {
-  return new GroupWal({ folder: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask, ...options });
+  return new GroupWal({ directory: DIRECTORY, fileSystem: disk.mount(), schedule: queueMicrotask, ...options });
 }
 
 /** One group through the lives of its host. */
@@ -405,13 +405,13 @@ describe("the log of many groups", () => {
 
   test("the log of a single node is refused, and left as it is", async () => {
     const disk = new FaultyDisk();
-    const single = new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() });
+    const single = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
     await single.open(new Reports());
     single.writeHardState({ term: 1, vote: 1 });
     single.append(1, entry(1, 8, 1));
     await single.close();
     await expect(make(disk).open()).rejects.toThrow("not the log of a group host");
-    const { lastIndex } = await new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() }).open(new Reports());
+    const { lastIndex } = await new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() }).open(new Reports());
     expect(lastIndex).toBe(1);
   });
 });

@@ -54,8 +54,8 @@ function makeNode(parts: Parts): RaftNode<EntryPosition> {
 function onDisk(disk: FaultyDisk) {
   const fileSystem = disk.mount();
   return {
-    storage: new WalStorage({ folder: DIRECTORY, fileSystem }),
-    snapshots: new DiskSnapshotStore({ folder: DIRECTORY, fileSystem }),
+    storage: new WalStorage({ directory: DIRECTORY, fileSystem }),
+    snapshots: new DiskSnapshotStore({ directory: DIRECTORY, fileSystem }),
   };
 }
 

@@ -70,8 +70,8 @@ test("the event loop does not wait for the disk while the log and the snapshot a
       id: 1,
       members: [{ id: 1 }],
       machine,
-      storage: new WalStorage({ folder: directory, fileSystem }),
-      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
+      storage: new WalStorage({ directory, fileSystem }),
+      snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       transport: new MemoryTransport(new MemoryNetwork(), 1),
       timers: new RealTimers(),
     });
@@ -102,10 +102,10 @@ test.each(["log", "snapshot"])(
       await cluster.stopAll();
       rmSync(directory, { recursive: true });
     });
-    const storage = new WalStorage({ folder: directory, fileSystem, segmentBytes: 3 << 20 });
+    const storage = new WalStorage({ directory, fileSystem, segmentBytes: 3 << 20 });
     const { machine, node } = await cluster.start(1, {
       storage,
-      snapshots: new DiskSnapshotStore({ folder: directory, fileSystem }),
+      snapshots: new DiskSnapshotStore({ directory, fileSystem }),
     });
     await cluster.leader();
     for (let i = 0; i < 60; i++) await node.propose(text(String(i).padEnd(150_000)));

@@ -36,7 +36,7 @@ async function startOnDisks(): Promise<{ three: MemoryCluster; disks: Map<number
     const draw = drawFrom(id);
     disks.set(id, disk);
     const fileSystem = disk.mount();
-    await three.start(id, { storage: new WalStorage({ folder: "/node", fileSystem, random: () => draw(2 ** 31) }) });
+    await three.start(id, { storage: new WalStorage({ directory: "/node", fileSystem, random: () => draw(2 ** 31) }) });
   }
   return { three, disks };
 }

@@ -17,7 +17,7 @@ const members = (...ids: number[]) => ids.map((id) => ({ id, address: `memory:${
 
 /** In a real directory, and in real time, because disks are slower than ticks of the event loop. */
 const inDirectory = (directory: string) => ({
-  storage: new WalStorage({ folder: directory }),
+  storage: new WalStorage({ directory }),
   timers: new RealTimers(),
 });
 
@@ -62,7 +62,7 @@ test("the same members may have other addresses at each start", async () => {
 
 test("a node refuses the log of another node, and of another cluster", async () => {
   const { directory, it } = await alone();
-  const storage = new WalStorage({ folder: directory });
+  const storage = new WalStorage({ directory });
   const refused = it.start(2, { members: members(2), storage });
   await expect(refused).rejects.toThrow("the log is that of node 1 of cluster 77n, and this is node 2 of cluster 77n");
   await expect(it.start(1, { cluster: 78n, storage })).rejects.toThrow(StorageError);

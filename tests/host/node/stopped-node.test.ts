@@ -51,7 +51,7 @@ function entries(term: number, count: number): Uint8Array {
 
 /** Writes a log of so many commands of term 3 to the directory, durably. */
 async function log(count: number, compacted = 0): Promise<void> {
-  const storage = new WalStorage({ folder: directory });
+  const storage = new WalStorage({ directory });
   await storage.open({ durable: () => undefined, failed: () => undefined });
   storage.writeHardState({ term: 4, vote: 2 });
   storage.append(1, entries(3, count));
@@ -62,7 +62,7 @@ async function log(count: number, compacted = 0): Promise<void> {
 
 /** Puts a snapshot into the directory, of three members and one command. */
 async function save(index: number, term: number, command: string): Promise<void> {
-  const store = new DiskSnapshotStore({ folder: directory });
+  const store = new DiskSnapshotStore({ directory });
   const writer = store.begin({ index, term });
   await writer.write(Buffer.concat([encodeConfiguration(THREE), text(`${command}\n`)]));
   await writer.commit();
@@ -84,8 +84,8 @@ async function commandsOfLeader() {
     machine,
     timers,
     transport: new MemoryTransport(new MemoryNetwork(), 1),
-    storage: new WalStorage({ folder: directory }),
-    snapshots: new DiskSnapshotStore({ folder: directory }),
+    storage: new WalStorage({ directory }),
+    snapshots: new DiskSnapshotStore({ directory }),
     onNotice: (notice) => notices.push(notice),
   });
   onTestFinished(() => node.stop());
@@ -99,7 +99,7 @@ async function commandsOfLeader() {
 }
 
 async function recover(): Promise<{ term: number; index: number }> {
-  const node = new StoppedNode({ id: 1, folder: directory });
+  const node = new StoppedNode({ id: 1, directory });
   try {
     return await node.write([{ id: 1 }]);
   } finally {
@@ -108,7 +108,7 @@ async function recover(): Promise<{ term: number; index: number }> {
 }
 
 async function read() {
-  const node = new StoppedNode({ id: 1, folder: directory });
+  const node = new StoppedNode({ id: 1, directory });
   try {
     return await node.read();
   } finally {
@@ -191,23 +191,23 @@ describe("a directory", () => {
   test("of a node that runs is refused, and so is one without a log", async () => {
     await expect(read()).rejects.toThrow(StorageError);
     await expect(read()).rejects.toThrow(/contains no log\. Give/);
-    const storage = new WalStorage({ folder: directory });
+    const storage = new WalStorage({ directory });
     await storage.open({ durable: () => undefined, failed: () => undefined });
     onTestFinished(() => storage.close());
-    expect(() => new StoppedNode({ id: 1, folder: directory })).toThrow(/in use by this process/);
+    expect(() => new StoppedNode({ id: 1, directory })).toThrow(/in use by this process/);
   });
 
   test("stays locked while the log is written, until it is released", async () => {
     await log(5);
-    const node = new StoppedNode({ id: 1, folder: directory });
+    const node = new StoppedNode({ id: 1, directory });
     await node.write([{ id: 1 }]);
-    expect(() => new StoppedNode({ id: 1, folder: directory })).toThrow(/in use by this process/);
+    expect(() => new StoppedNode({ id: 1, directory })).toThrow(/in use by this process/);
     node.release();
     await read();
   });
 
   test("that is not there is named", () => {
-    expect(() => new StoppedNode({ id: 1, folder: join(directory, "absent") })).toThrow(
+    expect(() => new StoppedNode({ id: 1, directory: join(directory, "absent") })).toThrow(
       /absent is not a folder\. Give/,
     );
   });
@@ -221,7 +221,7 @@ describe("a directory", () => {
   ])("is not changed for a configuration that has %s", async (_, members, message) => {
     await log(5);
     const before = await read();
-    const node = new StoppedNode({ id: 1, folder: directory });
+    const node = new StoppedNode({ id: 1, directory });
     await expect(node.write(members)).rejects.toThrow(BadConfigurationError);
     await expect(node.write(members)).rejects.toThrow(message);
     node.release();

@@ -23,7 +23,7 @@ test("replicas that are all damaged start one after the other, and heal", async 
   const cluster = new VirtualCluster(3);
   const disks = IDS.map(() => new FaultyDisk(512));
   const partsOf = (id: number) => {
-    const options = { folder: "/data", fileSystem: (disks[id - 1] as FaultyDisk).mount() };
+    const options = { directory: "/data", fileSystem: (disks[id - 1] as FaultyDisk).mount() };
     return { storage: new WalStorage(options), snapshots: new DiskSnapshotStore(options) };
   };
   const before = await cluster.startAll(notes(), partsOf);

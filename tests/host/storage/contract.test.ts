@@ -24,8 +24,8 @@ function inMemory(): StorageFixture {
 
 describe.each([
   ["MemoryStorage", inMemory],
-  ["WalStorage", onDisk((directory) => new WalStorage({ folder: join(directory, "a", "log") }))],
-  ["WalStorage with small segments", onDisk((directory) => new WalStorage({ folder: directory, segmentBytes: 256 }))],
+  ["WalStorage", onDisk((directory) => new WalStorage({ directory: join(directory, "a", "log") }))],
+  ["WalStorage with small segments", onDisk((directory) => new WalStorage({ directory, segmentBytes: 256 }))],
 ])("%s", (_, makeFixture) => {
   for (const { name, run } of storageConformance(makeFixture)) test(name, run);
 

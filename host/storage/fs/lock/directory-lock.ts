@@ -15,7 +15,7 @@
  */
 
 import { StorageError } from "../../../traits/storage.js";
-import type { FolderLock } from "../file-system.js";
+import type { DirectoryLock } from "../file-system.js";
 import { Lease, STILL_MS } from "./lease.js";
 import { type FoundLock, findLocks, lockFile, removeLock, writeLock } from "./lock-file.js";
 import { identify, livenessOf, type ProcessIdentity, processLivenessOf, UNKNOWN } from "./process.js";
@@ -46,7 +46,7 @@ export interface LockWaiting {
  * to five seconds meanwhile.
  * @throws {StorageError} if an owner is running
  */
-export function lockDirectory(directory: string, self: ProcessIdentity = identify(process.pid)): FolderLock {
+export function lockDirectory(directory: string, self: ProcessIdentity = identify(process.pid)): DirectoryLock {
   const taking = take(directory, self, { timeout: 0 });
   const sleeper = new Int32Array(new SharedArrayBuffer(4));
   for (;;) {
@@ -60,7 +60,7 @@ export function lockDirectory(directory: string, self: ProcessIdentity = identif
  * Locks the directory, and waits for an owner in another container or on another host to end.
  * @throws {StorageError} if an owner runs here, or one elsewhere does not end in time
  */
-export async function lockDirectoryWhenFree(directory: string, waiting: LockWaiting = {}): Promise<FolderLock> {
+export async function lockDirectoryWhenFree(directory: string, waiting: LockWaiting = {}): Promise<DirectoryLock> {
   const taking = take(directory, identify(process.pid), waiting);
   for (;;) {
     const step = taking.next();
@@ -71,7 +71,11 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
 }
 
 /** The steps of locking a directory. Others may act between them. Yields the ms to wait before the next. */
-export function* take(directory: string, self: ProcessIdentity, waiting: LockWaiting): Generator<number, FolderLock> {
+export function* take(
+  directory: string,
+  self: ProcessIdentity,
+  waiting: LockWaiting,
+): Generator<number, DirectoryLock> {
   const { onWaiting, timeout: timeoutMs = waiting.patience ?? DEFAULT_TIMEOUT_MS } = waiting;
   const own = lockFile(directory, self);
   const rivals = new Rivals(directory, self);

@@ -13,7 +13,7 @@
 import * as fs from "node:fs";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { StorageError } from "../../../traits/storage.js";
-import type { FolderLock } from "../file-system.js";
+import type { DirectoryLock } from "../file-system.js";
 import { isLocal } from "../local-disk.js";
 import { removeLock } from "./lock-file.js";
 
@@ -26,7 +26,7 @@ export const STILL_MS = 5000;
  */
 const PROVEN_MS = STILL_MS / 2;
 
-export class Lease implements FolderLock {
+export class Lease implements DirectoryLock {
   readonly lost: Promise<StorageError>;
   readonly #directory: string;
   readonly #file: string;

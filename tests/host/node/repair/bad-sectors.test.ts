@@ -84,7 +84,12 @@ test("a recovery drops only the entries of the unreadable sector", async () => {
   await cluster.stop(1);
   cluster.makeUnreadable(1, cluster.find(1, 20));
   await expect(cluster.start(1)).rejects.toThrow(/no member has an intact copy .*\(EIO\)/);
-  const stopped = new StoppedNode({ id: 1, folder: DIRECTORY, fileSystem: cluster.disk(1).mount(), acceptsLoss: true });
+  const stopped = new StoppedNode({
+    id: 1,
+    directory: DIRECTORY,
+    fileSystem: cluster.disk(1).mount(),
+    acceptsLoss: true,
+  });
   const [{ first, last } = { first: 0, last: 0 }] = (await stopped.read()).loss?.dropped ?? [];
   await stopped.write([{ id: 1 }]);
   stopped.release();

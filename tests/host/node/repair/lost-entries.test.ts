@@ -24,7 +24,12 @@ async function runTogether(cluster: DiskCluster, ids: number[], kind: "entries-l
 
 /** Recovers a node, and checks that it has all commands but these. */
 async function recover(cluster: DiskCluster, id: number, lost: number[]) {
-  const stopped = new StoppedNode({ id, folder: DIRECTORY, fileSystem: cluster.disk(id).mount(), acceptsLoss: true });
+  const stopped = new StoppedNode({
+    id,
+    directory: DIRECTORY,
+    fileSystem: cluster.disk(id).mount(),
+    acceptsLoss: true,
+  });
   const { loss } = await stopped.read();
   await stopped.write([{ id }]);
   stopped.release();

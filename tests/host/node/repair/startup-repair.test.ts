@@ -191,7 +191,7 @@ describe("snapshots and whole files", () => {
     cluster.remove(1, SNAPSHOT);
     const stopped = new StoppedNode({
       id: 1,
-      folder: DIRECTORY,
+      directory: DIRECTORY,
       fileSystem: cluster.disk(1).mount(),
       acceptsLoss: true,
     });
@@ -330,7 +330,7 @@ describe("an entry without any copy", () => {
     expect(cluster.leaderNow).toBeUndefined();
     await cluster.stop(1, 2, 3);
 
-    const options = { id: 1, folder: DIRECTORY, fileSystem: cluster.disk(1).mount() };
+    const options = { id: 1, directory: DIRECTORY, fileSystem: cluster.disk(1).mount() };
     const strict = new StoppedNode(options);
     await expect(strict.read()).rejects.toThrow(DamageError);
     strict.release();

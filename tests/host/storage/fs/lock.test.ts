@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, uti
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { FolderLock } from "../../../../host/storage/fs/file-system.js";
+import type { DirectoryLock } from "../../../../host/storage/fs/file-system.js";
 import { lockDirectory, lockDirectoryWhenFree, take } from "../../../../host/storage/fs/lock/directory-lock.js";
 import { Lease } from "../../../../host/storage/fs/lock/lease.js";
 import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
@@ -49,13 +49,13 @@ async function kill(): Promise<void> {
 
 describe("one owner at a time", () => {
   test("a second instance in the same process is refused", async () => {
-    const first = new WalStorage({ folder: directory });
+    const first = new WalStorage({ directory });
     await first.open(new Reports());
-    const refused = new WalStorage({ folder: directory }).open(new Reports());
+    const refused = new WalStorage({ directory }).open(new Reports());
     await expect(refused).rejects.toThrow(StorageError);
     await expect(refused).rejects.toThrow(`${directory} is in use by this process (${process.pid})`);
     await first.close();
-    const second = new WalStorage({ folder: directory });
+    const second = new WalStorage({ directory });
     await second.open(new Reports());
     await second.close();
   });
@@ -81,7 +81,7 @@ describe("one owner at a time", () => {
       writeFileSync(stale, "");
       utimesSync(stale, 1, 1);
       const takings = takers.map((taker) => take(directory, taker, { timeout: 0 }));
-      const owners: FolderLock[] = [];
+      const owners: DirectoryLock[] = [];
       for (const taker of [...order].map(Number)) {
         try {
           const step = takings[taker]?.next();
@@ -176,7 +176,7 @@ describe("an owner in another container or on another host", () => {
   });
 
   test("that took the directory over keeps the one before it from acknowledging anything", async () => {
-    const storage = new WalStorage({ folder: directory });
+    const storage = new WalStorage({ directory });
     const reports = new Reports();
     await storage.open(reports);
     // A vote is checked once more, before its checkpoint. Entries are not.

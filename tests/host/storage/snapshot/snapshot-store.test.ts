@@ -43,7 +43,7 @@ async function turns(): Promise<void> {
 
 describe.each([
   ["MemorySnapshotStore", (): SnapshotStore => new MemorySnapshotStore()],
-  ["DiskSnapshotStore", (): SnapshotStore => new DiskSnapshotStore({ folder: join(directory, "a", "b") })],
+  ["DiskSnapshotStore", (): SnapshotStore => new DiskSnapshotStore({ directory: join(directory, "a", "b") })],
 ])("%s", (_name, make) => {
   test.each(SIZES)("keeps an image of %d bytes, whole and in pieces", async (bytes) => {
     const store = make();
@@ -107,20 +107,20 @@ describe.each([
 describe("files", () => {
   test("share a directory with others, and leftovers of a incarnation that ended are removed", async () => {
     writeFileSync(join(directory, "wal-0000000001.log"), "a log");
-    const first = new DiskSnapshotStore({ folder: directory });
+    const first = new DiskSnapshotStore({ directory });
     await first.open();
     await keep(first, 9, 1, imageOf(10));
     const writer = first.begin({ index: 10, term: 1 });
     await writer.write(imageOf(2_000_000));
     expect(readdirSync(directory)).toHaveLength(3);
-    const second = new DiskSnapshotStore({ folder: directory });
+    const second = new DiskSnapshotStore({ directory });
     expect(await second.open()).toEqual([9]);
     expect(readdirSync(directory).sort()).toEqual(["snapshot-0000000000000009.snap", "wal-0000000001.log"]);
     await first.close();
   });
 
   test("are refused when any byte is changed, at any length but the right one, and under another name", async () => {
-    const store = new DiskSnapshotStore({ folder: directory });
+    const store = new DiskSnapshotStore({ directory });
     await store.open();
     await keep(store, 9, 1, imageOf(50));
     const file = join(directory, "snapshot-0000000000000009.snap");
@@ -144,7 +144,7 @@ describe("files", () => {
   });
 
   test("a block that rots is never handed out", async () => {
-    const store = new DiskSnapshotStore({ folder: directory });
+    const store = new DiskSnapshotStore({ directory });
     await store.open();
     const image = imageOf(3 * BLOCK_BYTES);
     await keep(store, 9, 1, image);
@@ -163,7 +163,7 @@ describe("files", () => {
   test("a disk that fails is told, with the hint, and the snapshot before stays", async () => {
     for (const call of ["open", "write", "sync", "rename", "syncFolder"]) {
       const disk = new FaultyDisk();
-      const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
+      const store = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
       await store.open();
       await keep(store, 1, 1, imageOf(20));
       disk.fault = (name) => (name === call ? "ENOSPC" : undefined);
@@ -183,7 +183,7 @@ describe("files", () => {
 
   test("the disk never has much of a large snapshot left to write: the log would have to wait", async () => {
     const disk = new FaultyDisk();
-    const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
+    const store = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
     await store.open();
     await keep(store, 1, 1, new Uint8Array(12 << 20), 1 << 20);
     const writes = disk.calls.filter((call) => call === "write" || call === "sync").join(" ");
@@ -198,7 +198,7 @@ describe("crashes", () => {
    * synced. */
   async function crashAfter(calls: number, seed: number): Promise<boolean> {
     const disk = new FaultyDisk();
-    const store = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
+    const store = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
     await store.open();
     await keep(store, 1, 1, imageOf(100));
     disk.hold();
@@ -215,7 +215,7 @@ describe("crashes", () => {
     await turns();
     const ended = committed && !disk.names.has(`${DIRECTORY}/snapshot-0000000000000001.snap`);
     disk.crash(drawFrom(seed));
-    const next = new DiskSnapshotStore({ folder: DIRECTORY, fileSystem: disk.mount() });
+    const next = new DiskSnapshotStore({ directory: DIRECTORY, fileSystem: disk.mount() });
     const found = await next.open();
     if (committed) expect(found).toContain(2);
     else expect(found).toContain(1);

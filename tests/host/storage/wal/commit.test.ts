@@ -11,7 +11,7 @@ import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 const DIRECTORY = "/log";
 
 function makeWal(disk: FaultyDisk, segmentBytes = 1024 * 1024): WalStorage {
-  return new WalStorage({ folder: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 5 });
+  return new WalStorage({ directory: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 5 });
 }
 
 async function opened(segmentBytes?: number) {
@@ -86,7 +86,7 @@ describe("group commit", () => {
     const lulls: (() => void)[] = [];
     const lull = () => new Promise<void>((resolve) => void lulls.push(resolve));
     const fileSystem = Object.assign(disk.mount(), { lull });
-    const storage = new WalStorage({ folder: DIRECTORY, fileSystem, random: () => 5 });
+    const storage = new WalStorage({ directory: DIRECTORY, fileSystem, random: () => 5 });
     const reports = new Reports();
     await storage.open(reports);
     storage.writeHardState({ term: 1, vote: 1 });

@@ -91,7 +91,7 @@ class World {
   private make(): WalStorage {
     const random = () => this.salt(2 ** 32);
     return new WalStorage({
-      folder: DIRECTORY,
+      directory: DIRECTORY,
       segmentBytes: this.segmentBytes,
       fileSystem: this.disk.mount(),
       random,

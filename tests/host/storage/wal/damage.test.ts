@@ -45,7 +45,13 @@ function file(number: number): string {
 
 function makeWal(disk: FaultyDisk, onNotice: (notice: TornTail) => void, salt = SALT): WalStorage {
   const fileSystem = disk.mount();
-  return new WalStorage({ folder: DIRECTORY, segmentBytes: SEGMENT_BYTES, fileSystem, random: () => salt, onNotice });
+  return new WalStorage({
+    directory: DIRECTORY,
+    segmentBytes: SEGMENT_BYTES,
+    fileSystem,
+    random: () => salt,
+    onNotice,
+  });
 }
 
 function ignore(): void {}

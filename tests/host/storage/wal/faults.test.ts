@@ -20,7 +20,7 @@ const DIRECTORY = "/log";
 const FIRST_SEGMENT = `${DIRECTORY}/wal-0000000001.log`;
 
 function makeWal(disk: FaultyDisk, segmentBytes = 4096): WalStorage {
-  return new WalStorage({ folder: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 99 });
+  return new WalStorage({ directory: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 99 });
 }
 
 /** Batches of writes that fill some segments and let the first ones go. */

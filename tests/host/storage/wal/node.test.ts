@@ -39,7 +39,7 @@ test("a path that is no directory is refused, with the hint", async () => {
   const file = join(directory, "file");
   writeFileSync(file, "mine");
   for (const path of [file, join(file, "below")]) {
-    const refused = new WalStorage({ folder: path }).open(new Reports());
+    const refused = new WalStorage({ directory: path }).open(new Reports());
     await expect(refused).rejects.toThrow(StorageError);
     await expect(refused).rejects.toThrow(`cannot create the folder ${path}: `);
     await expect(refused).rejects.toThrow("Choose a folder");
@@ -48,7 +48,7 @@ test("a path that is no directory is refused, with the hint", async () => {
 });
 
 test("a torn tail is cut off the file, a damaged file is left as it is and the directory unlocked", async () => {
-  const first = new WalStorage({ folder: directory });
+  const first = new WalStorage({ directory });
   await first.open(new Reports());
   first.writeHardState({ term: 1, vote: 1 });
   first.append(1, entry(1, 0, 1));
@@ -62,7 +62,7 @@ test("a torn tail is cut off the file, a damaged file is left as it is and the d
   truncateSync(file, readFileSync(file).length - 32 - 8);
 
   const notices: TornTail[] = [];
-  const second = new WalStorage({ folder: directory, onNotice: (notice) => notices.push(notice) });
+  const second = new WalStorage({ directory, onNotice: (notice) => notices.push(notice) });
   expect(describeRecovered(await second.open(new Reports()))).toMatch(/^term 1 vote 1 last 1\n1 .*$/);
   await second.close();
   // A header, a hard state, an entry without payload, a truncation; then the entry that was torn.
@@ -72,9 +72,7 @@ test("a torn tail is cut off the file, a damaged file is left as it is and the d
 
   truncateSync(file, 10);
   const before = readdirSync(directory);
-  await expect(new WalStorage({ folder: directory }).open(new Reports())).rejects.toThrow(
-    `${file} is damaged at byte 10`,
-  );
+  await expect(new WalStorage({ directory }).open(new Reports())).rejects.toThrow(`${file} is damaged at byte 10`);
   expect(readdirSync(directory)).toEqual(before);
   expect(readFileSync(file)).toHaveLength(10);
 });
@@ -133,7 +131,7 @@ test.runIf(isLocal(tmpdir()))(
 
 test("the directory is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
   const path = join(directory, "a", "b", "c");
-  const storage = new WalStorage({ folder: path });
+  const storage = new WalStorage({ directory: path });
   await storage.open(new Reports());
   expect(existsSync(path)).toBe(true);
   await storage.close();
@@ -146,7 +144,7 @@ test("what is new is for the user who runs the node alone; a directory that exis
   mkdirSync(given);
   chmodSync(given, 0o750);
   for (const path of [own, given]) {
-    const log = new WalStorage({ folder: path });
+    const log = new WalStorage({ directory: path });
     await log.open(new Reports());
     await log.close();
     await replaceFile(join(path, "node.json"), "{}");
@@ -158,7 +156,7 @@ test("what is new is for the user who runs the node alone; a directory that exis
 });
 
 test("other work continues while a long log is opened, and the log can be read from any entry on", async () => {
-  const written = new WalStorage({ folder: directory });
+  const written = new WalStorage({ directory });
   await written.open(new Reports());
   written.writeHardState({ term: 1, vote: 1 });
   const sizes = Array.from({ length: 40 }, (_, at) => 50_000 + at * 8);
@@ -174,7 +172,7 @@ test("other work continues while a long log is opened, and the log can be read f
       return super.pause();
     }
   }
-  const storage = new WalStorage({ folder: directory, fileSystem: new CountingFileSystem() });
+  const storage = new WalStorage({ directory, fileSystem: new CountingFileSystem() });
   const { entries, entriesFrom } = await storage.open(new Reports());
   expect(pauses).toBeGreaterThan(4);
   const all = Buffer.concat([...entries].map(({ bytes }) => Buffer.from(bytes)));

@@ -12,7 +12,7 @@ test.each([
   ["is unknown without a checkpoint", false, { isVoteKnown: false }],
 ])("a vote in a lost sector %s", async (_, hasCheckpoint, expected) => {
   const disk = new FaultyDisk(512);
-  const storage = new WalStorage({ folder: DIRECTORY, fileSystem: disk.mount() });
+  const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
   const reports = new Reports();
   await storage.open(reports);
   for (const term of [1, 2]) {
