@@ -1,6 +1,6 @@
 /**
  * Flow control: how many bytes a leader keeps in flight to one follower, as entries or as chunks of a snapshot
- * (docs/adr/R25-flow-control.md).
+ * (docs/adr/core/R25-flow-control.md).
  *
  * Heartbeats queue behind everything in flight, so too much costs a healthy leader its leadership. Too little leaves a long link
  * idle. The leader therefore times one message per round trip, and scales the credit so that a message takes a target time: the

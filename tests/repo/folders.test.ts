@@ -71,7 +71,7 @@ describe("directories", () => {
   });
 
   it(`have at most ${MAX_FILES} files`, () => {
-    const all = ["assembly", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
+    const all = ["assembly", "docs", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
     expect(all.filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
   });
 
