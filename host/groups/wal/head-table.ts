@@ -26,6 +26,8 @@ export interface StoredHeads {
   readonly carrier: number;
   /** Whether no row after the carrier is lost. Then the table has every vote that was reported durable. */
   readonly isComplete: boolean;
+  /** Whether the log was closed at the carrier. Then nothing was written after it. */
+  readonly isFinal: boolean;
 }
 
 /** Changes nothing. `damage` has one sentence for each damaged file. */
@@ -33,7 +35,7 @@ export function readHeads(fs: FileSystem, directory: string): StoredHeads & { re
   const files = NAMES.map((name) => readFile(fs, directory, name));
   const [one = new Uint8Array(0), other = new Uint8Array(0)] = files;
   const [first, second] = [parseHeads(one, other), parseHeads(other, one)];
-  const { carrier, heads } = first.carrier >= second.carrier ? first : second;
+  const { carrier, heads, isFinal } = first.carrier >= second.carrier ? first : second;
   const damage = files.flatMap((bytes, i) => {
     const file = `${directory}/${NAMES[i]}`;
     if (bytes === undefined) return carrier > 0 ? [`${file} is missing or cannot be read`] : [];
@@ -41,7 +43,7 @@ export function readHeads(fs: FileSystem, directory: string): StoredHeads & { re
     const bad = findBadRow(bytes, bytes.length, (row) => row.length === ROW_BYTES && row.some((byte) => byte !== 0));
     return bad === undefined ? [] : [describeDamage(file, bad, "a bad row")];
   });
-  return { heads, carrier, isComplete: first.isComplete || second.isComplete, damage };
+  return { heads, carrier, isFinal, isComplete: first.isComplete || second.isComplete, damage };
 }
 
 /** @param spare the other copy, which stands in for bad rows */
@@ -51,12 +53,13 @@ export function parseHeads(bytes: Uint8Array, spare: Uint8Array): StoredHeads {
   let generation: number | undefined;
   let carrier = 0;
   let end = 0;
+  let isFinal = false;
   for (let at = 0; at < bytes.length; at += ROW_BYTES) {
     const row = decodeRow(bytes.subarray(at)) ?? decodeRow(spare.subarray(at));
     generation ??= row?.generation;
     if (row === undefined || row.generation !== generation) break;
     uncommitted.push(row);
-    if (row.kind !== RowKind.commit) continue;
+    if (row.kind < RowKind.commit) continue;
     for (const { head, kind } of uncommitted) {
       if (kind === RowKind.head) heads.set(head.group, head);
       else if (kind === RowKind.removed) heads.delete(head.group);
@@ -64,8 +67,9 @@ export function parseHeads(bytes: Uint8Array, spare: Uint8Array): StoredHeads {
     uncommitted = [];
     carrier = row.head.origin;
     end = at + ROW_BYTES;
+    isFinal = row.kind === RowKind.finalCommit;
   }
-  return { heads, carrier, isComplete: end > 0 && end >= bytes.length };
+  return { heads, carrier, isFinal, isComplete: end > 0 && end >= bytes.length };
 }
 
 export class HeadTable {
@@ -76,6 +80,7 @@ export class HeadTable {
   /** The size of the files; 0 if they must be replaced. */
   #bytes = 0;
   #isSynced = true;
+  #isFinal = false;
   /** The operations on the files, which go one after the other. */
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -102,11 +107,17 @@ export class HeadTable {
    */
   save({ sync }: { readonly sync: boolean }): Promise<void> {
     return this.#enqueue(async () => {
-      if (this.#bytes > 0 && this.#changed.size === 0 && (this.#isSynced || !sync)) return;
+      if (this.#bytes > 0 && this.#changed.size === 0 && (this.#isSynced || !sync) && !this.#isFinal) return;
       await this.lock.confirm?.();
       const hasRoom = this.#bytes > 0 && this.#bytes < GROWTH * ROW_BYTES * this.#heads.size + this.slackBytes;
       if (!hasRoom || !(await this.#append(sync))) await this.#replace();
     });
+  }
+
+  /** Notes that the log ends at the carrier. The next start replaces the files before it writes to the log. */
+  finish(): Promise<void> {
+    this.#isFinal = true;
+    return this.save({ sync: true });
   }
 
   /** @returns the damage, if there is any. The next save repairs it */
@@ -182,7 +193,8 @@ export class HeadTable {
       const kind = head === undefined ? RowKind.removed : RowKind.head;
       encodeRow(rows.subarray(i * ROW_BYTES), { kind, head: head ?? { ...EMPTY_HEAD, group }, generation });
     }
-    const commit = { kind: RowKind.commit, head: { ...EMPTY_HEAD, origin: this.#carrier }, generation };
+    const kind = this.#isFinal ? RowKind.finalCommit : RowKind.commit;
+    const commit = { kind, head: { ...EMPTY_HEAD, origin: this.#carrier }, generation };
     encodeRow(rows.subarray(-ROW_BYTES), commit);
     this.#changed.clear();
     return rows;

@@ -45,7 +45,7 @@ export const EMPTY_HEAD: Head = {
   origin: 0,
 };
 
-export const RowKind = { head: 0, removed: 1, commit: 2 } as const;
+export const RowKind = { head: 0, removed: 1, commit: 2, finalCommit: 3 } as const;
 const KIND_MASK = 3;
 const KNOWN = 4;
 const VOTE_KNOWN = 8;

@@ -165,8 +165,10 @@ class GroupSurvey {
 
   /** @param upperBound no carrier had a higher index, according to the underlying log */
   end(upperBound: number): void {
-    // If the table proves that wrong, nothing says where the log ended.
-    this.#skipTo(upperBound < this.table.carrier ? Number.POSITIVE_INFINITY : upperBound + 1);
+    const { carrier, isFinal } = this.table;
+    if (isFinal && this.last <= carrier) this.#skipTo(carrier + 1);
+    // If the table proves the bound wrong, nothing says where the log ended.
+    else this.#skipTo(upperBound < carrier ? Number.POSITIVE_INFINITY : upperBound + 1);
   }
 
   /** The carriers from the next one up to this one, exclusive, are lost. */

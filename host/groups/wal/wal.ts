@@ -193,6 +193,9 @@ export class GroupWal implements GroupOwner {
     await this.flush().catch(() => undefined);
     this.#parts = undefined;
     await parts.mirror.close();
+    if (this.#failure === undefined && parts.mirror.mirrored === this.#wal.written) {
+      await parts.table.finish().catch((error: unknown) => this.#failed(error));
+    }
     // All records are durable. Their loss must not pass for a torn write.
     this.#wal.repair.committed(Number.POSITIVE_INFINITY);
     await this.#wal.close();

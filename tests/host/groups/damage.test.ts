@@ -236,6 +236,25 @@ describe("at a start", () => {
     expect(await find(opened, 3)).toMatchObject({ isDamaged: true, hardState: { term: 2, vote: 3 }, last: UNBOUNDED });
   });
 
+  test("after a clean stop, a file that was cut short costs only what was cut off", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const opened = await openWal(
+      changed(disk, (files, segment) => files.set(SEGMENT, segment.subarray(0, segment.indexOf("3/5/2")))),
+    );
+    expect([await find(opened, 1), await find(opened, 3)]).toEqual([whole(1), without(3, "3/5/2", "3/6/2")]);
+    // The next start voids that knowledge.
+    const writer = await Writer.open(await openWal(disk), 1);
+    const before = disk.contents();
+    await writer.append(2, 7);
+    const files = new Map([...disk.contents(), ...[...before].filter(([name]) => TABLES.includes(name))]);
+    files.delete(`${DIRECTORY}/wal-0000000002.log`);
+    expect(await find(await openWal(FaultyDisk.of(files, SECTOR)), 1)).toMatchObject({
+      isDamaged: true,
+      last: UNBOUNDED,
+    });
+  });
+
   test("flipped bits in the last writes concern only their groups, even if the table of heads lacks them", async () => {
     const { disk, writers } = await written();
     const older = disk.contents();
