@@ -14,7 +14,7 @@ import { World, type WorldTotals } from "../kernel/world.js";
 import type { GroupContext, GroupSettings } from "./context.js";
 import { GroupRecord } from "./group-record.js";
 import { SimulatedGroupHost } from "./host.js";
-import { RotBurst } from "./rot.js";
+import { RotBurst, rottenFiles } from "./rot.js";
 
 const MICROSECONDS = 1000;
 /** A client proposes up to so many commands at once, of up to so many bytes, and waits so many ms for them. */
@@ -71,11 +71,7 @@ export class GroupWorld extends World implements GroupContext {
       const lost = answered.find((index) => !applied.has(index));
       if (lost !== undefined) this.violate("durability", `group ${group} has lost the acknowledged command ${lost}`);
     }
-    const unhealed = () =>
-      this.hosts.find(({ running, volume }) => volume.hasScatteredRot || running?.health.isDamaged !== false);
-    const describe = (host?: SimulatedGroupHost) =>
-      host && `host ${host.id} is still damaged: ${host.volume.damaged().join(", ")}`;
-    return (await wait(SCRUBBING_MS, () => describe(unhealed()))) ? Math.ceil(recovery) : undefined;
+    return (await wait(SCRUBBING_MS, () => this.#findDamage())) ? Math.ceil(recovery) : undefined;
   }
 
   totals(): WorldTotals {
@@ -135,6 +131,15 @@ export class GroupWorld extends World implements GroupContext {
   #leader(group: number): RaftNode<EntryPosition> | undefined {
     const nodes = this.hosts.flatMap(({ running }) => running?.node(group) ?? []);
     return nodes.filter(({ isLeader }) => isLeader).sort((a, b) => b.term - a.term)[0];
+  }
+
+  #findDamage(): string | undefined {
+    for (const { id, running, volume } of this.hosts) {
+      const rotten = rottenFiles(volume, this.records.length);
+      if (rotten.length > 0) return `host ${id} has not found the rot in ${rotten.join(", ")}`;
+      if (running?.health.isDamaged !== false) return `host ${id} is still damaged`;
+    }
+    return undefined;
   }
 
   #findLag(): string | undefined {

@@ -209,8 +209,9 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
 
   #noticed({ started }: Process, { group, kind, message }: GroupNotice): void {
     const { id, volume, world } = this;
-    // A file that cannot be read counts as damaged.
-    if (kind === "damage-found" && !this.isSuspect && !volume.isDamaged && world.faults.counts.eio === 0) {
+    // A file that cannot be read or written counts as damaged.
+    const hadErrors = world.faults.counts.eio + world.faults.counts["fsync-fail"] > 0;
+    if (kind === "damage-found" && !this.isSuspect && !volume.isDamaged && !hadErrors) {
       world.violate("torn tails", `host ${id} takes a crash for damage: ${message}`);
     }
     if (group !== undefined && message.endsWith("takes no part until that is repaired")) started.delete(group);

@@ -113,6 +113,13 @@ export class RotBurst {
   }
 }
 
+/** The files with scattered rot that a node may still read. It does not know its older snapshots after a restart. */
+export function rottenFiles(volume: Volume, groups: number): string[] {
+  const newest = Array.from({ length: groups }, (_, group) => newestSnapshot(volume, group).name);
+  const isUsed = (name: string) => name.startsWith(DIRECTORY) || newest.includes(name);
+  return [...volume.names].filter(([name, { rots }]) => rots.length > 0 && isUsed(name)).map(([name]) => name);
+}
+
 function isSegment(name: string): boolean {
   return segmentNumber(basename(name)) !== undefined;
 }
