@@ -19,6 +19,8 @@ const LARGE_TRANSFER_SHARE = 7 / 8;
 /** The share of the transfers in flight. Small ones have a little more, so that they never queue behind large ones. */
 const IN_FLIGHT_SHARE = 1 / 4;
 const SMALL_IN_FLIGHT_SHARE = 5 / 16;
+/** The most that one transfer counts in that share, so that a huge response does not hold up all others. */
+const MAX_WEIGHT_SHARE = 1 / 8;
 
 /** The state of a {@link Transfer}. */
 interface Holding {
@@ -34,7 +36,7 @@ interface Waiter {
 
 export class MemoryBudget {
   #held = 0;
-  /** The part of `#held` that belongs to transfers in flight. */
+  /** The weight of the transfers in flight. */
   #inFlight = 0;
   readonly #smallWaiters = new Set<Waiter>();
   readonly #largeWaiters = new Set<Waiter>();
@@ -108,10 +110,10 @@ export class MemoryBudget {
 
   /** @returns undefined if it has to wait, and false if no transfer in flight could make room */
   #grant(holding: Holding, bytes: number): boolean | undefined {
-    const others = this.#inFlight - (holding.isInFlight ? this.#charge(holding.bytes) : 0);
+    const others = this.#inFlight - (holding.isInFlight ? this.#weight(holding.bytes) : 0);
     const share = bytes > SMALL_BYTES ? IN_FLIGHT_SHARE : SMALL_IN_FLIGHT_SHARE;
     const fits = this.#fits(holding, bytes, transferShare(bytes));
-    if (others > 0 && (!fits || others + bytes > this.limit * share)) return undefined;
+    if (others > 0 && (!fits || others + this.#weight(bytes) > this.limit * share)) return undefined;
     return fits && this.#set(holding, bytes, true);
   }
 
@@ -120,9 +122,8 @@ export class MemoryBudget {
   }
 
   #set(holding: Holding, bytes: number, isInFlight: boolean): true {
-    const [before, after] = [this.#charge(holding.bytes), this.#charge(bytes)];
-    this.#held += after - before;
-    this.#inFlight += (isInFlight ? after : 0) - (holding.isInFlight ? before : 0);
+    this.#held += this.#charge(bytes) - this.#charge(holding.bytes);
+    this.#inFlight += (isInFlight ? this.#weight(bytes) : 0) - (holding.isInFlight ? this.#weight(holding.bytes) : 0);
     holding.bytes = bytes;
     holding.isInFlight = isInFlight;
     this.#serveSoon();
@@ -148,6 +149,10 @@ export class MemoryBudget {
       }
       this.#isServing = false;
     });
+  }
+
+  #weight(bytes: number): number {
+    return Math.min(bytes, Math.ceil(this.limit * MAX_WEIGHT_SHARE));
   }
 
   #charge(bytes: number): number {

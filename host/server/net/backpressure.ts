@@ -5,7 +5,7 @@
 
 import type { Writable } from "node:stream";
 import { type MemoryBudget, SMALL_BYTES, type Transfer } from "../../base/memory-budget.js";
-import type { Runtime } from "../../node/runtime.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { HttpResponse } from "./http/message.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
@@ -14,10 +14,14 @@ const PIECE_LENGTH = 16 << 10;
 export const FREE_RESPONSE_BYTES = 4 << 10;
 /** Bytes of a large body that must arrive before it gets room for the rest: announcing a length alone holds up nobody. */
 const DEPOSIT_BYTES = 16 << 10;
-/** ms after which a transfer makes way for those that wait. */
+/** ms without progress after which a transfer makes way for those that wait. */
 export const SLOW_CLIENT_MS = 1000;
-/** The same for a request that has arrived. Only a call that waits for others, such as `Lock`, takes longer. */
-const SLOW_REQUEST_MS = 5000;
+/** ms after which any transfer does. Sooner, a busy node would begin ever more of them, and finish none. */
+const TURN_MS = 5000;
+/** A check that comes this many ms late shows a busy node, and says nothing of the client. */
+const LATE_MS = 100;
+/** The bytes of a body that count as progress. */
+const PROGRESS_BYTES = 64 << 10;
 /** ms without progress after which a large response is broken off, so that others get its memory. */
 export const STALLED_READER_MS = 60_000;
 /** ms that a transfer waits for room: less than a request may take to arrive. */
@@ -26,7 +30,7 @@ export const MAX_WAIT_MS = 20_000;
 export interface ClientResources {
   /** The total for all that is held for clients. */
   readonly budget: MemoryBudget;
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: Pick<ServerRuntime, "after" | "now">;
 }
 
 /** {@link Transfer.acquire}, with a time limit. */
@@ -34,6 +38,12 @@ function acquire(transfer: Transfer, bytes: number, { runtime }: ClientResources
   const isGranted = transfer.acquire(bytes);
   if (typeof isGranted === "boolean") return isGranted;
   return isGranted.finally(runtime.after(MAX_WAIT_MS, () => transfer.cancel()));
+}
+
+/** Calls back after {@link SLOW_CLIENT_MS}, with whether a lack of progress may be this node's fault. */
+function checkLater({ runtime }: ClientResources, check: (isNodeBusy: boolean) => void): () => void {
+  const due = runtime.now() + SLOW_CLIENT_MS;
+  return runtime.after(SLOW_CLIENT_MS, () => check(runtime.now() - due > LATE_MS));
 }
 
 /** The memory of a request's body or message, from its first byte until {@link release}. */
@@ -85,7 +95,7 @@ export class Inbox {
   }
 
   #lingerLater(bytes: number): void {
-    this.#cancelTimer = this.resources.runtime.after(SLOW_REQUEST_MS, () => {
+    this.#cancelTimer = this.resources.runtime.after(TURN_MS, () => {
       if (this.#transfer?.linger(bytes) === false) this.#lingerLater(bytes);
     });
   }
@@ -93,12 +103,23 @@ export class Inbox {
   #begin(transfer: Transfer, expected: number): true {
     this.#granted = expected;
     this.#cancelTimer?.();
-    this.#cancelTimer = this.resources.runtime.after(SLOW_CLIENT_MS, () => {
+    this.#monitor(transfer, SLOW_CLIENT_MS);
+    return true;
+  }
+
+  /** @param age of the grant at the next check, in ms */
+  #monitor(transfer: Transfer, age: number): void {
+    const before = this.#arrived;
+    this.#cancelTimer = checkLater(this.resources, (isNodeBusy) => {
+      if (isNodeBusy || this.#arrived - before >= PROGRESS_BYTES) {
+        if (age >= TURN_MS) transfer.linger(this.#granted);
+        this.#monitor(transfer, age + SLOW_CLIENT_MS);
+        return;
+      }
       this.#granted = 0;
       this.#deposit = this.#arrived + DEPOSIT_BYTES;
       if (!transfer.linger(this.#arrived)) transfer.resize(this.#arrived);
     });
-    return true;
   }
 }
 
@@ -111,6 +132,7 @@ export abstract class Outbox {
   #lasting = 0;
   #hasProgressed = false;
   #stalledMs = 0;
+  #chargedMs = 0;
   #cancelTimer: (() => void) | undefined;
 
   constructor(
@@ -178,11 +200,12 @@ export abstract class Outbox {
       return false;
     }
     this.#charged = bytes;
-    if (bytes > 0) this.#cancelTimer ??= this.resources.runtime.after(SLOW_CLIENT_MS, () => this.#checkProgress());
+    if (bytes > 0) this.#cancelTimer ??= checkLater(this.resources, (isNodeBusy) => this.#checkProgress(isNodeBusy));
     else {
       this.#cancelTimer?.();
       this.#cancelTimer = undefined;
       this.#lasting = 0;
+      this.#chargedMs = 0;
     }
     return true;
   }
@@ -195,15 +218,18 @@ export abstract class Outbox {
     };
   }
 
-  #checkProgress(): void {
+  #checkProgress(isNodeBusy: boolean): void {
     if (this.closed) return;
-    this.#stalledMs = this.#hasProgressed || this.sink.writableLength === 0 ? 0 : this.#stalledMs + SLOW_CLIENT_MS;
+    if (this.#hasProgressed || this.sink.writableLength === 0) this.#stalledMs = 0;
+    else if (!isNodeBusy || this.#chargedMs >= TURN_MS) this.#stalledMs += SLOW_CLIENT_MS;
     this.#hasProgressed = false;
-    if (this.#open().linger(this.#charged)) this.#lasting = this.#charged;
+    this.#chargedMs += SLOW_CLIENT_MS;
+    const makesWay = this.#stalledMs > 0 || this.#chargedMs >= TURN_MS;
+    if (makesWay && this.#open().linger(this.#charged)) this.#lasting = this.#charged;
     const isUnwanted =
       this.#charged > this.#lasting || (this.#stalledMs > STALLED_READER_MS && this.#charged > SMALL_BYTES);
     if (this.#stalledMs > 0 && isUnwanted) this.destroy();
-    else this.#cancelTimer = this.resources.runtime.after(SLOW_CLIENT_MS, () => this.#checkProgress());
+    else this.#cancelTimer = checkLater(this.resources, (isNodeBusy) => this.#checkProgress(isNodeBusy));
   }
 }
 

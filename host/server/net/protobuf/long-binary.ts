@@ -8,6 +8,9 @@ import { partsOf } from "./parts.js";
 /** A longer message is encoded twice, for its length and while it is sent, so that it takes no memory. */
 export const KEPT_BYTES = 32 << 20;
 
+/** A long value is written in slices of this size, so that its reader's progress shows. */
+const SLICE_BYTES = 128 << 10;
+
 export interface LongBinary {
   readonly length: number;
   /** Each piece takes a fraction of a millisecond to make. Every call starts again from the first one. */
@@ -66,7 +69,7 @@ function* piecesOf(type: DescMessage, message: Fields): Generator<Piece, number>
     }
     const pieces =
       part.kind === "bytes"
-        ? [bytesOf({ field: part.field, length: part.bytes.length }), part.bytes]
+        ? [bytesOf({ field: part.field, length: part.bytes.length }), ...slicesOf(part.bytes)]
         : [encode(type, part.fields)];
     for (const piece of pieces) {
       length += piece.length;
@@ -80,6 +83,10 @@ function* piecesOf(type: DescMessage, message: Fields): Generator<Piece, number>
 function* withHeads(pieces: Iterable<Piece>, heads: readonly Head[]): Generator<Uint8Array> {
   let next = 0;
   for (const piece of pieces) yield piece instanceof Uint8Array ? piece : bytesOf(heads[next++] as Head);
+}
+
+function* slicesOf(bytes: Uint8Array): Generator<Uint8Array> {
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
 }
 
 function bytesOf({ field, length }: Head): Uint8Array {

@@ -49,7 +49,7 @@ async function pass(ms: number): Promise<void> {
 }
 
 function stopTime(): void {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   onTestFinished(() => void vi.useRealTimers());
 }
 
@@ -95,23 +95,35 @@ test("a body gets room for its rest only after a part has arrived, and loses tha
   stopTime();
   const budget = new MemoryBudget(8 * MIB);
   const inbox = () => new Inbox({ budget, runtime: SYSTEM_RUNTIME });
-  const [announced, slow, next] = [inbox(), inbox(), inbox()];
+  const [announced, slow, steady, next] = [inbox(), inbox(), inbox(), inbox()];
   expect([announced.grow(100, 2 * MIB), budget.held]).toEqual([true, 100]);
   announced.release();
   expect([slow.grow(20_000, 2 * MIB), budget.held]).toEqual([true, 2 * MIB]);
+  for (const arrived of [20_000, 100_000]) expect(steady.grow(arrived, MIB)).toBe(true);
   const room = next.grow(20_000, 2 * MIB);
   await pass(SLOW_CLIENT_MS - 1);
   expect(budget.waiting).toBe(1);
   await pass(1);
-  expect([await room, budget.held]).toEqual([true, 2 * MIB + 20_000]);
-  for (const one of [slow, next]) one.release();
+  expect([await room, budget.held]).toEqual([true, 3 * MIB + 20_000]);
+  for (const one of [slow, steady, next]) one.release();
   expect(budget.held).toBe(0);
+});
+
+test("a body keeps its room if the node itself was too busy to read it", async () => {
+  stopTime();
+  const budget = new MemoryBudget();
+  const runtime = { ...SYSTEM_RUNTIME, after: (ms: number, task: () => void) => SYSTEM_RUNTIME.after(2 * ms, task) };
+  const inbox = new Inbox({ budget, runtime });
+  await inbox.grow(20_000, MIB);
+  await pass(2 * SLOW_CLIENT_MS);
+  expect(budget.held).toBe(MIB);
+  inbox.release();
 });
 
 test("a wait for room ends with its client, or after a time limit", async () => {
   stopTime();
   const budget = new MemoryBudget(8 * MIB);
-  await budget.transfer().acquire(2 * MIB);
+  for (const transfer of [budget.transfer(), budget.transfer()]) await transfer.acquire(MIB);
   const gone = new Response(budget);
   const waits = [gone.retain(MIB), new Inbox({ budget, runtime: SYSTEM_RUNTIME }).grow(20_000, MIB)];
   gone.destroy();
