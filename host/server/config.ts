@@ -41,6 +41,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly metrics?: SocketAddress | undefined;
   /** Further names that a node without TLS and users answers to (auth/host-check.ts). */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** The name at which other nodes ask this one before it is a member. It answers to that name, too. */
+  readonly hostName?: string | undefined;
   /** Undefined without TLS. */
   readonly tls?: (CredentialFiles & { readonly anonymousClients: boolean }) | undefined;
   /** For a cluster with boards, over UDP; undefined for a cluster of servers. */

@@ -342,7 +342,10 @@ export class Server {
         listen: this.#config.http.host,
         allowed: this.#config.allowedHosts,
         isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
-        memberHosts: () => node.members().flatMap(({ address }) => httpAddressIn(address)?.host ?? []),
+        memberHosts: () =>
+          [this.#config.hostName, ...node.members().map(({ address }) => httpAddressIn(address)?.host)].flatMap(
+            (host) => host ?? [],
+          ),
       },
       storeStats: () => ({
         keys: machine.size,

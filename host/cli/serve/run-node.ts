@@ -73,7 +73,10 @@ export interface ServedOptions
   extends NodeFlags,
     TlsFlags,
     MetricsFlags,
-    Pick<ServerConfig, "id" | "cluster" | "identity" | "origin" | "members" | "moved" | "http" | "boards"> {
+    Pick<
+      ServerConfig,
+      "id" | "cluster" | "identity" | "origin" | "members" | "moved" | "http" | "hostName" | "boards"
+    > {
   readonly data: string;
   readonly listen: SocketAddress;
   readonly join: readonly SocketAddress[];
@@ -102,6 +105,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     boards,
     explorer,
     allowedHosts: options.allowedHosts,
+    hostName: options.hostName,
     log,
     otlp: typeof otlp === "string" ? { url: otlp, ...(ratio === undefined ? {} : { ratio }) } : undefined,
   };

@@ -8,7 +8,7 @@
 import type { Logger } from "#included/pino";
 import { UsageError } from "../../base/usage-error.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import type { SocketAddress } from "../../transport/address.js";
+import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ServerConfig } from "../config.js";
 import { type ServerRuntime, sleep } from "../environment/runtime.js";
@@ -52,7 +52,7 @@ export interface PodOptions extends DiscoveryOptions, ScalingOptions {
 }
 
 /** The part of a server's configuration that the pod decides. */
-export interface PodNode extends Pick<ServerConfig, "id" | "origin" | "members" | "identity"> {
+export interface PodNode extends Pick<ServerConfig, "id" | "origin" | "members" | "identity" | "hostName"> {
   readonly data: string;
   readonly join: readonly SocketAddress[];
 }
@@ -198,7 +198,9 @@ export class Pod {
   }
 
   #node({ data, id, identity, origin }: Omit<StoredNode, "others">, join: readonly SocketAddress[]): PodNode {
-    return { id, data, origin, identity, join, members: origin === "first" ? [this.options.set.member(id)] : [] };
+    const own = this.options.set.member(id);
+    const hostName = parseAddress(own.http).host;
+    return { id, data, origin, identity, join, hostName, members: origin === "first" ? [own] : [] };
   }
 }
 

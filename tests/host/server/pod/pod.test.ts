@@ -48,5 +48,5 @@ test.each([
 });
 
 test("a pod that ended during its first start bootstraps the cluster anew", async () => {
-  expect(await chooseNode({ "wal-1.log": "" })).toMatchObject({ origin: "first" });
+  expect(await chooseNode({ "wal-1.log": "" })).toMatchObject({ origin: "first", hostName: "m-0" });
 });
