@@ -79,8 +79,9 @@ export class VersionMonitor {
     this.#options = options;
     options.node.requests.handle(RequestKind.PREPARE_VERSION, async ([version = 0]) => {
       if (version > CLUSTER_VERSION) throw new RangeError(`this release lacks cluster version ${version}`);
-      await options.record.keepVersion(version);
-      return new Uint8Array(0);
+      // Version 0 only asks.
+      if (version > 0) await options.record.keepVersion(version);
+      return Uint8Array.of(CLUSTER_VERSION);
     });
   }
 
@@ -164,10 +165,22 @@ export class VersionMonitor {
 
   /** A silent member that takes entries has started, and would get the new version whatever its release. */
   #replicatesToSilent(versions: readonly (MemberVersion & { readonly id: number })[]): boolean {
-    const { members } = this.#options.node.report();
-    return versions.some(
-      ({ id, isSilent }) => isSilent && members.some((one) => one.id === id && (one.progress?.match ?? 0) > 0),
-    );
+    return versions.some(({ id, isSilent }) => isSilent && this.#takesEntries(id));
+  }
+
+  #takesEntries(id: number): boolean {
+    return this.#options.node.report().members.some((one) => one.id === id && (one.progress?.match ?? 0) > 0);
+  }
+
+  /**
+   * Asks over Raft's connection, which may work although the member's HTTP address leads elsewhere.
+   * @returns undefined without a response, which older releases never give
+   */
+  async #askFollower(id: number): Promise<number | undefined> {
+    if (!this.#takesEntries(id)) return undefined;
+    const { requests } = this.#options.node;
+    const response = requests.request(id, RequestKind.PREPARE_VERSION, Uint8Array.of(0), { timeout: RESPONSE_MS });
+    return await response.then(([version = IDENTITY_VERSION]) => version).catch(() => undefined);
   }
 
   /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
@@ -192,7 +205,7 @@ export class VersionMonitor {
       const problem = `node ${id} serves no HTTP, so nobody knows whether it understands this request: give it an address for that`;
       return { version: 0, problem };
     }
-    const version = await this.#ask(address);
+    const version = (await this.#ask(address)) ?? (await this.#askFollower(id));
     if (version === undefined) {
       return {
         version: 0,
