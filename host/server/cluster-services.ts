@@ -8,7 +8,7 @@ import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
-import { AuthActivation, type UsersMemory } from "./auth/auth-activation.js";
+import { AuthActivation, type AuthActivationOptions, type UsersMemory } from "./auth/auth-activation.js";
 import type { Passwords } from "./auth/passwords.js";
 import { RemoteAuthorizer } from "./auth/remote-authorizer.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
@@ -45,6 +45,7 @@ export interface ClusterServicesOptions {
   readonly usersMemory: UsersMemory;
   /** Called when this node learns that it was removed from the cluster. */
   readonly onRemoved?: (() => void) | undefined;
+  readonly onUnrecorded: AuthActivationOptions["onUnrecorded"];
   /** The default time limit for a call, in ms. */
   readonly timeout: number;
   /** See {@link StoreServiceOptions}. */
@@ -74,7 +75,8 @@ export class ClusterServices {
 
   constructor(options: ClusterServicesOptions) {
     const { client, cluster, credentials, join, kind, record, machine, node, runtime, timeout, tracer } = options;
-    const { budget, historyBytes, onRemoved, passwords, quotaBytes, usersMemory, watchProgressInterval } = options;
+    const { budget, historyBytes, passwords, quotaBytes, watchProgressInterval } = options;
+    const { onRemoved, onUnrecorded, usersMemory } = options;
     const forwarder = new Forwarder(node.status.id, node.maxCommandBytes + RESPONSE_OVERHEAD_BYTES, {
       client,
       credentials,
@@ -92,7 +94,7 @@ export class ClusterServices {
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
     const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;
     const authStore = () => machine.space.authStore;
-    const activation = new AuthActivation({ node, forwarder, memory: usersMemory, authStore });
+    const activation = new AuthActivation({ node, forwarder, memory: usersMemory, authStore, onUnrecorded });
     const backend = new NodeBackend({
       node,
       machine,

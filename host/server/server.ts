@@ -298,6 +298,7 @@ export class Server {
       historyBytes: this.#tuning.historyBytes,
       quotaBytes: this.#tuning.quotaBytes,
       onRemoved: () => this.#events.removed(),
+      onUnrecorded: (ids) => this.#events.usersUnrecorded(ids),
     });
   }
 

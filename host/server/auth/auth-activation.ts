@@ -1,6 +1,7 @@
 /**
  * The activation of users. A node that restarts alone cannot ask whether its cluster has users, so it must have recorded that before.
- * The leader therefore proposes to turn users on only once every member has durably recorded that there may be some.
+ * So before the leader proposes to turn users on, every member that responds durably records that there may be some. A majority is
+ * enough to go on: a member that is down must not keep a cluster open.
  *
  * A node deletes its record only on the leader's word that there are no users, and that no activation is in flight. An activation is
  * bound to its leader's term, so none that is older than this word can still take effect.
@@ -8,6 +9,7 @@
 
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import type { SocketAddress } from "../../transport/address.js";
 import { ClusterError } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf } from "../cluster/served-node.js";
@@ -32,10 +34,12 @@ export interface AuthActivationOptions {
   readonly memory: UsersMemory;
   /** This node's auth store. */
   readonly authStore: () => AuthStore;
+  /** Users are being turned on, and these members have not recorded it. */
+  readonly onUnrecorded: (ids: readonly number[]) => void;
 }
 
 /** The time limit for a member's response, in ms. It may have to write to its disk. */
-const RESPONSE_MS = 1500;
+const RESPONSE_MS = 1000;
 /** The response of a release without {@link USERS_PATH}. */
 const NOT_FOUND = 404;
 
@@ -47,7 +51,7 @@ export class AuthActivation {
     // Where there are users, a record changes nothing. Where there are none, everybody may do everything.
     access: "everybody",
     methods: {
-      GET: async () => jsonResponse(200, { open: await this.#isOpen() }),
+      GET: async () => jsonResponse(200, { open: await this.#isOpen(), recorded: this.options.memory.hasUsers }),
       POST: async () => {
         if (!(await this.#record())) throw unavailable("not ready", "this node cannot write to its data directory");
         return jsonResponse(200, { id: this.options.node.status.id });
@@ -65,11 +69,11 @@ export class AuthActivation {
   constructor(private readonly options: AuthActivationOptions) {}
 
   /**
-   * Proposes the entry that turns users on, once every member has recorded it. Call it on the leader.
-   * @throws {ClusterError} if a member has not
+   * Proposes the entry that turns users on, once every member has recorded it or has failed to. Call it on the leader.
+   * @throws {ClusterError} if the leader changes before that
    */
   async run<Result>(propose: () => Promise<Result>): Promise<Result> {
-    const { authStore, node } = this.options;
+    const { authStore, node, onUnrecorded } = this.options;
     const { term } = node.status;
     this.#inFlight++;
     try {
@@ -77,11 +81,7 @@ export class AuthActivation {
       const recorded = await Promise.all(ids.map((id) => this.#recordAt(id)));
       const missing = ids.filter((_, at) => !recorded[at]);
       if (node.status.term !== term) throw new ClusterError("not ready", "the leader has changed");
-      // The members of a cluster that has users have recorded them before.
-      if (missing.length > 0 && !authStore().isEnabled) {
-        const problem = `node ${missing.join(", ")} cannot record that there are users, and would let strangers in when it is alone`;
-        throw new ClusterError("no quorum", `${problem}: start it, or remove it from the cluster`);
-      }
+      if (missing.length > 0 && !authStore().isEnabled) onUnrecorded(missing);
       return await propose();
     } finally {
       this.#inFlight--;
@@ -98,6 +98,13 @@ export class AuthActivation {
     const isOpen = await (node.isLeader ? this.#isOpen() : this.#askLeader());
     this.#isSettling = false;
     if (isOpen && records === this.#records && !authStore().isEnabled) memory.keep(false);
+  }
+
+  /** Takes over a member's record. Without a leader, that member can say no more about the users. Never rejects. */
+  async learnFrom(address: SocketAddress, timeout: number): Promise<void> {
+    const { forwarder, memory } = this.options;
+    const outcome = await forwarder.send(address, question(USERS_PATH), timeout);
+    if (outcome.kind === "answer" && fieldOf(outcome.response, "recorded") === true) memory.keep(true);
   }
 
   /** Whether this node leads a cluster that has no users, and is not getting any. */
@@ -126,11 +133,11 @@ export class AuthActivation {
     return status === 200 || status === NOT_FOUND;
   }
 
-  /** @returns whether the member has recorded it, or runs an older release, which cannot */
+  /** @returns whether the member has recorded it */
   async #recordAt(id: number): Promise<boolean> {
     if (id === this.options.node.status.id) return await this.#record();
     const response = await this.#send(id, { ...question(USERS_PATH), method: "POST" });
-    return response?.status === NOT_FOUND || fieldOf(response, "id") === id;
+    return fieldOf(response, "id") === id;
   }
 
   #record(): Promise<boolean> {

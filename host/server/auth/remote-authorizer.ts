@@ -2,8 +2,8 @@
  * Authorization on a node whose auth store may be out of date: a witness, a node that joins, one that has started and
  * not caught up yet, and one that was removed. The members with a current auth store decide for it.
  *
- * If none of them responds, the node refuses. The exception is a request that names no key, in a cluster without users: operators need
- * the status of a node without a quorum. No cluster gets users before its members have recorded that (auth-activation.ts).
+ * If none of them responds, the node refuses. The exception is its status, if it has no record of users (auth-activation.ts): operators
+ * need the status of a node without a quorum. A node that was down while users were turned on then shows only what was open before.
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -15,7 +15,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import { decodeError } from "../cluster/error-codec.js";
 import { type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf, isWitness, keepsState } from "../cluster/served-node.js";
-import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
 import type { Caller } from "../net/caller.js";
 import { ACCESS_PATH } from "../net/http/forwarded-paths.js";
 import type { CallOptions } from "./access-control.js";
@@ -25,7 +25,7 @@ export interface RemoteAuthorizerOptions {
   readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly memory: Pick<UsersMemory, "hasUsers" | "keep">;
-  readonly activation: Pick<AuthActivation, "settle">;
+  readonly activation: Pick<AuthActivation, "learnFrom" | "settle">;
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
   /** This node's auth store. */
@@ -46,6 +46,10 @@ const PASSWORD_RESPONSE_MS = 2000;
 const CATCH_UP_MS = 30_000;
 /** ms between two attempts to learn whether there are users. */
 const POLL_MS = 1000;
+/** The same for an administrative request that waits for a leader. */
+const RETRY_MS = 100;
+/** The response of a member that cannot tell. */
+const UNAVAILABLE = 503;
 
 export class RemoteAuthorizer {
   readonly #runtime: ServerRuntime;
@@ -62,7 +66,7 @@ export class RemoteAuthorizer {
 
   constructor(private readonly options: RemoteAuthorizerOptions) {
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
-    this.#stopPolling = this.#runtime.every(POLL_MS, () => this.leaderChanged());
+    this.#stopPolling = this.#runtime.every(POLL_MS, () => this.#poll());
   }
 
   /** Whether this node's auth store may be out of date. */
@@ -87,7 +91,6 @@ export class RemoteAuthorizer {
     this.#isUnprepared = false;
     void activation.settle();
     void this.#catchUp();
-    // Otherwise a witness that nobody has asked would not know that there are no users once the others are down.
     if (isWitness(node) && !memory.hasUsers) void this.#ask([], {});
   }
 
@@ -111,16 +114,33 @@ export class RemoteAuthorizer {
    * Resolves if the caller may do all of this, or if this node's auth store is current by now.
    * @throws {StoreError} if the caller may not, or nobody can tell
    */
-  async allow(permissions: readonly RequiredPermission[], { caller = {}, deadline }: CallOptions): Promise<void> {
-    void this.#catchUp();
-    const decision = await this.#ask(permissions, caller);
-    if (decision === "allowed" || !this.isDoubtful) return;
+  async allow(permissions: readonly RequiredPermission[], options: CallOptions): Promise<void> {
+    const { caller = {}, deadline = this.#runtime.now() + PASSWORD_RESPONSE_MS, givesUp } = options;
     // Members are only asked about a login and the role root. A caller who lacks that role may still have a permission.
     const isExact = permissions.every(({ kind }) => kind === "login" || kind === "root");
-    if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
-    if (isExact && this.#assumesNoUsers()) return;
-    await this.#catchUpUntil(deadline ?? this.#runtime.now() + PASSWORD_RESPONSE_MS);
-    if (this.isDoubtful) throw this.#notKnown(decision);
+    for (;;) {
+      void this.#catchUp();
+      const decision = await this.#ask(permissions, caller);
+      if (decision === "allowed" || !this.isDoubtful) return;
+      if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
+      const seemsOpen = isExact && this.#assumesNoUsers();
+      if (seemsOpen && permissions.every(({ kind }) => kind === "login")) return;
+      await this.#catchUpUntil(deadline);
+      if (!this.isDoubtful) return;
+      if (!seemsOpen) throw this.#notKnown(decision);
+      // In a cluster without users, administration waits for an election.
+      if (givesUp?.() === true || this.#runtime.now() + RETRY_MS + RESPONSE_MS > deadline)
+        throw new StoreError("ErrNoLeader", "no leader is known: is a quorum up?");
+      await sleep(this.#runtime, RETRY_MS);
+    }
+  }
+
+  /** Asks without a caller, too: otherwise a node would not know about the users once the others are down again. */
+  #poll(): void {
+    const { memory, node } = this.options;
+    this.leaderChanged();
+    const isAsked = isWitness(node) && node.status.leader !== 0;
+    if (this.isDoubtful && !memory.hasUsers && node.roles() !== 0 && !isAsked) void this.#ask([], {});
   }
 
   #notKnown(decision: Decision): StoreError {
@@ -134,7 +154,7 @@ export class RemoteAuthorizer {
     );
   }
 
-  /** A voter from before this start would have a record of users. A node with an empty log has nothing to show. */
+  /** A voter from before this start has a record of the users that it has heard of. A node with an empty log has nothing to show. */
   #assumesNoUsers(): boolean {
     const { memory, node, authStore } = this.options;
     if (memory.hasUsers || authStore().isEnabled) return false;
@@ -181,7 +201,8 @@ export class RemoteAuthorizer {
       [...addresses(others.filter((other) => other !== leader)), ...(node.roles() === 0 ? join : [])],
     ];
     for (const round of rounds) {
-      const decision = await Promise.any(round.map((to) => this.#askMember(to, target, caller))).catch(() => undefined);
+      const asked = round.map((to) => this.#askMember(to, target, caller, round === rounds[0]));
+      const decision = await Promise.any(asked).catch(() => undefined);
       if (decision === undefined) continue;
       this.#remember(decision, caller);
       return decision;
@@ -198,14 +219,17 @@ export class RemoteAuthorizer {
   }
 
   /** Rejects if the member cannot tell. */
-  async #askMember(address: SocketAddress, target: string, caller: Caller): Promise<NonNullable<Decision>> {
-    const { forwarder, memory } = this.options;
+  async #askMember(address: SocketAddress, target: string, caller: Caller, isLeader: boolean): Promise<NonNullable<Decision>> {
+    const { activation, forwarder, memory } = this.options;
     const timeout = caller.authorization === undefined ? RESPONSE_MS : PASSWORD_RESPONSE_MS;
     const outcome = await forwarder.send(address, question(target), timeout, caller);
     if (outcome.kind !== "answer") throw new Error(outcome.reason);
     const { status } = outcome.response;
+    if (status === 200 && memory.hasUsers && !isLeader && JSON.parse(body.toString()).users === false)
+      throw new Error("a follower that knows of no users may have missed them");
     // The first release has neither this route nor users.
     if (status === 200 || (status === 404 && !memory.hasUsers)) return "allowed";
+    if (status === UNAVAILABLE && !memory.hasUsers) await activation.learnFrom(address, RESPONSE_MS);
     if (status !== 401 && status !== 403) throw new Error(`a member responds with ${status}`);
     const { message } = decodeError(outcome.response);
     return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", message);

@@ -188,8 +188,6 @@ function codeOf(code: ClusterErrorCode): StoreErrorName {
     case "not ready":
     case "transferring":
       return "ErrLeaderChanged";
-    case "no quorum":
-      return "ErrNotCapable";
     case "busy":
       return "ErrTooManyRequests";
     case "too large":

@@ -9,7 +9,7 @@ import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
 import { Flooder } from "./clients/flooder.js";
-import { Intruder } from "./clients/intruder.js";
+import { GUARDED, Intruder } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
 import { PasswordGuesser } from "./clients/password-guesser.js";
 import { RegisterClient, registerKeys } from "./clients/register-client.js";
@@ -227,29 +227,42 @@ export abstract class SimCluster {
       ["role/grant", { name: "app", perm: { permType: "READWRITE", ...ALL_KEYS } }],
       ["user/grant", { user: ROOT.name, role: "root" }],
       ["user/grant", { user: APP.name, role: "app" }],
-      ["enable", {}],
     ];
-    for (const [path, body] of steps) {
-      if (path === "enable" && this.root.random.oneIn(2)) await this.#enableWithoutMember();
-      await this.root.retry(async () => {
-        const outcome = await this.root.request("POST", `/v3/auth/${path}`, { body: JSON.stringify(body) });
-        if (outcome.kind !== "answer") return undefined;
-        return outcome.response.status === 200 || outcome.response.body.includes("already exists") || undefined;
-      });
-    }
+    for (const [path, body] of steps) await this.#changeUsers(path, body);
+    if (this.plan.size >= 3 && this.root.random.oneIn(2)) await this.#enableWithoutMember();
+    else await this.#changeUsers("enable", {});
   }
 
-  /** A member that is down could not learn of the users, and would let strangers in when it starts alone. */
+  async #changeUsers(path: string, body: object): Promise<void> {
+    await this.root.retry(async () => {
+      const outcome = await this.root.request("POST", `/v3/auth/${path}`, { body: JSON.stringify(body) });
+      if (outcome.kind !== "answer") return undefined;
+      return outcome.response.status === 200 || outcome.response.body.includes("already exists") || undefined;
+    });
+  }
+
+  /** A majority turns users on. The member that was down then starts alone, and may show a stranger nothing but its status. */
   async #enableWithoutMember(): Promise<void> {
-    await this.settled();
-    const { wanted } = this;
+    await this.until(() => this.checkMembership() === undefined && this.wanted.every(({ up }) => up?.store.isReady));
+    const { wanted, world } = this;
     const absent = wanted[this.root.random.below(wanted.length)] as ServerHost;
-    absent.retire();
-    absent.end("kill");
-    const response = await this.root.etcd("auth/enable", {});
-    if (response !== undefined) this.world.violate("users", `users are turned on while node ${absent.id} is down`);
-    this.world.probe("users refused without a member");
+    const kill = (host: ServerHost) => {
+      host.retire();
+      host.end("kill");
+    };
+    kill(absent);
+    await this.#changeUsers("enable", {});
+    for (const host of wanted) kill(host);
     absent.start();
+    await this.until(() => absent.up !== undefined);
+    const stranger = new ApiClient(world, () => [absent], undefined);
+    for (const [method, target, body = ""] of GUARDED) {
+      const outcome = await stranger.request(method, target, { body });
+      if (outcome.kind === "answer" && outcome.response.status !== 503)
+        world.violate("users", `node ${absent.id} is alone, and answers ${method} ${target} without a login`);
+    }
+    world.probe("members that missed the users");
+    for (const host of wanted) host.start();
   }
 
   #startClients(): void {

@@ -46,11 +46,11 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_SERVERS,
   },
   {
-    name: "server-users-without-a-member",
-    rule: "Users are turned on only once every member has recorded that.",
-    file: "host/server/auth/auth-activation.ts",
-    text: "if (missing.length > 0 &&",
-    instead: "if (missing.length < 0 &&",
+    name: "server-lone-member-obeys-strangers",
+    rule: "A member that may have missed the users shows only its status.",
+    file: "host/server/auth/remote-authorizer.ts",
+    text: 'if (seemsOpen && permissions.every(({ kind }) => kind === "login")) return;',
+    instead: "if (seemsOpen) return;",
     ...FOUND_BY_SERVERS,
   },
   {

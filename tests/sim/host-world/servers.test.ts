@@ -1,6 +1,7 @@
 /** Worlds of whole servers: they are deterministic, reach what they are for, and their checks can fail. */
 
 import { describe, expect, it, vi } from "vitest";
+import { CLUSTER_VERSION } from "../../../host/kv/request.js";
 import type { Server } from "../../../host/server/server.js";
 import {
   drawServerSwarm,
@@ -60,7 +61,7 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [
-      ["users refused without a member", "calls without a login limited", "large requests that waited for room"],
+      ["members that missed the users", "calls without a login limited", "large requests that waited for room"],
       "kill",
       { users: true },
     ],
@@ -126,6 +127,13 @@ it("a request that outlasts its node is refused, and is no internal error", asyn
   void server.node.stop();
   await until(world, () => status !== undefined);
   expect(status).toBe(503);
+});
+
+it("a new cluster agrees on its version although the leader cannot reach a member's HTTP address", async () => {
+  const world = await quietWorld();
+  for (const { endpoint } of world.hosts) vi.spyOn(endpoint?.server as Server, "handle").mockRejectedValue(new Error());
+  await until(world, () => world.hosts.every(({ process }) => process?.machine?.space.clusterVersion === CLUSTER_VERSION));
+  await until(world, () => world.hosts.every(({ up }) => up?.store.isReady));
 });
 
 it("a new cluster that waits for a silent member sends little more than its heartbeats", async () => {

@@ -63,8 +63,8 @@ async function decide(
   if (remoteAuthorizer?.isDoubtful === true)
     throw unavailable("not ready", "this node does not know the users, either");
   const required = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
-  await permit(access, () => [required], { caller, deadline });
-  return jsonResponse(200, {});
+  const { revision } = await permit(access, () => [required], { caller, deadline });
+  return jsonResponse(200, { users: revision > 0 });
 }
 
 /** Whether a node belongs to the latest configuration that is known here to be committed. */

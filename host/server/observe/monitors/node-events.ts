@@ -88,6 +88,11 @@ export class NodeEvents {
   }
 
   /** This node no longer belongs to the cluster. */
+  usersUnrecorded(members: readonly number[]): void {
+    const consequence = "if one of them starts alone, it shows its status to everybody until it reaches another member";
+    this.#say("warn", "users-unrecorded", { members }, `turning users on without these members: ${consequence}`);
+  }
+
   removed(): void {
     this.#say(
       "warn",

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { TIMEOUT_HEADER } from "../../../../host/client/headers.js";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { EMPTY_AUTH_STORE } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
@@ -91,7 +92,7 @@ test("a node that starts again without the others shows callers without a login 
   expect(await ask(port, "GET", path)).toMatchObject({ status: 200, text: "secret" });
 });
 
-test("users are turned on only with all members, and a node that starts alone does not trust its snapshot", async () => {
+test("a node that starts alone trusts neither the rules of its snapshot, nor their absence", async () => {
   const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
@@ -110,17 +111,13 @@ test("users are turned on only with all members, and a node that starts alone do
   await Promise.all(
     [...nodes.running.values()].map((node) => eventually("the version", () => node.identity || undefined)),
   );
-  await missing(() => expect(addUsers(nodes)).rejects.toThrow(/node 1 cannot record that there are users.*start it/));
+  await missing(() => addUsers(nodes));
+  expect(await ask(port, "POST", "/v1/snapshot", { [TIMEOUT_HEADER]: "500" })).toMatchObject({ status: 503 });
   expect(await ask(port, "GET", path)).toMatchObject({ status: 503 });
   expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 200 });
 
   for (const id of [2, 3]) await nodes.start(id);
-  await eventually("users", () =>
-    nodes.running
-      .get(2)
-      ?.store.users.change({ kind: "enable" })
-      .catch(() => undefined),
-  );
+  await nodes.leader();
   const remove = () =>
     nodes.running.get(2)?.store.users.change({ kind: "deleteUser", user: "ann" }, { caller: AS_ROOT });
   await missing(() => eventually("a leader", () => remove()?.catch(() => undefined)));
@@ -145,17 +142,28 @@ test("a member that never applies the entry which turns users on refuses strange
   expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 503 });
 });
 
-test("after a refused attempt to turn users on, a member shows its status again when it is alone", async () => {
+test("a member that was down for the users learns of them from any other, also without a quorum", async () => {
+  const members = await freeNodePorts(5);
+  const nodes = new Nodes(members);
+  for (const { id } of members) await nodes.start(id);
+  await eventually("the version", () => nodes.running.get(5)?.identity || undefined);
+  await nodes.stop(5);
+  await addUsers(nodes, await nodes.leader());
+  await nodes.stopAll();
+  for (const id of [1, 5]) await nodes.start(id);
+  await eventually("its record", () => existsSync(`${nodes.directory}/5/users`) || undefined);
+  await nodes.stop(1);
+  expect(await ask(members[4]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 503 });
+});
+
+test("after a failed attempt to turn users on, a member shows its status again when it is alone", async () => {
   const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
   await eventually("the version", () => nodes.running.get(3)?.identity || undefined);
-  await nodes.stop(3);
-  await expect(addUsers(nodes)).rejects.toMatchObject({ code: "ErrNotCapable" });
-  await eventually(
-    "the records to go",
-    () => ![1, 2].some((id) => existsSync(`${nodes.directory}/${id}/users`)) || undefined,
-  );
+  const enabling = nodes.running.get(1)?.store.users.change({ kind: "enable" });
+  await expect(enabling).rejects.toMatchObject({ code: "ErrRootUserNotExist" });
+  await eventually("the record to go", () => (existsSync(`${nodes.directory}/1/users`) ? undefined : true));
   await nodes.stopAll();
   await nodes.start(1);
   expect(await ask(members[0]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 200 });
@@ -198,7 +206,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
       },
     },
     memory,
-    activation: { settle: async () => memory.keep(false) },
+    activation: { learnFrom: async () => undefined, settle: async () => memory.keep(false) },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: () => caughtUp,
   });
@@ -227,7 +235,8 @@ test.each([
   let isReachable = false;
   const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
   const members = [1, 2].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
-  const open = { kind: "answer", response: { status: 200, headers: {}, body: Buffer.alloc(0) } } as const;
+  const open = { kind: "answer", response: { status: 200, headers: {}, body: Buffer.from('{"users":false}') } } as const;
+  const memory = { hasUsers: false, keep: () => undefined };
   const witness = new RemoteAuthorizer({
     node: {
       status: { id: 2, leader: 0, lastIndex: 7 } as NodeStatus,
@@ -236,8 +245,8 @@ test.each([
       configuration: () => ({ index: 7, committed: true, joint: false, pending: false, members }) as never,
     },
     forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
-    memory: { hasUsers: false, keep: () => undefined },
-    activation: { settle: async () => undefined },
+    memory,
+    activation: { learnFrom: async () => undefined, settle: async () => undefined },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: async () => undefined,
   });
@@ -249,4 +258,8 @@ test.each([
   await witness.allow([{ kind: "login" }], {});
   isReachable = false;
   await witness.allow([{ kind: "login" }], {});
+  // With a record of users, only the leader's word counts that there are none.
+  isReachable = true;
+  memory.hasUsers = true;
+  await expect(witness.allow([{ kind: "login" }], {})).rejects.toMatchObject({ code: "ErrNoLeader" });
 });
