@@ -219,12 +219,17 @@ export class RemoteAuthorizer {
   }
 
   /** Rejects if the member cannot tell. */
-  async #askMember(address: SocketAddress, target: string, caller: Caller, isLeader: boolean): Promise<NonNullable<Decision>> {
+  async #askMember(
+    address: SocketAddress,
+    target: string,
+    caller: Caller,
+    isLeader: boolean,
+  ): Promise<NonNullable<Decision>> {
     const { activation, forwarder, memory } = this.options;
     const timeout = caller.authorization === undefined ? RESPONSE_MS : PASSWORD_RESPONSE_MS;
     const outcome = await forwarder.send(address, question(target), timeout, caller);
     if (outcome.kind !== "answer") throw new Error(outcome.reason);
-    const { status } = outcome.response;
+    const { body, status } = outcome.response;
     if (status === 200 && memory.hasUsers && !isLeader && JSON.parse(body.toString()).users === false)
       throw new Error("a follower that knows of no users may have missed them");
     // The first release has neither this route nor users.

@@ -132,7 +132,9 @@ it("a request that outlasts its node is refused, and is no internal error", asyn
 it("a new cluster agrees on its version although the leader cannot reach a member's HTTP address", async () => {
   const world = await quietWorld();
   for (const { endpoint } of world.hosts) vi.spyOn(endpoint?.server as Server, "handle").mockRejectedValue(new Error());
-  await until(world, () => world.hosts.every(({ process }) => process?.machine?.space.clusterVersion === CLUSTER_VERSION));
+  await until(world, () =>
+    world.hosts.every(({ process }) => process?.machine?.space.clusterVersion === CLUSTER_VERSION),
+  );
   await until(world, () => world.hosts.every(({ up }) => up?.store.isReady));
 });
 

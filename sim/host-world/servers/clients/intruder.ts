@@ -59,7 +59,9 @@ export class Intruder extends Workload {
     const wasInformed = this.#informed.has(endpoint);
     const wasReady = endpoint.server.store.isReady;
     // A member that has missed the users, and is cut off, still gives its word to those that have missed them too.
-    const mayBeMisled = members.some(({ endpoint: other }) => other?.server.store.isReady && other.server.status.applied < this.enabledAt);
+    const mayBeMisled = members.some(
+      ({ endpoint: other }) => other?.server.store.isReady && other.server.status.applied < this.enabledAt,
+    );
     const outcome = await this.api.request(method, target, { host, body });
     const isRestarted = lastIndex > 0 && !wasReady && !endpoint.server.store.isReady;
     const mayHaveMissed = (STATUS.includes(request) || mayBeMisled) && this.world.loggedEvents.has("users-unrecorded");

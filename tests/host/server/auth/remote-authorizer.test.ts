@@ -235,7 +235,10 @@ test.each([
   let isReachable = false;
   const address = formatMemberAddress({ raft: "127.0.0.1:1", http: "127.0.0.1:2" });
   const members = [1, 2].map((id) => ({ id, roles: MemberRole.VOTER, priority: 0, address }));
-  const open = { kind: "answer", response: { status: 200, headers: {}, body: Buffer.from('{"users":false}') } } as const;
+  const open = {
+    kind: "answer",
+    response: { status: 200, headers: {}, body: Buffer.from('{"users":false}') },
+  } as const;
   const memory = { hasUsers: false, keep: () => undefined };
   const witness = new RemoteAuthorizer({
     node: {

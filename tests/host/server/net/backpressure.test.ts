@@ -84,7 +84,7 @@ test("large responses take turns, and stalled readers hold up the others for a m
   await pass(0);
   expect([begun.length, budget.held]).toEqual([2, 2 * MIB]);
   expect(new Response(budget).retain(32 << 10), "a small one does not queue").toBeUndefined();
-  for (let second = 0; second < 10; second++) {
+  for (let second = 0; second < 15; second++) {
     await pass(SLOW_CLIENT_MS);
     expect(budget.held).toBeLessThanOrEqual(7 * MIB);
   }
