@@ -114,7 +114,7 @@ export class Reader {
 
   async #type(command: Command | string, status: number): Promise<string> {
     const { line, shown } = typeof command === "string" ? { line: command, shown: [] } : command;
-    const local = (await this.localized(line)).replace("npm run cli --", "metalraft");
+    const local = (await this.localized(line)).replace(/^(npm run cli --|npx metalraft)/, "metalraft");
     const shell = await this.#start(local);
     if (KEEPS_RUNNING.test(local)) {
       this.servers.push(shell);
