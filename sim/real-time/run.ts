@@ -27,13 +27,15 @@ import { pause } from "./waiting.js";
 const LEASE_DRIFT = 200;
 /** Entries after which a node takes a snapshot, few enough that some are taken, sent and used for restarts. */
 const SNAPSHOT_ENTRIES = 300;
-/** How long a node lets a command wait for its outcome, in ms: many election timeouts. */
+/** How long a node lets a command wait for its outcome, in ms: several election timeouts. */
 const PROPOSAL_TIMEOUT_MS = 1000;
 /** ms after which a membership change is checked again. */
 const CHANGE_TIMEOUT_MS = 2000;
 /** Members that a configuration can hold in addition to those of the run, because a new one joins before an old one
  * leaves. */
 const NEW_NODES = 1;
+/** The timeouts of nodes with files, in ms. An election needs two syncs, which a busy disk does not finish within the default. */
+const ON_DISK = { electionTimeout: 250, electionJitter: 250 };
 const DEFAULT_CLIENTS = 8;
 /** ms between two checks whether the run is over. */
 const LOOK_INTERVAL = 20;
@@ -167,7 +169,7 @@ function partsOf(settings: Settings): Parts {
       const machine = new KvMachine(keepsSessions ? REAL_TIME_SESSIONS : NO_SESSIONS);
       return new CheckedKvMachine(id, settings.sabotage?.(machine) ?? machine, applications, keys, () => true);
     },
-    capacity: { leaseDrift: LEASE_DRIFT, nodes: nodes + NEW_NODES },
+    capacity: { leaseDrift: LEASE_DRIFT, nodes: nodes + NEW_NODES, ...(directory === undefined ? {} : ON_DISK) },
     node: {
       proposalTimeout: PROPOSAL_TIMEOUT_MS,
       changeTimeout: CHANGE_TIMEOUT_MS,
