@@ -5,8 +5,9 @@ import { test } from "node:test";
 import { RealTimeCluster } from "metalraft/sim";
 import { Bank, transfer } from "./bank.mjs";
 
-test("no money is lost when the leader crashes", async () => {
-  const cluster = new RealTimeCluster({ members: 3, machine: () => new Bank() });
+test("no money is lost when the leader crashes", async (t) => {
+  const cluster = new RealTimeCluster({ members: 3, machine: () => new Bank(), capacity: { electionTimeout: 2000 } });
+  t.after(() => cluster.stop());
   await cluster.start();
   const leader = await cluster.until("a leader", () => cluster.leader());
   await cluster.get(leader)?.node.propose(transfer("treasury", "ada", 100));
@@ -15,6 +16,5 @@ test("no money is lost when the leader crashes", async () => {
   const next = await cluster.until("another leader", () => cluster.leader());
   const life = cluster.get(next);
   await cluster.until("the money", () => life?.machine.accounts.get("ada") === 100);
-  assert.equal(life?.node.isLeader, true);
-  await cluster.stop();
+  assert.equal(life?.machine.accounts.get("treasury"), 900);
 });
