@@ -9,7 +9,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
-const TIMEOUT = 180_000;
+const TIMEOUT = 300_000;
 
 const ALL = "tests/**/*.test.ts";
 const APART = [
@@ -45,7 +45,7 @@ const common = {
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
   setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts"],
-  expect: { poll: { timeout: TIMEOUT / 3 } },
+  expect: { poll: { timeout: 60_000 } },
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },
 };

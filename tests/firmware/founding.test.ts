@@ -53,7 +53,7 @@ function removeOrigin(file: string): void {
   writeFileSync(file, flash);
 }
 
-describe.skipIf(!boardIsBuilt)("boards", { timeout: 60_000 }, () => {
+describe.skipIf(!boardIsBuilt)("boards", () => {
   it.each([1, 300])(
     "refuse one that was tried alone for %i writes, and it acknowledges nothing more",
     async (writes) => {

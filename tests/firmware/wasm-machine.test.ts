@@ -84,7 +84,7 @@ async function compareWithV8(board: Console): Promise<void> {
   expect([...seen].sort()).toEqual(["ok", "refused:"]);
 }
 
-describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", { timeout: 120_000 }, (engine) => {
+describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", (engine) => {
   const program = built(`posix-${engine}/metalraft-node`);
 
   it.skipIf(!existsSync(program))("as a process", async () => {
@@ -112,7 +112,7 @@ describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", { ti
   });
 });
 
-describe.skipIf(!boardIsBuilt)("boards and a Node member", { timeout: 120_000 }, () => {
+describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
   async function layout() {
     const directory = temporaryDirectory();
     const ports = await freePorts(3);

@@ -1,6 +1,6 @@
 /** The clocks of clusters that run in the test's process. */
 
-import { vi } from "vitest";
+import { onTestFinished, vi } from "vitest";
 import { ManualTimers } from "../../host/index.js";
 import type { Runtime } from "../../host/node/runtime.js";
 
@@ -8,6 +8,20 @@ import type { Runtime } from "../../host/node/runtime.js";
 const TIMEOUT_MS = 120_000;
 
 type Probe<T> = () => T | undefined | false;
+
+/** The most that the clock of {@link ignorePauses} advances in one tick of the event loop, in ms. */
+const STEP_MS = 5;
+
+/**
+ * Until the test ends, the process's timers and `performance.now()` follow real time, but stand still while the process does
+ * not run. So a busy machine makes no election timeout or deadline pass. Sockets and files stay real.
+ */
+export function ignorePauses(): void {
+  if (vi.isFakeTimers()) return;
+  const toFake = ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] as const;
+  vi.useFakeTimers({ toFake: [...toFake], shouldAdvanceTime: true, advanceTimeDelta: STEP_MS });
+  onTestFinished(() => void vi.useRealTimers());
+}
 
 /** Real time. The other clocks replace parts of it. */
 export class Clock {

@@ -2,13 +2,10 @@
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 120_000 });
 
 /** More than one block of a file, and of the connection's buffer. */
 const LARGE = "x".repeat(300_000);

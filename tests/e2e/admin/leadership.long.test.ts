@@ -1,13 +1,10 @@
 /** Leadership on real processes: handed over on purpose, and before a leader stops. */
 
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { type Members, ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { type Lifetime, sharedByTests } from "../../support/processes/lifetime.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 120_000 });
 
 /** An hour, in ms: such a node never misses a leader by itself. */
 const PATIENT = ["--election-timeout", "3600000"];

@@ -32,4 +32,4 @@ test("the replica goes on without the lost command, at its own address", async (
   onTestFinished(() => after.stop());
   expect(await after.queries.all()).toEqual(["first", "third"]);
   expect(after.members).toEqual([{ id: 1, address }]);
-}, 120_000);
+});

@@ -2,13 +2,10 @@
 
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { type Members, ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { path } from "../../support/processes/workload.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 120_000 });
 
 const KEYS = 60;
 /** With them, node 1 has a snapshot and a log after it. */

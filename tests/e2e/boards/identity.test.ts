@@ -31,7 +31,7 @@ async function found(cluster: ServeCluster, value: string): Promise<number> {
 
 const killAll = (cluster: ServeCluster) => Promise.all(ALL.map((id) => cluster.kill(id)));
 
-describe.skipIf(!boardIsBuilt)("a cluster with boards", { timeout: 60_000 }, () => {
+describe.skipIf(!boardIsBuilt)("a cluster with boards", () => {
   it.each<[Kind, Kind]>([
     ["server", "board"],
     ["server", "server"],

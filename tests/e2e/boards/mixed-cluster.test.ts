@@ -50,7 +50,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
       await cluster.start(victim);
       await expectSame();
     }
-  }, 60_000);
+  });
 
   it("hand leadership from kind to kind", async () => {
     const { cluster, expectSame, write } = await start("library", "board", "board");
@@ -59,13 +59,14 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
       await write(FIRST, `led-${id}-`, 1, `by-${id}`);
     }
     await expectSame();
-  }, 60_000);
+  });
 
   it("bring one that was away too long up to date with a snapshot, from either kind", async () => {
     const { cluster, expectSame, write } = await start("library", "board", "board");
     await cluster.transfer(FIRST, 1);
     await cluster.kill(3);
-    await write([1, 2], "n", 200, "x".repeat(40));
+    // Enough for both to compact their logs: a busy machine can move the leadership.
+    await write([1, 2], "n", 500, "x".repeat(40));
     await cluster.start(3);
     await expectSame();
     expect((await cluster.board(3).status())?.installs).toBe(1);
@@ -76,7 +77,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
     expect((await cluster.board(2).status())?.snapshots).toBeGreaterThan(0);
     await cluster.start(1);
     await expectSame();
-  }, 120_000);
+  });
 
   it("find everything on their flash when all lose power at once", async () => {
     const { cluster, expectSame, write } = await start("board", "board", "board");
@@ -87,7 +88,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
     }
     await write(FIRST, "last", 1, "one");
     await expectSame();
-  }, 60_000);
+  });
 
   it("show their state over HTTP, by a learner of the library beside a leading board", async () => {
     const { acknowledged, cluster, expectSame, write } = await start("board", "board", "board", "library");
@@ -116,7 +117,7 @@ describe.skipIf(!boardIsBuilt)("a node of the library and two firmware nodes", (
     const status = (await (await fetch(`${url}/status`)).json()) as { leader: number };
     expect([1, 2, 3]).toContain(status.leader);
     await expectSame([...FIRST, 4]);
-  }, 60_000);
+  });
 });
 
 describe.skipIf(!boardIsBuilt)("a rolling restart", () => {

@@ -4,15 +4,12 @@ import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, jsonOf, MAIN, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 300_000 });
 
 interface Entry {
   readonly key: string;

@@ -2,16 +2,13 @@
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { TestAuthority } from "../../host/transport/certificates.js";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, runCli } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 120_000 });
 
 async function statusOf(port: number, path: string): Promise<number | undefined> {
   return await fetch(`http://${HOST}:${port}${path}`).then(

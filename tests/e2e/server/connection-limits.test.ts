@@ -1,13 +1,10 @@
 /** Clients that take all connections they can get: the cluster goes on, and others are served. */
 
 import { connect } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 60_000 });
 
 /** With so few, a node has slots for 150 clients. */
 const FEW = { descriptors: 300 };

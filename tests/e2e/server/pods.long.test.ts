@@ -2,12 +2,9 @@
 
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { PodCluster } from "../../support/processes/pod-cluster.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 120_000 });
 
 test("members follow the pods: scaled up and down, to nothing and back, with a volume lost on the way", async () => {
   const pods = await PodCluster.create();

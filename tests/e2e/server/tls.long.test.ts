@@ -1,15 +1,12 @@
 /** Clusters with TLS: clients during the replacement of certificates, and the responses to unauthenticated clients. */
 
 import { connect } from "node:tls";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { keyFileOf } from "../../../host/cli/certs/certs-directory.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
 import { clientOf, ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
-
-/** A bound on hanging, in ms. */
-vi.setConfig({ testTimeout: 60_000 });
 
 /** ms between two requests of a writer: some fall into every moment, and the nodes have time for what is tested. */
 const PAUSE_MS = 5;

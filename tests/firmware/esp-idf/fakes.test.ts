@@ -207,7 +207,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       expect(await first.until("get by", /^value/)).toMatch(new RegExp(` ${own}$`));
       expect(await board.type("local a")).toMatch(/^value \d+ 1$/);
     }
-  }, 60_000);
+  });
 
   it("the thermostat runs compiled, in the default pool", async () => {
     const { METALRAFT_POOL_KIB: _, ...chosen } = CHOSEN;
@@ -249,7 +249,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(leader.log).toContain('the name of node 2, "late", is not found; trying again');
     expect(await leader.type("learner 3 endless:7400")).toBe("ok");
     expect(await leader.type("put a 2")).toMatch(/^ok/);
-  }, 60_000);
+  });
 
   it("the LED is lit while the board leads, and blinks", async () => {
     const { board } = await loneBoard();

@@ -2,9 +2,12 @@
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
+import { ignorePauses } from "../../support/clocks.js";
 import { complaintOf } from "../cli/complaint.js";
+
+beforeEach(ignorePauses);
 
 test("a write is not tried again when there is no time for a response", async () => {
   const granted: number[] = [];

@@ -33,10 +33,10 @@ test("hosts and groups are repaired, at a start and while they run", async () =>
     for (const probe of Object.keys(probes)) missing.delete(probe);
   }
   expect([...missing]).toEqual([]);
-}, 120_000);
+});
 
 test("a trace repeats a run", async () => {
   const { result, trace } = await recordHostRun({ ...WORLD, steps: 3000, seed: 1 });
   const replayed = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));
   expect(replayed.result.digest).toBe(result.digest);
-}, 120_000);
+});

@@ -3,7 +3,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { EventKind, Role } from "../../../host/core/abi.js";
 import type { NodeStatus, StateMachine } from "../../../host/index.js";
 import {
@@ -15,7 +15,10 @@ import {
   WaitTimeoutError,
 } from "../../../sim/real-time/index.js";
 import { Links } from "../../../sim/real-time/links.js";
+import { ignorePauses } from "../../support/clocks.js";
 import { runCli } from "../../support/processes/harness.js";
+
+beforeEach(ignorePauses);
 
 /** Counts the commands that it applied. */
 class Counter implements Required<StateMachine<number>> {
@@ -35,7 +38,14 @@ class Counter implements Required<StateMachine<number>> {
 type Options = Partial<RealTimeOptions<number, Counter>>;
 
 async function started(options: Options = {}): Promise<RealTimeCluster<number, Counter>> {
-  const cluster = new RealTimeCluster<number, Counter>({ members: 3, machine: () => new Counter(), ...options });
+  // Syncs take real time, also while this process runs.
+  const capacity = options.folder === undefined ? {} : { electionTimeout: 500 };
+  const cluster = new RealTimeCluster<number, Counter>({
+    members: 3,
+    machine: () => new Counter(),
+    capacity,
+    ...options,
+  });
   onTestFinished(() => cluster.stop());
   await cluster.start();
   return cluster;

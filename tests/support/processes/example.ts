@@ -12,7 +12,7 @@ export const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 /** The port that examples name. */
 const PORT = "7001";
 /** A bound on hanging, in ms. */
-export const EXAMPLE_TIMEOUT = 100_000;
+export const EXAMPLE_TIMEOUT = 300_000;
 
 /** What the comments after calls of `console.log` say is printed. */
 export function announced(source: string): string {

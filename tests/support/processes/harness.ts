@@ -14,7 +14,7 @@ const PROGRAM = new URL("../../../dist/host/cli/program.js", import.meta.url).hr
 const CLIENT_OF_COMMANDS = new URL("../../../dist/host/client/admin-client.js", import.meta.url).href;
 
 /** Bound on waiting for a state, in ms: on a hang, not on speed. */
-const TIMEOUT_MS = 25_000;
+const TIMEOUT_MS = 90_000;
 const POLL_MS = 20;
 
 /** Short election times: the tests wait for elections. */

@@ -65,4 +65,4 @@ test("a process whose log nobody reads goes on, and ends", async () => {
   expect(String(said)).toBe("goes on\n");
   const [code] = await once(child, "exit");
   expect(code).toBe(0);
-}, 60_000);
+});

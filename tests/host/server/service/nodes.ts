@@ -5,7 +5,7 @@ import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-directory.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
 import { Server } from "../../../../host/server/server.js";
-import { Clock } from "../../../support/clocks.js";
+import { Clock, ignorePauses } from "../../../support/clocks.js";
 import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
@@ -43,6 +43,7 @@ export class Nodes extends InProcessCluster<Server> {
     readonly members: readonly NodePorts[],
     private readonly options: NodesOptions = {},
   ) {
+    ignorePauses();
     super(members.length, new Clock(20));
     // This runs before the directory is removed.
     onTestFinished(async () => {

@@ -1,6 +1,6 @@
 /** The administration over HTTP: the calls to the node, refused requests, and requests without effect. */
 
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { MemberRole } from "../../../../../host/core/abi.js";
 import {
   BadChangeError,
@@ -15,7 +15,10 @@ import {
   TransferringError,
   UnknownNodeError,
 } from "../../../../../host/node/errors.js";
+import { ignorePauses } from "../../../../support/clocks.js";
 import { HASTY, HOST, startService } from "./http-fixture.js";
+
+beforeEach(ignorePauses);
 
 const { LEARNER, PROMOTE, VOTER, WITNESS } = MemberRole;
 const THREE = [1, 2, 3].map((id) => ({ id, raft: `h${id}:1`, http: `h${id}:2` }));

@@ -3,11 +3,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { LostError, OutcomeUnknownError, StoppedError } from "../../../../../host/index.js";
 import { KvMachine } from "../../../../../host/kv/machine.js";
 import { SESSION_LIMITS } from "../../../../../host/session/limits.js";
+import { ignorePauses } from "../../../../support/clocks.js";
 import { HASTY, HOST, MAX_COMMAND_BYTES, startService, transaction } from "./http-fixture.js";
+
+beforeEach(ignorePauses);
 
 /** A request under a key. */
 function keyed(method: string, key: string, body?: string): RequestInit {

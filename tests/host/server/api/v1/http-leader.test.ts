@@ -2,9 +2,12 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { BusyError, LostError, NotLeaderError, OutcomeUnknownError, StoppedError } from "../../../../../host/index.js";
+import { ignorePauses } from "../../../../support/clocks.js";
 import { HASTY, HOST, newService, startService, transaction } from "./http-fixture.js";
+
+beforeEach(ignorePauses);
 
 const put = (body = "1") => ({ method: "PUT", body });
 
