@@ -192,7 +192,7 @@ typedef struct mr_node {
   int image_is_lost;
   uint64_t image_index;
   int configuration_changed;
-  /* Requests for votes that were not sent, because the log is empty and the cluster is founded. */
+  /* Requests for votes that were not sent, because the log is empty and the cluster is bootstrapped. */
   uint32_t withheld_votes;
   /* Why the last datagram was dropped. */
   const char *drop_reason;

@@ -67,7 +67,7 @@ static uint32_t copies(uint32_t from, uint32_t to, const uint8_t *bytes) {
   return drawn < 25 ? 2 : 1;
 }
 
-/* A board may be cut off from the founding on, and says so. */
+/* A board may be cut off from the start, and says so. */
 static void log_unexpected(uint32_t id, const char *line) {
   if (strstr(line, "it waits for that cluster's leader") == NULL) fprintf(stderr, "board %lu: %s\n", (unsigned long)id, line);
 }

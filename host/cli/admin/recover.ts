@@ -74,7 +74,7 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
   const { data: directory } = flags;
   const own = ownId(flags);
   checkAddresses(flags);
-  const node = new StoppedNode({ folder: directory, id: own, acceptsLoss: true });
+  const node = new StoppedNode({ directory, id: own, acceptsLoss: true });
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);

@@ -162,11 +162,11 @@ export class LeaderRouter {
       uncertain ||= outcome.uncertain;
       if (outcome.kind === "applied") return { ...outcome, uncertain };
       const { error, reason } = outcome;
-      const errorOf = () => (uncertain ? outcomeUnknown(reason, work.hint) : new ClusterError(error, reason));
-      if (uncertain && work.effect === "again") throw errorOf();
-      if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw errorOf();
+      const failure = () => (uncertain ? outcomeUnknown(reason, work.hint) : new ClusterError(error, reason));
+      if (uncertain && work.effect === "again") throw failure();
+      if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw failure();
       await this.#waitForLeader(backoff * (0.5 + runtime.random() / 2));
-      if (origin.isGone || isRemoved?.() === true || origin.deadline - runtime.now() < MIN_ATTEMPT_MS) throw errorOf();
+      if (origin.isGone || isRemoved?.() === true || origin.deadline - runtime.now() < MIN_ATTEMPT_MS) throw failure();
     }
   }
 

@@ -39,7 +39,7 @@ type Options = Partial<RealTimeOptions<number, Counter>>;
 
 async function started(options: Options = {}): Promise<RealTimeCluster<number, Counter>> {
   // Syncs take real time, also while this process runs.
-  const capacity = options.folder === undefined ? {} : { electionTimeout: 500 };
+  const capacity = options.directory === undefined ? {} : { electionTimeout: 500 };
   const cluster = new RealTimeCluster<number, Counter>({
     members: 3,
     machine: () => new Counter(),
@@ -90,7 +90,7 @@ describe("a cluster in real time", () => {
 
   it("keeps logs in directories, and finds them in the next incarnation of the whole cluster", async () => {
     const place = directory();
-    const cluster = await started({ folder: place });
+    const cluster = await started({ directory: place });
     await add(cluster);
     await Promise.all(cluster.ids.map((id) => cluster.crash(id)));
     expect(readdirSync(place).sort()).toEqual(["node-1", "node-2", "node-3"]);
@@ -100,7 +100,7 @@ describe("a cluster in real time", () => {
 
   it("a node that crashes writes nothing any more, and says nothing", async () => {
     const place = directory();
-    const cluster = await started({ members: 1, folder: place });
+    const cluster = await started({ members: 1, directory: place });
     await add(cluster);
     const node = cluster.get(1)?.node;
     const lost = node?.propose(COMMAND).then(
@@ -127,7 +127,7 @@ describe("a cluster in real time", () => {
 
   it("a new node replaces a member, which ends for good", async () => {
     const place = directory();
-    const cluster = await started({ folder: place });
+    const cluster = await started({ directory: place });
     await add(cluster);
     const by = await cluster.add();
     expect([by, cluster.ids]).toEqual([4, [1, 2, 3, 4]]);
@@ -383,7 +383,7 @@ describe("a random run in real time", () => {
     "over %s: with every fault the responses are linearizable, and it recovers",
     async (transport) => {
       const place = directory();
-      const result = await runRealTime({ nodes: 3, seconds: 2, transport, seed: 3, folder: place });
+      const result = await runRealTime({ nodes: 3, seconds: 2, transport, seed: 3, directory: place });
       expect(result).toMatchObject({ violation: null, explanation: null, recovered: true, transport, storage: "disk" });
       expect(result.answered + result.failed + result.unknown).toBe(result.operations);
       expect(result.answered).toBeGreaterThan(0);
