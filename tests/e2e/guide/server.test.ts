@@ -74,8 +74,9 @@ test("repair.md: lost entries", async () => {
   const bytes = readFileSync(log);
   bytes.write("D", bytes.indexOf("damaged"));
   writeFileSync(log, bytes);
-  const [look = ""] = commands("repair", "metalraft recover");
-  await reader.typeFailing(look);
+  const [{ line, shown } = expect.unreachable()] = commands("repair", "metalraft recover");
+  // A single node has no member to copy an entry from.
+  await reader.typeFailing({ line, shown: shown.filter((text) => !text.includes("REPAIRED")) });
 });
 
 test("security.md: certificates, a new authority, and a lost password of root", async () => {
