@@ -156,17 +156,17 @@ test("a group without a copy stops and names its entry, and goes on without it a
   expect(HOSTS.filter((id) => healthOf(id).isDamaged)).toEqual([]);
 });
 
-test("a group's node whose state differs serves no reads, also after a restart, and the host's other groups do", async () => {
+test("a group's node whose state differs serves no reads, also after a restart, and comparisons wake no group", async () => {
   cluster.comparesStates = true;
   await begin();
   cluster.member(2).machines.get(1)?.applied.push("never proposed");
   await cluster.member(2).host.node(1)?.snapshot();
-  // A member that has just started asks for a comparison.
-  await cluster.stop(3);
-  await cluster.start(3);
-  await cluster.until(
-    () => HOSTS.every((id) => healthOf(id).corruptGroups.includes(1)) && cluster.disk(2).names.has("/groups/corrupt-1"),
-  );
+  await cluster.until(() => {
+    expect(cluster.nodes(2).every(({ status }) => status.quiescent)).toBe(true);
+    return (
+      HOSTS.every((id) => healthOf(id).corruptGroups.includes(1)) && cluster.disk(2).names.has("/groups/corrupt-1")
+    );
+  });
   await cluster.stop(2);
   const { host } = await cluster.start(2);
   await expect(host.node(1)?.read("index")).rejects.toThrow(CorruptError);
