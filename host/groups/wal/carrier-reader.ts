@@ -55,7 +55,7 @@ export class CarrierReader {
   chunks(run: Run): Chunk[] {
     const carrier = this.#load(run.carrier, run.size);
     const unverified = () => this.options.layout?.readUnverified(run.carrier, run.size) ?? new Uint8Array(0);
-    const record = carrier === undefined ? rescueRecord(unverified()) : decodeRecord(carrier);
+    const record = carrier === undefined ? rescueRecord(unverified(), run.carrier) : decodeRecord(carrier);
     return selectRun(typeof record === "object" && "chunks" in record ? record.chunks : [], run);
   }
 

@@ -2,13 +2,14 @@
  * The records of many groups in one write-ahead log, version 2. The log underneath (host/storage/wal/) holds entries in order,
  * durably and checked; here each of its entries, a carrier, has one record of one group as its payload. Little-endian.
  *
- *     entry header, 16 bytes             record header, 16 bytes       seal, 24 bytes and 8 for each entry
+ *     entry header, 16 bytes             record header, 16 bytes       seal, 32 bytes and 8 for each entry
  *      0  u64 term, always 1              0  u32 group                  0  u64 term of the entries
  *      8  u32 bytes of payload            4  u32 kind                   8  u64 term of the entry before them; 0 after the
  *     12  u8  kind, always 255            8  u64 index                         compaction point, 2^53 - 1 if it is unknown
- *     13  u8, u16 zero                                                 16  u32 number of entries
- *                                                                      20  u32 CRC32C of the carrier up to here
- *                                                                      24  for each entry: u32 offset in the carrier,
+ *     13  u8, u16 zero                                                 16  u64 index of the carrier
+ *                                                                      24  u32 number of entries
+ *                                                                      28  u32 CRC32C of the carrier up to here
+ *                                                                      32  for each entry: u32 offset in the carrier,
  *                                                                          u32 its CRC32C xor (the CRC above + its number)
  *     kind          index                  body
  *     hardState     0                      u64 term, u32 vote, u32 zero
@@ -18,7 +19,7 @@
  *     checkpoint    compaction point       u64 term, u32 vote, u32 1 if a hard state was written, u64 last index; the note of the
  *                                          group's owner, padded with spaces
  *     sealedCopy    of the first entry     like sealed, for entries that the group has already
- *     lost          of the first entry     the first 24 bytes of a seal, in place of a copy
+ *     lost          of the first entry     the first 32 bytes of a seal, in place of a copy
  *     remains       0                      a head (head.ts), and the note
  *     remainsEnd    0                      nothing
  *     removed       0                      nothing
@@ -29,7 +30,8 @@
  * with all of them: after a crash in between, the previous checkpoint still applies. A group that damage has left without a
  * whole log has remains in place of a checkpoint. Its copies, up to remainsEnd, need not be of one log.
  *
- * The seal is checked only if the checksum of the underlying record is wrong. It tells whose entries these were, and which are intact.
+ * The seal is checked only if the checksum of the underlying record is wrong. It tells whose entries these were, where they
+ * belong in the log, and which are intact.
  *
  * The core does not know the kind in the entry header, so a single node refuses such a log, and the other way round.
  */
@@ -69,9 +71,10 @@ const INDEX = GROUP + 8;
 export const BODY = INDEX + 8;
 const SEAL_TERM = BODY;
 const SEAL_PARENT = BODY + 8;
-const SEAL_COUNT = BODY + 16;
-const SEAL_CRC = BODY + 20;
-const DIRECTORY = BODY + 24;
+const SEAL_CARRIER = BODY + 16;
+const SEAL_COUNT = BODY + 24;
+const SEAL_CRC = BODY + 28;
+const DIRECTORY = BODY + 32;
 const SLOT_BYTES = 8;
 const UNKNOWN_PARENT = Number.MAX_SAFE_INTEGER;
 const HARD_STATE_BYTES = 16;
@@ -117,13 +120,15 @@ export class RecordEncoder {
   }
 
   /** @param kind sealed, sealedCopy, or lost for a chunk without bytes */
-  entries(group: number, kind: number, { bytes, first, followsSnapshot, last, parent, term }: Chunk): Uint8Array {
+  entries(group: number, kind: number, chunk: Chunk, carrier: number): Uint8Array {
+    const { bytes, first, followsSnapshot, last, parent, term } = chunk;
     const count = last + 1 - first;
     const start = DIRECTORY + (bytes === undefined ? 0 : count * SLOT_BYTES);
     const record = this.#begin(group, kind, first, start - BODY + (bytes?.length ?? 0));
     const view = this.#view;
     putInteger(view, SEAL_TERM, term);
     putInteger(view, SEAL_PARENT, parent ?? (followsSnapshot === true ? 0 : UNKNOWN_PARENT));
+    putInteger(view, SEAL_CARRIER, carrier);
     view.setUint32(SEAL_COUNT, count, true);
     const seal = crc32c(record.subarray(0, SEAL_CRC));
     view.setUint32(SEAL_CRC, seal, true);
@@ -143,12 +148,14 @@ export class RecordEncoder {
     return this.#begin(group, kind, index, 0);
   }
 
-  *image({ chunks, head, isExact, note }: GroupImage): Generator<Uint8Array> {
+  /** @param first the index of the first carrier */
+  *image({ chunks, head, isExact, note }: GroupImage, first: number): Generator<Uint8Array> {
     const { group } = head;
+    let carrier = first;
     yield isExact ? this.checkpoint(head, note) : this.#remains(head, note);
     for (const chunk of chunks) {
-      if (chunk.bytes !== undefined) yield this.entries(group, RecordKind.sealedCopy, chunk);
-      else if (isExact) yield this.entries(group, RecordKind.lost, chunk);
+      if (chunk.bytes !== undefined) yield this.entries(group, RecordKind.sealedCopy, chunk, ++carrier);
+      else if (isExact) yield this.entries(group, RecordKind.lost, chunk, ++carrier);
     }
     if (!isExact) yield this.mark(group, RecordKind.remainsEnd, 0);
   }
@@ -231,9 +238,10 @@ export function decodeRecord(carrier: Uint8Array): GroupRecord | string {
 /**
  * Decodes a carrier whose underlying record is damaged. One flipped bit before the directory is corrected.
  * @param damaged at least the carrier's bytes
- * @returns undefined unless it has an intact seal. Entries with a wrong checksum are lost
+ * @param carrier its supposed index, which the damaged record does not vouch for
+ * @returns undefined unless it has an intact seal with that index. Entries with a wrong checksum are lost
  */
-export function rescueRecord(damaged: Uint8Array): GroupRecord | undefined {
+export function rescueRecord(damaged: Uint8Array, carrier: number): GroupRecord | undefined {
   if (damaged.length < DIRECTORY) return undefined;
   // findFlippedBit expects the checksum first.
   const rotated = Uint8Array.of(...damaged.subarray(SEAL_CRC, DIRECTORY), ...damaged.subarray(0, SEAL_CRC));
@@ -245,7 +253,7 @@ export function rescueRecord(damaged: Uint8Array): GroupRecord | undefined {
   const seal = view.getUint32(SEAL_CRC, true);
   const size = entrySizeAt(view, 0);
   const span = seal === crc32c(bytes.subarray(0, SEAL_CRC)) && size <= bytes.length ? decodeSeal(view) : undefined;
-  if (span === undefined) return undefined;
+  if (span === undefined || getInteger(view, SEAL_CARRIER) !== carrier) return undefined;
   const kind = view.getUint32(KIND, true);
   const count = span.last + 1 - span.first;
   const hasDirectory = DIRECTORY + count * SLOT_BYTES <= size;

@@ -60,9 +60,13 @@ export async function rebuild({ directory, pause, salvage, table }: RebuildOptio
     return selectRun(record !== undefined && "chunks" in record ? record.chunks : [], run);
   };
   function* records() {
+    let next = compacted + 1;
     for (const remains of found.groups.values()) {
       const { head, isExact, note } = remains;
-      yield* encoder.image({ head, note, isExact, chunks: remains.chunks(read) });
+      for (const record of encoder.image({ head, note, isExact, chunks: remains.chunks(read) }, next)) {
+        next++;
+        yield record;
+      }
     }
   }
   await salvage.replace(
@@ -92,7 +96,7 @@ class Carriers {
       let bytes = 0;
       // A wrong length leads into a client's data, so nothing counts after a carrier without a seal.
       for (const entry of entriesIn(survey.readSuspect(first))) {
-        const record = rescueRecord(entry);
+        const record = rescueRecord(entry, next);
         if (record?.size !== entry.length || this.#spanOf(next) !== undefined) break;
         this.#rescued.set(next++, record);
         bytes += entry.length;

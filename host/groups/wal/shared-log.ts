@@ -140,7 +140,7 @@ export class SharedLog {
     const chunks = splitEntries(first, entries, log.link);
     if (chunks.length === 0) throw new Error(`append of ${entries.length} bytes that are not a run of whole entries`);
     for (const chunk of chunks) {
-      const record = this.#encoder.entries(group, RecordKind.sealed, chunk);
+      const record = this.#encoder.entries(group, RecordKind.sealed, chunk, this.#next);
       log.append([chunk], this.#write(record), record.length);
       this.#liveBytes += record.length;
     }
@@ -306,7 +306,7 @@ export class SharedLog {
   #writeImage(image: GroupImage): void {
     const { group } = image.head;
     const replay = new Replay(this.directory, this.#position);
-    for (const bytes of this.#encoder.image(image)) replay.apply({ first: this.#write(bytes), bytes });
+    for (const bytes of this.#encoder.image(image, this.#next)) replay.apply({ first: this.#write(bytes), bytes });
     const log = replay.groups.get(group) as GroupLog | Remains;
     this.#liveBytes += log.liveBytes - (this.#groups.get(group)?.liveBytes ?? 0);
     this.#groups.delete(group);

@@ -47,6 +47,14 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     tests: DAMAGE,
   },
   {
+    name: "seal-fits-any-place",
+    rule: "A damaged record counts only at the place in the log that its seal names.",
+    file: `${WAL}/format.ts`,
+    text: " || getInteger(view, SEAL_CARRIER) !== carrier",
+    instead: "",
+    tests: DAMAGE,
+  },
+  {
     name: "removed-group-fills-a-gap",
     rule: "The entries of a removed group never stand in for those of a later one with its number.",
     file: `${WAL}/remains.ts`,

@@ -272,6 +272,19 @@ describe("at a start", () => {
     expect(await find(opened, 3)).toEqual(whole(3));
   });
 
+  test("a damaged record that claims a later place does not become the end of its group", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const opened = await openWal(
+      changed(disk, (_, segment) => {
+        const at = segment.indexOf("2/3/1");
+        // Before the entry's payload are its header, the seal of three entries, two headers, and the record's index.
+        segment.writeUInt32LE(1000, at - 16 - 56 - 32 - 8);
+      }),
+    );
+    expect(await find(opened, 2)).toEqual(without(2, "2/3/1", "2/4/1"));
+  });
+
   test("the two tables of heads mend each other", async () => {
     const { disk, wal } = await written();
     await wal.close();
