@@ -1,6 +1,9 @@
 /** `metalraft sim`: simulated runs with every check, as one run, a replay, or as many as fit the time. */
 
+import { accessSync, constants, statSync } from "node:fs";
+import { dirname } from "node:path";
 import { Command } from "#included/commander";
+import { describeFileError } from "../../host/base/fs-errors.js";
 import { wholeNumber } from "../../host/cli/flags/flags.js";
 import { UsageError } from "../../host/cli/process/output.js";
 import { ENGINES } from "../engines/engines.js";
@@ -20,7 +23,6 @@ import { type HostFlags, simulateHosts } from "./host/host.js";
 import { machineOptions, showFailure, simulateMachine } from "./machine.js";
 import { checkFlags } from "./modes.js";
 import { showMutant } from "./mutant.js";
-import { expectWritable } from "./outputs.js";
 import { realTimeOptions, runInRealTime } from "./real-time.js";
 import { repeatTrace } from "./replay.js";
 import { runOnce } from "./run.js";
@@ -141,5 +143,23 @@ function faults(list: string): FaultMix<Fault> {
   } catch (error) {
     if (!(error instanceof FaultListError)) throw error;
     throw new UsageError(`${error.message}.`);
+  }
+}
+
+/**
+ * Call this before a run, which would be lost if its result could not be written. It changes nothing.
+ * @throws {UsageError} that says what is in the way
+ */
+function expectWritable(file: string): void {
+  if (file === "") throw new UsageError("the name of the file to write is empty: choose one");
+  let path = file;
+  try {
+    const found = statSync(file, { throwIfNoEntry: false });
+    if (found?.isDirectory() === true) throw new UsageError(`${file} is a folder: give the name of a file to write`);
+    // With a slash at the end, a file does not pass for a directory.
+    if (found === undefined) path = `${dirname(file)}/`;
+    accessSync(path, constants.W_OK);
+  } catch (error) {
+    throw error instanceof UsageError ? error : new UsageError(describeFileError("write to", path, error));
   }
 }

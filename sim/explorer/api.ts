@@ -1,12 +1,12 @@
 /** The API between the page and the worker that runs the world. */
 
 import type { CoreModule } from "../../host/core/module.js";
+import { toBytes, toText } from "../base/bytes.js";
 import { WasmCore } from "../engines/wasm-core.js";
 import { formatTrace, parseTrace } from "../trace/trace.js";
 import type { Action } from "./actions.js";
 import { type Divergence, divergenceOf } from "./divergence.js";
 import { Moment } from "./history.js";
-import { pack, unpack } from "./packing.js";
 import type { Preset } from "./scenario/preset.js";
 import { parseScenario } from "./scenario/scenario.js";
 import { type Overview, overviewOf } from "./scene/overview.js";
@@ -192,5 +192,26 @@ export class Api {
 
   digest(id: number): string {
     return this.#session.entry(id).branch.world.digest.hex();
+  }
+}
+
+async function through(bytes: Uint8Array, stream: CompressionStream | DecompressionStream): Promise<Uint8Array> {
+  const piped = new Blob([bytes as Uint8Array<ArrayBuffer>]).stream().pipeThrough(stream);
+  return new Uint8Array(await new Response(piped).arrayBuffer());
+}
+
+/** Text that fits into a link: compressed, in characters that need no escape there. */
+async function pack(text: string): Promise<string> {
+  const packed = await through(new TextEncoder().encode(text), new CompressionStream("deflate-raw"));
+  return toText(packed).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+
+/** @throws {Error} when it is no packed text */
+async function unpack(packed: string): Promise<string> {
+  try {
+    const bytes = toBytes(packed.replaceAll("-", "+").replaceAll("_", "/"));
+    return new TextDecoder().decode(await through(bytes, new DecompressionStream("deflate-raw")));
+  } catch {
+    throw new Error("the link is damaged: perhaps it was cut short when it was copied");
   }
 }
