@@ -107,10 +107,19 @@ function parentOf(node: NodeId, nth: number, inventories: Situation["inventories
   const { first, followsSnapshot, parent } = inventory.spans[nth] as Span;
   if (parent !== undefined) return parent;
   // No other leader can have replaced the entries of the only voter.
-  const isFinal = inventory.configuration.index < first && `${voterSets([inventory])}` === `${node}`;
+  const isFinal = inventory.configuration.index < first && isOnlyVoter(node, inventories);
   const previous = inventory.spans[nth - 1];
   const committed = isFinal || followsSnapshot === true ? committedTermAt(first - 1, inventories) : undefined;
   return committed ?? (isFinal && previous?.last === first - 1 ? previous.term : undefined);
+}
+
+/** The damage may hide a later configuration from the node. Any peer with a copy of that entry names it, or a still later one. */
+function isOnlyVoter(node: NodeId, inventories: Situation["inventories"]): boolean {
+  const own = inventories.get(node) as Inventory;
+  const isNewest = [...inventories.values()].every(
+    ({ configuration }) => configuration.index <= own.configuration.index,
+  );
+  return isNewest && `${voterSets([own])}` === `${node}`;
 }
 
 /** The term of a committed entry, if any member can tell. */

@@ -130,3 +130,15 @@ test("damage between two entries may hide a truncation, except on the only voter
   // It had peers until then.
   expect(alone(3)).toMatchObject({ kind: "lost" });
 });
+
+test("a voter whose damage hides that it has peers takes no stale entry", () => {
+  // Entry 2 adds the peers. The gap before entry 5 hides that entry 4 was replaced.
+  const spans = [
+    { first: 1, last: 1, term: 1, parent: 0 },
+    { first: 3, last: 4, term: 1 },
+    { first: 5, last: 5, term: 3 },
+  ];
+  const own = log("1?113", { spans, configuration: { index: 0, members: [{ id: 1 }] } });
+  const peer = log("11123", { configuration: { index: 2, members: MEMBERS } });
+  expect(plan([own, peer])).toBe("1-1/1@1, 2-2/1@2, 3-3/1@1, 4-4/2@2, 5-5/3@1, term 3 vote 2");
+});
