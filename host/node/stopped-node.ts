@@ -154,7 +154,7 @@ export class StoppedNode {
     const store = new DiskSnapshotStore(options);
     try {
       const salvaged = await Salvaged.read(salvage, store, this.#snapshots(), []);
-      const [span] = salvaged.own.spans;
+      const [span] = salvaged.log.spans;
       if (span !== undefined) this.#checkOwnLog(salvaged.read(span).next().value);
       return await use(salvaged, new LossyLog(salvaged), salvage);
     } finally {

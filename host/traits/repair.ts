@@ -22,6 +22,9 @@ export interface Span extends IndexRange {
   readonly isLost?: boolean;
 }
 
+/** The first entry of a term in some log, and its link to the entry before it. That holds in every log with this entry, for good. */
+export type TermStart = Pick<Span, "first" | "term" | "parent" | "followsSnapshot">;
+
 /** The contents of a new log, apart from its entries. */
 export interface LogBase {
   readonly term: number;
@@ -62,6 +65,8 @@ export interface LogSurvey {
   readonly head: Pick<EntryPosition, "index"> & { readonly term: number | undefined };
   /** In the order of writing. The damage may hide a truncation, so they need not belong to one log. */
   readonly spans: readonly Span[];
+  /** From a record apart from the entries, which may be lost or replaced by now. */
+  readonly termStarts?: readonly TermStart[];
   /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
   readonly suspects: readonly SuspectRecord[];

@@ -45,12 +45,13 @@ export class Salvaged implements Holdings {
       isRunning: false,
       commit,
       bound: newest([bound, ...headers]),
-      spans: log.spans.map((span) => ({
+      spans: [...log.spans, ...lostStarts(log)].map((span) => ({
         first: span.first,
         last: span.last,
         term: span.term,
         parent: parentOf(span),
         followsSnapshot: span.followsSnapshot === true,
+        isLost: span.isLost === true,
       })),
       snapshots: intact.map(({ bytes, index, term }) => ({ bytes, index, term })),
       configuration:
@@ -148,6 +149,13 @@ export class Salvaged implements Holdings {
       throw error;
     }
   }
+}
+
+/** The starts of terms that the intact entries do not show, as spans without data. */
+function lostStarts({ spans, termStarts = [] }: LogSurvey): Span[] {
+  const shown = new Set(spans.flatMap(({ first, parent, term }) => (parent === undefined ? [] : `${first} ${term}`)));
+  const lost = termStarts.filter(({ first, term }) => !shown.has(`${first} ${term}`));
+  return lost.map((start) => ({ ...start, last: start.first, isLost: true }));
 }
 
 interface Snapshots {

@@ -3,14 +3,23 @@
  * there, and before a new term or vote is reported durable. So one bad sector cannot take a vote, and a segment that ends before the
  * offset is damaged, not torn.
  *
- *     0  slot         slot:  0  a segment header (format.ts), with the offset in place of the previous length
- *  4096  same slot          64  u64 term of the last entry, 0 if there is none
- *                           72  u32 CRC32C of bytes 0..72
+ * It also says where each term of the log begins, and which term precedes it. So lost sectors there do not cut the chain of entries. A row
+ * is true by itself, so any mix of old and new sectors is valid.
+ *
+ *     0  page: a slot, and from byte 96 on 125 rows or zeros      slot:  0  a segment header (format.ts), with the offset in
+ *  4096  the same page                                                      place of the previous length
+ *  8192  further rows, in such pairs of pages without a slot            64  u64 term of the last entry, 0 if there is none
+ *                                                                       72  u32 CRC32C of bytes 0..72
+ *     row:  0  u64 index of the term's first entry in the log
+ *           8  u64 term
+ *          16  u64 term of the entry before; 0 if that is unknown and compacted, or if there is none
+ *          28  u32 CRC32C of bytes 0..28
  *
  * A release without checkpoints leaves the file alone and starts a segment of its own, which the file does not name.
  */
 
 import { crc32c } from "../../base/crc32c.js";
+import type { TermStart } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
@@ -23,7 +32,12 @@ export const CHECKPOINT_NAME = "checkpoint";
 const SLOTS = [0, PAGE_BYTES] as const;
 const LAST_TERM = SEGMENT_HEADER_BYTES;
 const CRC = LAST_TERM + 8;
-const SLOT_BYTES = CRC + 4;
+const PAIR_BYTES = SLOTS.length * PAGE_BYTES;
+/** No row crosses a sector. */
+const ROW_BYTES = 32;
+const ROW_CRC = ROW_BYTES - 4;
+const FIRST_ROW = 3 * ROW_BYTES;
+const ROWS_PER_PAGE = (PAGE_BYTES - FIRST_ROW) / ROW_BYTES;
 
 export interface Checkpoint {
   /** The segment. */
@@ -36,27 +50,45 @@ export interface Checkpoint {
   readonly lastTerm: number;
 }
 
-function encodeCheckpoint({ lastTerm, number, offset, salt, state }: Checkpoint): Uint8Array {
-  // Whole pages: to write a part of a bad one, the system would have to read it.
-  const bytes = new Uint8Array(SLOTS.length * PAGE_BYTES);
+export interface StoredCheckpoint {
+  /** The newest valid slot. */
+  readonly checkpoint?: Checkpoint | undefined;
+  /** The valid rows. */
+  readonly termStarts: readonly TermStart[];
+  /** Whether both slots are valid, and no row is bad. */
+  readonly isIntact: boolean;
+}
+
+/** The contents of the file. Whole pages: to write a part of a bad one, the system would have to read it. */
+export function encodeCheckpoint(checkpoint: Checkpoint, termStarts: readonly TermStart[]): Uint8Array {
+  const { lastTerm, number, offset, salt, state } = checkpoint;
+  const bytes = new Uint8Array(Math.max(1, Math.ceil(termStarts.length / ROWS_PER_PAGE)) * PAIR_BYTES);
   const view = new DataView(bytes.buffer);
   bytes.set(encodeSegmentHeader({ number, salt, previousLength: offset, state }));
   putInteger(view, LAST_TERM, lastTerm);
   view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
-  bytes.copyWithin(SLOTS[1], 0, SLOT_BYTES);
+  for (const [i, { first, parent = 0, term }] of termStarts.entries()) {
+    const at = Math.floor(i / ROWS_PER_PAGE) * PAIR_BYTES + FIRST_ROW + (i % ROWS_PER_PAGE) * ROW_BYTES;
+    putInteger(view, at, first);
+    putInteger(view, at + 8, term);
+    putInteger(view, at + 16, parent);
+    view.setUint32(at + ROW_CRC, crc32c(bytes.subarray(at, at + ROW_CRC)), true);
+  }
+  for (let at = 0; at < bytes.length; at += PAIR_BYTES) bytes.copyWithin(at + PAGE_BYTES, at, at + PAGE_BYTES);
   return bytes;
 }
 
 /** Writes a new file in place of one that cannot be written to. */
-export function replaceCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
-  return replaceFileWith(fs, `${directory}/${CHECKPOINT_NAME}`, (file) => file.write(encodeCheckpoint(checkpoint), 0));
+export function replaceCheckpoint(fs: FileSystem, directory: string, bytes: Uint8Array): Promise<void> {
+  return replaceFileWith(fs, `${directory}/${CHECKPOINT_NAME}`, (file) => file.write(bytes, 0));
 }
 
-export async function writeCheckpoint(fs: FileSystem, directory: string, checkpoint: Checkpoint): Promise<void> {
+export async function writeCheckpoint(fs: FileSystem, directory: string, bytes: Uint8Array): Promise<void> {
   const exists = fs.list(directory).includes(CHECKPOINT_NAME);
   const file = fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
   try {
-    await file.write(encodeCheckpoint(checkpoint), 0);
+    await file.write(bytes, 0);
+    if (file.size() > bytes.length) file.truncate(bytes.length);
     await file.sync();
   } finally {
     file.close();
@@ -64,30 +96,47 @@ export async function writeCheckpoint(fs: FileSystem, directory: string, checkpo
   if (!exists) await fs.syncFolder(directory);
 }
 
-/** The newest valid slot, and whether both are valid. */
-export function readCheckpoint(fs: FileSystem, directory: string): { checkpoint?: Checkpoint; isIntact: boolean } {
-  if (!fs.list(directory).includes(CHECKPOINT_NAME)) return { isIntact: false };
+export function readCheckpoint(fs: FileSystem, directory: string): StoredCheckpoint {
   const name = `${directory}/${CHECKPOINT_NAME}`;
-  let file: WalFile;
+  const bytes = fs.list(directory).includes(CHECKPOINT_NAME) ? readFile(fs, name) : new Uint8Array(0);
+  const view = new DataView(bytes.buffer);
+  const isSound = (at: number, crc: number) =>
+    at + crc + 4 <= bytes.length && view.getUint32(at + crc, true) === crc32c(bytes.subarray(at, at + crc));
+  const slots = SLOTS.filter((at) => isSound(at, CRC)).map((at) => {
+    const { number, previousLength: offset, salt, state } = decodeSegmentHeader(bytes.subarray(at), name);
+    return { number, salt, offset, state, lastTerm: getInteger(view, at + LAST_TERM) };
+  });
+  const [checkpoint] = slots.sort((a, b) => b.number - a.number || b.offset - a.offset);
+  let isIntact = slots.length === SLOTS.length;
+  const termStarts = new Map<string, TermStart>();
+  for (let at = 0; at < bytes.length; at += ROW_BYTES) {
+    if (at % PAGE_BYTES < FIRST_ROW) continue;
+    if (isSound(at, ROW_CRC)) {
+      const start = decodeRow(view, at);
+      termStarts.set(`${start.first} ${start.term}`, start);
+    } else isIntact &&= bytes.subarray(at, at + ROW_BYTES).every((byte) => byte === 0);
+  }
+  return { checkpoint, termStarts: [...termStarts.values()], isIntact };
+}
+
+function decodeRow(view: DataView, at: number): TermStart {
+  const first = getInteger(view, at);
+  const term = getInteger(view, at + 8);
+  const parent = getInteger(view, at + 16);
+  return parent > 0 || first === 1 ? { first, term, parent } : { first, term, followsSnapshot: true };
+}
+
+/** Empty if the file cannot be opened. */
+function readFile(fs: FileSystem, name: string): Uint8Array {
+  let file: WalFile | undefined;
   try {
     file = openStored(fs, name);
+    const bytes = new Uint8Array(file.size());
+    return bytes.subarray(0, readSectors(file, bytes, 0, fs.sectorBytes).length);
   } catch (error) {
-    if (error instanceof DamageError) return { isIntact: false };
+    if (error instanceof DamageError) return new Uint8Array(0);
     throw error;
-  }
-  const found: Checkpoint[] = [];
-  try {
-    for (const at of SLOTS) {
-      const slot = new Uint8Array(SLOT_BYTES);
-      const view = new DataView(slot.buffer);
-      const { length } = readSectors(file, slot, at, fs.sectorBytes);
-      if (length < SLOT_BYTES || view.getUint32(CRC, true) !== crc32c(slot.subarray(0, CRC))) continue;
-      const { number, previousLength: offset, salt, state } = decodeSegmentHeader(slot, name);
-      found.push({ number, salt, offset, state, lastTerm: getInteger(view, LAST_TERM) });
-    }
   } finally {
-    file.close();
+    file?.close();
   }
-  const [checkpoint] = found.sort((a, b) => b.number - a.number || b.offset - a.offset);
-  return checkpoint === undefined ? { isIntact: false } : { checkpoint, isIntact: found.length === SLOTS.length };
 }

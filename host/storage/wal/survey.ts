@@ -7,7 +7,7 @@
 import { concat } from "../../base/bytes.js";
 import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
-import type { LogSurvey, PeerCopies, Span } from "../../traits/repair.js";
+import type { LogSurvey, PeerCopies, Span, TermStart } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
@@ -48,7 +48,7 @@ interface SurveyedSpan extends Span {
 }
 
 export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
-  const { checkpoint } = readCheckpoint(fs, directory);
+  const { checkpoint, termStarts } = readCheckpoint(fs, directory);
   const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
   const headers = new Map<number, SegmentHeader | DamageError>();
@@ -58,6 +58,7 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
     if (!(header instanceof DamageError) && header.previousLength === 0) break;
   }
   const result = new Survey(fs, snapshotIndex);
+  result.termStarts = termStarts;
   let expected = Math.min(newest, ...headers.keys());
   for (const number of [...headers.keys()].reverse()) {
     if (number > expected) result.missing(`${segmentFile(directory, expected)} is missing`);
@@ -96,6 +97,7 @@ class Survey implements LogSurvey {
   readonly damage: string[] = [];
   readonly configurations: LogSurvey["configurations"][number][] = [];
   readonly suspects: Suspect[] = [];
+  termStarts: readonly TermStart[] = [];
   copies: PeerCopies | undefined;
   term = 0;
   vote = 0;

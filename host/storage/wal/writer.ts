@@ -12,11 +12,12 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import type { TermStart } from "../../traits/repair.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { isIoError } from "../fs/bad-sectors.js";
 import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
-import { type Checkpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
+import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
@@ -69,6 +70,8 @@ export class Writer {
   /** The contents of the checkpoint file, and the writes to it, which go one after the other. */
   private saved: Checkpoint | undefined;
   private saving: Promise<void> = Promise.resolve();
+  /** The terms of the durable log when its last term was new. Later compactions leave them true. */
+  private termStarts: readonly TermStart[];
   /** Receives the outcome of a rewrite that was asked for. */
   private rewritten: ((error?: unknown) => void) | undefined;
 
@@ -81,6 +84,7 @@ export class Writer {
   ) {
     this.state = log.state.clone();
     this.reached = this.checkpointOf(this.state, log.index.terms.last);
+    this.termStarts = log.index.terms.spans(this.state.compacted, this.state.last);
   }
 
   /** Creates a segment, so that nothing is ever appended to a file of an earlier run, and a writer for it. */
@@ -195,10 +199,13 @@ export class Writer {
   private async commit(): Promise<void> {
     const before = this.state;
     const state = this.log.state.clone();
-    const lastTerm = this.log.index.terms.last;
+    const { terms } = this.log.index;
+    const lastTerm = terms.last;
+    const beginsTerm = state.lastIndex > 0 && lastTerm !== this.termStarts.at(-1)?.term;
+    const termStarts = beginsTerm ? terms.spans(state.compacted, state.last) : this.termStarts;
     this.state = state;
     const batch = this.log.index.swap();
-    if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm))) || batch.end === 0) return;
+    if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm, termStarts))) || batch.end === 0) return;
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
@@ -214,9 +221,13 @@ export class Writer {
     active.adopt(batch, active.end);
     batch.reset();
     this.reached = this.checkpointOf(state, lastTerm);
+    this.termStarts = termStarts;
     // A vote counts only when it has two copies. The checkpoint speaks for one segment only.
     const isNew = state.term !== before.term || state.vote !== before.vote || active.number !== this.saved?.number;
+    // So does the link to a previous term. The offset stays then, because the batch may not be committed.
+    const hasNewLink = beginsTerm && termStarts.at(-1)?.first !== 1;
     if (isNew) await this.save(this.reached);
+    else if (hasNewLink && this.saved !== undefined) await this.store(this.saved);
   }
 
   /** Makes a batch durable at the end of the active segment. */
@@ -246,7 +257,7 @@ export class Writer {
    * Makes the committing batch durable as part of a rewrite.
    * @returns false if the old segments are still the log
    */
-  private async replaceSegments(lastTerm: number): Promise<boolean> {
+  private async replaceSegments(lastTerm: number, termStarts: readonly TermStart[]): Promise<boolean> {
     const { log, options, state } = this;
     const reader = new LogReader(options.fs, log.clone());
     const rewrite = new Rewrite(options, this.active.number + 1);
@@ -274,6 +285,7 @@ export class Writer {
     this.active = rewrite.segments.at(-1) as Segment;
     await this.roll(state);
     this.reached = this.checkpointOf(state, lastTerm);
+    this.termStarts = termStarts;
     await this.save(this.reached);
     this.finishRewrite();
     return true;
@@ -290,16 +302,21 @@ export class Writer {
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {
-    const { directory, fs } = this.options;
     this.saved = checkpoint;
     this.candidate = undefined;
+    return this.store(checkpoint);
+  }
+
+  private store(checkpoint: Checkpoint): Promise<void> {
+    const { directory, fs } = this.options;
+    const bytes = encodeCheckpoint(checkpoint, this.termStarts);
     const written = this.saving.then(async () => {
       await this.confirm();
       try {
-        await writeCheckpoint(fs, directory, checkpoint);
+        await writeCheckpoint(fs, directory, bytes);
       } catch (error) {
         if (!this.isSurvivable(error)) throw error;
-        await replaceCheckpoint(fs, directory, checkpoint);
+        await replaceCheckpoint(fs, directory, bytes);
         this.events.damaged?.(asDamage(error));
       }
     });

@@ -91,8 +91,7 @@ function hasEverything(members: readonly SimulatedHost[], committed: number): bo
     if (newest !== undefined && volume.isIntact(newest.name)) base = Math.max(base, newest.index);
     const lost = [...volume.names].flatMap(([name, inode]) => (isSegment(name) ? lostEntries(inode) : []));
     for (let index = (newest?.index ?? 0) + 1; index <= Math.min(applied, log.lastDurable); index++) {
-      // The neighbours of an entry show which log it belongs to.
-      if (!lost.some(({ first, last }) => first - 1 <= index && index <= last + 1)) intact.add(index);
+      if (!lost.some(({ first, last }) => first <= index && index <= last)) intact.add(index);
     }
   }
   const needed = Math.max(committed, ...members.map(({ applied }) => applied));

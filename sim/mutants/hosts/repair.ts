@@ -101,6 +101,14 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: STARTS,
   },
   {
+    name: "term-start-with-one-copy",
+    rule: "The start of a term is in the checkpoint before its entries are reported durable.",
+    file: WRITER,
+    text: "else if (hasNewLink && this.saved !== undefined)",
+    instead: "else if (lastTerm < 0 && this.saved !== undefined)",
+    tests: ["tests/host/storage/wal/survey.test.ts"],
+  },
+  {
     name: "bad-last-record-taken-for-torn",
     rule: "A complete record with a wrong checksum is damage.",
     file: "host/storage/wal/tail.ts",

@@ -25,6 +25,10 @@ test.each([
   ],
   ["a whole segment", (cluster: DiskCluster, id: number) => cluster.remove(id, /0001\.log$/)],
   ["the checkpoint", (cluster: DiskCluster, id: number) => cluster.flip(id, { file: "/node/checkpoint", at: 4130 })],
+  [
+    "the start of a term",
+    (cluster: DiskCluster, id: number) => cluster.flip(id, { file: "/node/checkpoint", at: 100 }),
+  ],
 ])("the leader finds rot in %s by itself, repairs it and goes on leading", async (_, damage) => {
   const cluster = await DiskCluster.with(50);
   const [leader] = await cluster.roles();

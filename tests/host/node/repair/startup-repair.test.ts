@@ -293,6 +293,41 @@ test("two terms are linked although each node has lost one side of their border"
   await cluster.converged();
 });
 
+describe("no log shows which term precedes the next one", () => {
+  /** Each start begins a term and a segment. */
+  const withTwoTerms = async (beforeRestart?: (cluster: DiskCluster) => Promise<void>) => {
+    const cluster = await DiskCluster.with(20, { segmentBytes: 1 << 20 });
+    await beforeRestart?.(cluster);
+    await cluster.stop(1, 2, 3);
+    await cluster.start(1, 2, 3);
+    await cluster.write(20);
+    await cluster.converged();
+    await cluster.stop(1, 2, 3);
+    for (const id of [1, 2]) cluster.wipe(id, { file: cluster.files(id, LOG).at(-1) as string, at: 0 });
+    return cluster;
+  };
+
+  test("the checkpoint of one node does", async () => {
+    const cluster = await withTwoTerms();
+    cluster.remove(3, /01\.log$/);
+    cluster.wipe(3, cluster.find(3, 30));
+    for (const id of [1, 3]) cluster.flip(id, { file: `${DIRECTORY}/checkpoint`, at: 130 });
+    cluster.wipe(2, { file: `${DIRECTORY}/checkpoint`, at: 0 });
+    await cluster.start(1, 2, 3);
+    await cluster.converged();
+  });
+
+  test("the checkpoint links the term to a snapshot", async () => {
+    const cluster = await withTwoTerms((running) => running.snapshot(1, 2, 3));
+    cluster.wipe(3, cluster.find(3, 30));
+    const file = cluster.files(3, LOG).at(-1) as string;
+    // The header, and the record of the vote.
+    for (const at of [20, 70, 71, 72, 100]) cluster.flip(3, { file, at });
+    await cluster.start(1, 2, 3);
+    await cluster.converged();
+  });
+});
+
 test("power may fail at any call of a repair", async () => {
   const cluster = await DiskCluster.with(20, { segmentBytes: 1024 });
   const [, follower] = await cluster.roles();

@@ -1,6 +1,6 @@
 /** The facts that a survey finds in a damaged log. */
 
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import { entry, Reports } from "../../../../sim/conformance/log-model.js";
 import { FaultyDisk } from "../faulty-disk.js";
@@ -28,4 +28,47 @@ test.each([
   const salvage = await storage.repair.salvage();
   expect(await salvage.survey(0)).toMatchObject(expected);
   salvage.release();
+});
+
+describe("the starts of terms", () => {
+  const opened = async () => {
+    const disk = new FaultyDisk(512);
+    const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
+    const reports = new Reports();
+    await storage.open(reports);
+    storage.writeHardState({ term: 1000, vote: 0 });
+    /** Syncs, and surveys a copy of the checkpoint without any segment. */
+    const surveyed = async () => {
+      storage.sync();
+      await reports.settled(storage);
+      const files = new Map([...disk.contents()].filter(([name]) => name.endsWith("checkpoint")));
+      const copy = new WalStorage({ directory: DIRECTORY, fileSystem: FaultyDisk.of(files, 512).mount() });
+      return (await (await copy.repair.salvage()).survey(0)).termStarts;
+    };
+    await surveyed();
+    return { storage, surveyed };
+  };
+
+  test("have a second record when their entries are reported durable", async () => {
+    const { storage, surveyed } = await opened();
+    for (const [i, term] of [1, 1, 2].entries()) storage.append(i + 1, entry(term, 8, i));
+    const first = { first: 1, term: 1, parent: 0 };
+    expect(await surveyed()).toEqual([first, { first: 3, term: 2, parent: 1 }]);
+    storage.truncate(2);
+    storage.append(2, entry(3, 8, 0));
+    expect(await surveyed()).toEqual([first, { first: 2, term: 3, parent: 1 }]);
+    storage.compact(9);
+    storage.append(10, entry(5, 8, 0));
+    expect(await surveyed()).toEqual([{ first: 10, term: 5, followsSnapshot: true }]);
+  });
+
+  test("may be more than a page holds", async () => {
+    const { storage, surveyed } = await opened();
+    const starts = Array.from({ length: 300 }, (_, i) => ({ first: i + 1, term: i + 1, parent: i }));
+    for (const { first, term } of starts) storage.append(first, entry(term, 8, 0));
+    expect(await surveyed()).toEqual(starts);
+    storage.compact(299);
+    storage.append(301, entry(301, 8, 0));
+    expect(await surveyed()).toHaveLength(2);
+  });
 });
