@@ -10,6 +10,7 @@
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
 import { ClusterError } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
 import { httpAddressOf } from "../cluster/served-node.js";
@@ -29,7 +30,7 @@ export interface UsersMemory {
 }
 
 export interface AuthActivationOptions {
-  readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "read" | "status">;
+  readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "read" | "requests" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly memory: UsersMemory;
   /** This node's auth store. */
@@ -66,7 +67,9 @@ export class AuthActivation {
   #records = 0;
   #isSettling = false;
 
-  constructor(private readonly options: AuthActivationOptions) {}
+  constructor(private readonly options: AuthActivationOptions) {
+    options.node.requests.handle(RequestKind.HAS_NO_USERS, async () => Uint8Array.of(Number(await this.#isOpen())));
+  }
 
   /**
    * Proposes the entry that turns users on, once every member has recorded it or has failed to. Call it on the leader.
@@ -127,10 +130,21 @@ export class AuthActivation {
     if (httpAddressOf(this.options.node, leader) === undefined)
       return this.options.node.configuration().members.some(({ id }) => id === leader);
     const response = await this.#send(leader, question(USERS_PATH));
-    if (response?.status !== NOT_FOUND) return fieldOf(response, "open") === true;
+    const isOpen = fieldOf(response, "open");
+    if (isOpen !== undefined) return isOpen === true;
+    if (response?.status !== NOT_FOUND) return await this.#askOverRaft(leader);
     // A leader of an older release prepares nobody. The first release has no users at all.
     const status = (await this.#send(leader, question(ACCESS_PATH)))?.status;
     return status === 200 || status === NOT_FOUND;
+  }
+
+  /** Raft's connection may work although the leader's HTTP address leads elsewhere. */
+  #askOverRaft(leader: number): Promise<boolean> {
+    const { requests } = this.options.node;
+    return requests.request(leader, RequestKind.HAS_NO_USERS, new Uint8Array(0), { timeout: RESPONSE_MS }).then(
+      ([isOpen]) => isOpen === 1,
+      () => false,
+    );
   }
 
   /** @returns whether the member has recorded it */

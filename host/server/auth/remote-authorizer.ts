@@ -235,7 +235,9 @@ export class RemoteAuthorizer {
     // The first release has neither this route nor users.
     if (status === 200 || (status === 404 && !memory.hasUsers)) return "allowed";
     if (status === UNAVAILABLE && !memory.hasUsers) await activation.learnFrom(address, RESPONSE_MS);
-    if (status !== 401 && status !== 403) throw new Error(`a member responds with ${status}`);
+    // Any user may log in, so 403 to that question is a refusal of the host name.
+    if (status !== 401 && (status !== 403 || target === ACCESS_PATH))
+      throw new Error(`a member responds with ${status}`);
     const { message } = decodeError(outcome.response);
     return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", message);
   }

@@ -50,6 +50,8 @@ export const RequestKind = {
   DIGEST: 2,
   /** The identity of a member's cluster. */
   IDENTITY: 3,
+  /** Whether a server leads a cluster that has no users, and is not getting any. */
+  HAS_NO_USERS: 14,
   /** Has a server close its directory to releases that lack a cluster version. */
   PREPARE_VERSION: 15,
   /** Commands that a replica forwards to its leader. */

@@ -8,7 +8,9 @@ import { EMPTY_AUTH_STORE } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
 import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
+import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
+import { USERS_PATH } from "../../../../host/server/net/http/forwarded-paths.js";
 import type { Server } from "../../../../host/server/server.js";
 import { eventually } from "../../../support/processes/harness.js";
 import { freeNodePorts, type NodePorts, Nodes } from "../service/nodes.js";
@@ -167,6 +169,18 @@ test("after a failed attempt to turn users on, a member shows its status again w
   await nodes.stopAll();
   await nodes.start(1);
   expect(await ask(members[0]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 200 });
+});
+
+test("a follower deletes its record although the leader's HTTP address is silent", async () => {
+  const members = await freeNodePorts(2);
+  const nodes = new Nodes(members);
+  for (const { id } of members) await nodes.start(id);
+  const { http: port, id } = members[2 - (await nodes.leader())] as NodePorts;
+  const silent = vi.spyOn(Forwarder.prototype, "send").mockResolvedValue({ kind: "unreachable", reason: "elsewhere" });
+  onTestFinished(() => silent.mockRestore());
+  expect(await ask(port, "POST", USERS_PATH)).toMatchObject({ status: 200 });
+  await eventually("the record to go", () => (existsSync(`${nodes.directory}/${id}/users`) ? undefined : true));
+  expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 200 });
 });
 
 test("a learner that has not caught up lets the leader decide, and decides itself from then on", async () => {
