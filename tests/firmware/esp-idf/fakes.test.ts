@@ -137,7 +137,9 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   it("a board with the defaults bootstraps no cluster", async () => {
     const board = new FakeBoard(newHardware());
     expect(await board.type("put a b")).toBe("refused: the member is not started");
-    expect(board.log).toContain("this board has no id yet: type setup, or join ADDRESS");
+    await expect
+      .poll(() => board.log, { timeout: 20_000 })
+      .toContain("this board has no id yet: type setup, or join ADDRESS");
     expect(await board.type("setup")).toBe(
       "id 0; cluster 1; members (none); port 7400; wifi a network; password (none); key (set)",
     );
@@ -170,8 +172,10 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(await board.type("get typo")).toMatch(/^value \d+ abc$/);
     expect(await board.type(`put long ${"x".repeat(600)}`)).toBe("refused: the line is too long");
     expect(await board.type("get long")).toBe("none");
-    expect(board.log).toContain(`node 1, core ${shippedCore().sha256}, fast interpreter`);
-    expect(board.log).toContain("this board's address is 127.0.0.1");
+    await expect
+      .poll(() => board.log, { timeout: 20_000 })
+      .toContain(`node 1, core ${shippedCore().sha256}, fast interpreter`);
+    await expect.poll(() => board.log, { timeout: 20_000 }).toContain("this board's address is 127.0.0.1");
   });
 
   it.each([
@@ -215,7 +219,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     build("compiled", { ...chosen, METALRAFT_ENGINE_WASM2C: "y", METALRAFT_MACHINE_FILE: machine }, "example");
     const { board } = await loneBoard(newHardware(), "../compiled/example");
     expect(await board.type("propose set 21.5")).toMatch(/^ok \d+ set 21.5, measured 20.0, heating$/);
-    expect(board.log).toContain("wasm2c engine");
+    await expect.poll(() => board.log, { timeout: 20_000 }).toContain("wasm2c engine");
     // This tries to start the member a second time, with the machine that is running.
     for (const line of ["setup id 0", "setup members"]) expect(await board.type(line)).toBe(STORED);
     expect(await board.type("join 127.0.0.1:9")).toBe("refused: the member runs already");
@@ -246,7 +250,9 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     await leader.until(`learner 2 late:${port}`, /^ok/);
     expect(await leader.type("put a 1")).toMatch(/^ok/);
     await learner.until("local a", /^value/);
-    expect(leader.log).toContain('the name of node 2, "late", is not found; trying again');
+    await expect
+      .poll(() => leader.log, { timeout: 20_000 })
+      .toContain('the name of node 2, "late", is not found; trying again');
     expect(await leader.type("learner 3 endless:7400")).toBe("ok");
     expect(await leader.type("put a 2")).toMatch(/^ok/);
   });
@@ -281,7 +287,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   it("a board says why and restarts when the core traps", async () => {
     const { board } = await loneBoard(newHardware(), "example_trap");
     expect(await board.ended).toBe(RESTARTED);
-    expect(board.log).toMatch(/node 1: .*trapped.*stack overflow/);
-    expect(board.log).toContain(shippedCore().sha256);
+    await expect.poll(() => board.log, { timeout: 20_000 }).toMatch(/node 1: .*trapped.*stack overflow/);
+    await expect.poll(() => board.log, { timeout: 20_000 }).toContain(shippedCore().sha256);
   });
 });
