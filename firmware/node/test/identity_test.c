@@ -156,10 +156,10 @@ static void run_seed(void) {
   cluster_shelve(stranger);
   for (uint32_t id = 1; id <= MEMBERS; id++) cluster_remove(id);
   if (found(seed % 4 == 0) != first) {
-    cluster_unshelve(stranger);
     loss = 10 * below(3);
     /* Its addresses may lead nowhere. */
     muted = below(2) * stranger;
+    cluster_unshelve(stranger);
     for (uint32_t beat = 0; beat < CALM_BEATS; beat++) {
       run(1);
       expect(state_of(stranger)->leader == 0 && state_of(stranger)->last == last, "a board of another founding is admitted");

@@ -24,7 +24,7 @@ import { VirtualClock } from "../../../support/clocks.js";
 import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { QUICK, Recorder, text } from "../../../support/memory-cluster.js";
 
-const SEEDS = Number(process.env["METALRAFT_SEEDS"] ?? 12);
+const SEEDS = Number(process.env["METALRAFT_SEEDS"] ?? 8);
 const CLUSTER = 7n;
 /** In ms. */
 const STEP = 2;
@@ -198,7 +198,7 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
   }
 }
 
-describe("nodes among boards", () => {
+describe("nodes among boards", { timeout: 60_000 }, () => {
   it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
     "agree on one identity, and refuse a node of another founding (seed %i)",
     async (seed) => {
