@@ -10,6 +10,7 @@ import { writeTrace } from "../trace/index.js";
 import { onCore, openAny } from "./core.js";
 import { counterTables } from "./counters.js";
 import { Progress } from "./progress.js";
+import { conclude } from "./run.js";
 import { tellSound, writeShrunk } from "./shrink.js";
 import type { SimFlags } from "./sim-flags.js";
 
@@ -49,13 +50,13 @@ export function boundaries(flags: SimFlags, isLengthGiven: boolean): void {
       if (record !== undefined) tellSound(record);
       return;
     }
-    process.exitCode = 1;
     tell(first.detail);
     if (record !== undefined) {
       writeTrace(record, first.trace);
       tell(`the first of them is written: metalraft sim --trace ${shellWord(record)}${onCore(flags.core)}`);
     }
     if (shrink !== undefined) writeShrunk(shrink, first.trace, core, flags.core);
+    conclude(first.rule, json);
   } finally {
     core.close();
   }

@@ -76,8 +76,8 @@ export async function simulateMachine(
   const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
   const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs 1${same}`;
   const path = saveFailure(failure, flags.out);
-  sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
   if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
+  sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
   if (flags.explore) await exploreFailure(failure.file);
 }
 

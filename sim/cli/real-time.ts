@@ -57,10 +57,10 @@ export async function runInRealTime(flags: RealTimeFlags): Promise<void> {
       core: moduleOf(flags.core),
       onProgress: (answered) => progress.update(progress.elapsed / (seconds * 1000), `${answered} operations answered`),
     }).finally(() => progress.clear());
-    if (flags.json === true) sayJson(result);
-    else for (const line of describe(result)) say(line);
     if (result.violation !== null) tell(result.violation);
     if (result.explanation !== null) tell(`the answers that clients got are not linearizable: ${result.explanation}`);
+    if (flags.json === true) sayJson(result);
+    else for (const line of describe(result)) say(line);
     if (result.violations > 0 || !result.linearizable) process.exitCode = 1;
   } finally {
     removeTemporary(directory);

@@ -16,7 +16,7 @@ import {
 } from "../trace/index.js";
 import { isCore, onCore, openAny } from "./core.js";
 import { expectPage, explore } from "./explore.js";
-import { tellBroken } from "./run.js";
+import { conclude, tellBroken } from "./run.js";
 import { tellSound, writeShrunk } from "./shrink.js";
 import type { SimFlags } from "./sim-flags.js";
 import { writeSpecTrace } from "./spec.js";
@@ -63,17 +63,18 @@ function replay({ core, file, trace }: Given, flags: TraceFlags): Trace {
   if (diagram) for (const line of drawTrace(trace, core)) say(line);
   if (json === true) sayJson({ digest, steps, skipped, ...verdict });
   else say(`${steps} actions, digest ${digest}, ${skipped} steps skipped, core ${core.sha256}`);
-  if (json !== true) say(verdict.rule === null ? "no rule is broken" : `broken: ${verdict.rule}`);
   if (!isSame) tell(`the trace was made with another core: ${trace.core}`);
+  let shown = trace;
   if (verdict.rule === null) {
     if (shrink !== undefined) tellSound(shrink);
-    return trace;
+  } else {
+    tellBroken(verdict);
+    const command = `metalraft sim --trace ${shellWord(file)} --explore${onCore(flags.core)}`;
+    if (shrink !== undefined) shown = writeShrunk(shrink, trace, core, flags.core);
+    else if (!isShown) tell(`to see it in a browser: ${command}`);
   }
-  process.exitCode = 1;
-  tellBroken(verdict);
-  if (shrink !== undefined) return writeShrunk(shrink, trace, core, flags.core);
-  if (!isShown) tell(`to see it in a browser: metalraft sim --trace ${shellWord(file)} --explore${onCore(flags.core)}`);
-  return trace;
+  conclude(verdict.rule, json);
+  return shown;
 }
 
 /** Compares the run of a trace with that on another core, or with another trace. */

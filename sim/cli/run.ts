@@ -57,7 +57,7 @@ function take(flags: RunFlags): Trace | null {
     else for (const line of describe(result, flags.verbose)) say(line);
     const isAsked = flags.record !== undefined || flags.specTrace !== undefined || flags.explore;
     const isRecorded = isAsked || (flags.shrink !== undefined && result.rule !== null);
-    const trace = isRecorded ? recordRun({ ...options, core }).trace : null;
+    let trace = isRecorded ? recordRun({ ...options, core }).trace : null;
     if (trace !== null && flags.record !== undefined) {
       writeTrace(flags.record, trace);
       tell(
@@ -67,13 +67,13 @@ function take(flags: RunFlags): Trace | null {
     if (trace !== null && flags.specTrace !== undefined) writeSpecTrace(flags.specTrace, trace, core);
     if (result.rule === null) {
       if (flags.shrink !== undefined) tellSound(flags.shrink);
-      return trace;
+    } else {
+      tellBroken(result);
+      tell(`to repeat it: ${repeat(flags)}`);
+      if (trace !== null && flags.shrink !== undefined) trace = writeShrunk(flags.shrink, trace, core, flags.core);
+      else if (!flags.explore) tell(`to see it in a browser: ${repeat(flags)} --explore`);
     }
-    process.exitCode = 1;
-    tellBroken(result);
-    tell(`to repeat it: ${repeat(flags)}`);
-    if (trace !== null && flags.shrink !== undefined) return writeShrunk(flags.shrink, trace, core, flags.core);
-    if (!flags.explore) tell(`to see it in a browser: ${repeat(flags)} --explore`);
+    conclude(result.rule, flags.json);
     return trace;
   } finally {
     core.close();
@@ -107,8 +107,13 @@ function describe(result: SimulationResult, verbose: boolean): string[] {
       reached: result.probes,
     }),
     `core ${core}`,
-    result.rule === null ? "no rule is broken" : `broken: ${result.rule}`,
   ];
+}
+
+/** Sets the exit status, and prints the verdict. It comes last, so that no diagram scrolls it away. */
+export function conclude(rule: string | null, json: boolean | undefined): void {
+  if (rule !== null) process.exitCode = 1;
+  if (json !== true) say(rule === null ? "no rule is broken" : `broken: ${rule}`);
 }
 
 /** Reports the broken rule. */

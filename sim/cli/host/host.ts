@@ -15,6 +15,7 @@ import {
   Watchdog,
 } from "../../host-world/index.js";
 import { moduleOf, onCore } from "../core.js";
+import { conclude } from "../run.js";
 import { tellSound } from "../shrink.js";
 import type { SimFlags } from "../sim-flags.js";
 import { hostCampaign } from "./campaign.js";
@@ -40,7 +41,7 @@ async function runOnce(flags: HostFlags): Promise<void> {
   else for (const line of describeRun(result, flags.verbose)) say(line);
   if (result.rule === null) {
     if (flags.shrink !== undefined) tellSound(flags.shrink);
-    return;
+    return conclude(null, flags.json);
   }
   tellBroken(result);
   tell(`to repeat it: ${repeat(flags)}`);
@@ -50,7 +51,7 @@ async function runOnce(flags: HostFlags): Promise<void> {
     const { trace } = await recordHostRun(settings, core);
     await writeShrunkHost(flags.shrink, trace, core, flags.core);
   }
-  process.exitCode = 1;
+  conclude(result.rule, flags.json);
 }
 
 function settingsOf({ faults, nodes, seed, servers, steps, swarm }: HostFlags): Partial<HostSettings> {

@@ -15,7 +15,7 @@ export function describeRun(result: HostRunResult, verbose: boolean): string[] {
     ...counterTables(verbose, { "faults injected": result.faults, reached: result.probes }),
   ];
   if (recovery !== null) lines.push(`recovered within ${recovery.toFixed(1)} election timeouts after faults stopped`);
-  return [...lines, `core ${core}`, result.rule === null ? "no rule is broken" : `broken: ${result.rule}`];
+  return [...lines, `core ${core}`];
 }
 
 export function describeCampaign(result: HostCampaignResult, verbose: boolean): string[] {

@@ -14,6 +14,7 @@ import {
 } from "../../host-world/index.js";
 import { endsOtherwise, TraceError } from "../../trace/index.js";
 import { moduleOf, onCore } from "../core.js";
+import { conclude } from "../run.js";
 import { tellSound } from "../shrink.js";
 import type { SimFlags } from "../sim-flags.js";
 import { describeRun, tellBroken } from "./report.js";
@@ -46,11 +47,11 @@ async function replay(trace: HostTrace, { core: name, diagram, json, shrink }: T
   if (!isSame) tell(`the trace was made with another core: ${trace.core}`);
   if (result.rule === null) {
     if (shrink !== undefined) tellSound(shrink);
-    return;
+    return conclude(null, json);
   }
   tellBroken(result);
   if (shrink !== undefined) await writeShrunkHost(shrink, taken, core, name);
-  process.exitCode = 1;
+  conclude(result.rule, json);
 }
 
 /**

@@ -1,13 +1,14 @@
 /** `metalraft sim` with traces and campaigns, as a command. */
 
-import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { closeSync, copyFileSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MAX_FAILURES } from "../../../sim/campaign/seeds.js";
 import { TAKES_ALL } from "../../support/extent.js";
-import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { MAIN, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { brokenTrace } from "../trace/broken-trace.js";
 
 describe("metalraft sim --trace", () => {
@@ -60,6 +61,16 @@ describe("metalraft sim --trace", () => {
     expect(code, stderr).toBe(1);
     expect(stderr).toContain(`to see it: metalraft sim --trace '${shrunk}' --diagram --core '${core}'\n`);
     expect(stderr).toContain(`in a browser: metalraft sim --trace '${shrunk}' --explore --core '${core}'\n`);
+  });
+
+  it("ends with the verdict, also after a diagram on standard error", () => {
+    const cwd = temporaryDirectory();
+    writeFileSync(join(cwd, "broken.trace"), brokenTrace());
+    const both = openSync(join(cwd, "output"), "a");
+    const args = [MAIN, "sim", "--trace", "broken.trace", "--shrink", "short.trace"];
+    spawnSync(process.execPath, args, { cwd, stdio: ["ignore", both, both] });
+    closeSync(both);
+    expect(readFileSync(join(cwd, "output"), "utf8")).toMatch(/ shrunk to .*\nbroken: [^\n]+\n$/s);
   });
 
   it("says what is wrong with a trace, or with a core", async () => {
