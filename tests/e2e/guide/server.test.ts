@@ -75,8 +75,9 @@ test("repair.md: lost entries", async () => {
   bytes.write("D", bytes.indexOf("damaged"));
   writeFileSync(log, bytes);
   const [{ line, shown } = expect.unreachable()] = commands("repair", "metalraft recover");
-  // A single node has no member to copy an entry from.
-  await reader.typeFailing({ line, shown: shown.filter((text) => !text.includes("REPAIRED")) });
+  // A single node has no member to copy from. The damaged entry may share its batch with others.
+  const printed = await reader.typeFailing({ line, shown: shown.filter((text) => text.includes("WARNING")) });
+  expect(printed).toMatch(/^metalraft: DROPPED: entr(y|ies) \d+/m);
 });
 
 test("security.md: certificates, a new authority, and a lost password of root", async () => {
