@@ -10,7 +10,8 @@ import { Kept } from "../../support/processes/kept.js";
 
 const ALL = [1, 2, 3];
 /** Such a member mostly lets node 1 lead first. */
-const PATIENT = ["--election-timeout", "1000"];
+const patient = (cluster: ServeCluster, id: number) =>
+  cluster.port(id) === 0 ? ["--election-timeout", "1500"] : ["--election-jitter", "20000"];
 
 const filesOf = (cluster: ServeCluster, id: number) =>
   cluster.port(id) === 0 ? join(cluster.directory, `${id}.flash`) : cluster.data(id);
@@ -19,7 +20,7 @@ const filesOf = (cluster: ServeCluster, id: number) =>
 async function found(cluster: ServeCluster, value: string): Promise<number> {
   for (;;) {
     for (const id of ALL) rmSync(filesOf(cluster, id), { recursive: true, force: true });
-    for (const id of ALL) await cluster.start(id, { first: ALL, flags: id === 1 ? [] : PATIENT });
+    for (const id of ALL) await cluster.start(id, { first: ALL, flags: id === 1 ? [] : patient(cluster, id) });
     const leader = await cluster.leader(ALL);
     if (leader === 1 && (await cluster.status(1))?.term === 1) break;
     await killAll(cluster);
