@@ -40,8 +40,8 @@ export interface Recipe {
 
 export type Verdict =
   | { readonly kind: "repair"; readonly recipe: Recipe; readonly hardState: HardState }
-  /** The decision needs these members. */
-  | { readonly kind: "wait"; readonly silent: readonly NodeId[] }
+  /** The decision needs responses from the silent members, or needs those that are about to be repaired to run. */
+  | { readonly kind: "wait"; readonly silent: readonly NodeId[]; readonly repairing?: readonly NodeId[] }
   /** Every voter has answered. These entries may have been committed, and have no usable copy. */
   | { readonly kind: "lost"; readonly entries: readonly IndexRange[] };
 
@@ -67,11 +67,23 @@ export function planRepair(situation: Situation): Verdict {
   if (!isEveryoneHeard) return { kind: "wait", silent };
   const best = logs.firstComplete(logs.ends());
   if (best !== undefined && isNothingCommittedAfter(best.head, inventories, quorums)) return repair(best);
+  // Once they run, they may show that nothing later was committed.
+  const repairing = [...inventories.keys()].filter((peer) => peer !== id && isRepairable(peer, inventories));
+  if (repairing.length > 0) return { kind: "wait", silent, repairing };
   return { kind: "lost", entries: logs.missing(best?.head.index ?? 0, bound.index) };
 }
 
+/** Whether a peer is damaged, and a log that reaches its bound can be put together. */
+function isRepairable(peer: NodeId, inventories: Situation["inventories"]): boolean {
+  if (inventories.get(peer)?.isRunning === true) return false;
+  const term = Math.max(...[...inventories.values()].map((inventory) => inventory.term));
+  const logs = new Logs(peer, inventories);
+  const bound = lowestBound({ id: peer, endsAtSnapshot: false, inventories }, term);
+  return logs.firstComplete(logs.positionsFrom(bound)) !== undefined;
+}
+
 /** The least that the node's new log must reach. */
-function lowestBound({ endsAtSnapshot, id, inventories }: Situation, term: number): EntryPosition {
+function lowestBound({ endsAtSnapshot, id, inventories }: Omit<Situation, "vote">, term: number): EntryPosition {
   const { index, term: boundTerm } = (inventories.get(id) as Inventory).bound;
   const bounds = [{ index, term: Math.min(boundTerm, term) }];
   for (const peer of inventories.values()) {

@@ -213,7 +213,7 @@ export class StartupRepair {
       verdict.kind === "lost"
         ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on ` +
           `without, ${salvage.lossHint ?? "stop all members and run metalraft recover"}`
-        : `the repair needs an answer from ${verdict.silent.length === 0 ? "a member" : `node ${verdict.silent.join(", ")}`}`;
+        : describeWait(verdict);
     if (peers.size === 0) {
       if (round < LONELY_ROUNDS) return;
       throw new DamageError(`${message}. ${cause.message}`, cause.file, cause.offset);
@@ -227,4 +227,9 @@ export class StartupRepair {
     this.#reported = message;
     onWaiting();
   }
+}
+
+function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {
+  if (repairing !== undefined) return `the repair waits for that of node ${repairing.join(", ")}`;
+  return `the repair needs an answer from ${silent.length === 0 ? "a member" : `node ${silent.join(", ")}`}`;
 }

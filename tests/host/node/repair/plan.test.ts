@@ -142,3 +142,9 @@ test("a voter whose damage hides that it has peers takes no stale entry", () => 
   const peer = log("11123", { configuration: { index: 2, members: MEMBERS } });
   expect(plan([own, peer])).toBe("1-1/1@1, 2-2/1@2, 3-3/1@1, 4-4/2@2, 5-5/3@1, term 3 vote 2");
 });
+
+test("nothing counts as lost before the peers that can be repaired are", () => {
+  expect(plan([log("111?"), log("1?1"), log("?11")])).toEqual({ kind: "wait", silent: [], repairing: [2, 3] });
+  expect(plan([log("111?"), log("111"), log("?11")])).toEqual({ kind: "wait", silent: [], repairing: [3] });
+  expect(plan([log("1?1?"), log("1?1"), log("1?1")])).toMatchObject({ kind: "lost" });
+});
