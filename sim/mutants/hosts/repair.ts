@@ -109,6 +109,14 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: ["tests/host/storage/wal/survey.test.ts"],
   },
   {
+    name: "term-starts-ignored",
+    rule: "The checkpoint links the terms of a log that has lost the sectors between them.",
+    file: SURVEY,
+    text: "result.termStarts = termStarts;",
+    instead: "result.termStarts = termStarts.slice(0, 0);",
+    tests: STARTS,
+  },
+  {
     name: "bad-last-record-taken-for-torn",
     rule: "A complete record with a wrong checksum is damage.",
     file: "host/storage/wal/tail.ts",
