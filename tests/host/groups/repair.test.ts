@@ -82,7 +82,8 @@ test("a power failure of two hosts needs no repair, and not the third", async ()
   for (const id of HOSTS) cluster.disk(id).hold();
   for (const group of GROUPS) cluster.leader(group)?.append(text("torn".repeat(100)));
   for (let i = 0; i < 3; i++) {
-    await cluster.sleep(2);
+    // In real time, the held disks could seem to hang.
+    for (let ticks = 0; ticks < 5; ticks++) await new Promise((resolve) => setImmediate(resolve));
     for (const id of HOSTS) cluster.disk(id).releaseOne();
   }
   for (const id of HOSTS) await cluster.crash(id);
