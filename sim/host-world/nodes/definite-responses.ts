@@ -6,6 +6,7 @@
 
 import { Node as NodeLayout } from "../../../host/core/abi.js";
 import { LostError } from "../../../host/node/errors.js";
+import type { EntryPosition } from "../../../host/traits/machine.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 
 /** Sends a request to a running node for one entry of its log, and checks the response. */
@@ -26,7 +27,8 @@ export async function checkLoss<T>(world: NodeContext, host: SimulatedHost, ask:
     if (error instanceof LostError && running.incarnation.alive) {
       world.probe("answers that something is lost");
       const commit = read(NodeLayout.commit);
-      if (!isProven(host, index, term, commit)) {
+      const snapshot = { index: read(NodeLayout.snapshotIndex), term: read(NodeLayout.snapshotTerm) };
+      if (!isProven(host, { index, term }, commit, snapshot)) {
         const what = `node ${host.id} says that the entry of index ${index} and term ${term} is lost`;
         world.violate("definite answers", `${what}, and has committed nothing beyond index ${commit} that proves it`);
       }
@@ -35,9 +37,15 @@ export async function checkLoss<T>(world: NodeContext, host: SimulatedHost, ask:
   }
 }
 
-function isProven({ log }: SimulatedHost, index: number, term: number, commit: number): boolean {
-  const termAt = log.terms();
-  const there = termAt(Math.min(index, commit));
+function isProven(
+  { log }: SimulatedHost,
+  { index, term }: EntryPosition,
+  commit: number,
+  snapshot: EntryPosition,
+): boolean {
+  const at = Math.min(index, commit);
+  // The entries that a leader's snapshot replaces stay in storage until the next flush.
+  const there = at > snapshot.index ? log.terms()(at) : at === snapshot.index ? snapshot.term : undefined;
   // It is no longer known which entries a snapshot covers.
   if (typeof there !== "number") return true;
   return index <= commit ? there !== term : there > term;
