@@ -13,7 +13,7 @@ import type { RequestHandler } from "../http/message.js";
 import { LINGER_MS, type Timeouts } from "../timeouts.js";
 import { destroySoon } from "./destroy.js";
 import { NEEDS_RESET_FILTER, withoutResets } from "./reset-filter.js";
-import { type Http2Request, Http2Response, requestOf, STREAM_WINDOW } from "./stream.js";
+import { type Http2Request, Http2Response, requestOf, streamWindow } from "./stream.js";
 
 /** Requests in flight on one connection. A program may have one for each lock that it waits for. */
 export const MAX_STREAMS = 10_000;
@@ -24,9 +24,9 @@ const CANCELLED_MS = 10_000;
 const CONNECTION_WINDOW = 4 << 20;
 const UNLIMITED = 2 ** 31 - 1;
 
+/** Tokens may be long. */
+const SETTINGS = { maxConcurrentStreams: MAX_STREAMS, maxHeaderListSize: 64 << 10 };
 const SESSION_OPTIONS = {
-  // Tokens may be long.
-  settings: { maxConcurrentStreams: MAX_STREAMS, initialWindowSize: STREAM_WINDOW, maxHeaderListSize: 64 << 10 },
   /** MB, mostly of responses that the client does not read. Beyond it, further requests are refused. */
   maxSessionMemory: 256,
   // Node's own limit also counts streams that have been answered, and Go's client cancels one for each renewal of a lease.
@@ -85,7 +85,7 @@ class Http2Connection {
   ) {
     socket.allowHalfOpen = false;
     // A server for each connection ties the session to its socket.
-    createServer(SESSION_OPTIONS)
+    createServer({ ...SESSION_OPTIONS, settings: { ...SETTINGS, initialWindowSize: streamWindow(options.budget) } })
       .on("session", (session) => this.#start(session))
       .emit("connection", NEEDS_RESET_FILTER ? withoutResets(socket, (id) => this.#reset(id)) : socket);
   }

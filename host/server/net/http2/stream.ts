@@ -2,7 +2,7 @@
 
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { Reservation } from "../../../base/memory-budget.js";
+import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import { TIME_SLICER } from "../../../base/time-slicer.js";
 import { type ClientResources, Outbox } from "../backpressure.js";
 import { cutShort, type HttpError, noRoom, tooSlow } from "../http/http-error.js";
@@ -10,12 +10,22 @@ import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
 import { LINGER_MS } from "../timeouts.js";
 import { destroySoon } from "./destroy.js";
 
-/** Bytes that a client may send ahead on one stream. Each request that waits for room holds them, so this is the protocol's default. */
-export const STREAM_WINDOW = 65_535;
-/** Unread bytes at which a stream is paused. */
-const PAUSE_BYTES = 16 << 10;
+/** The protocol's default for a stream's window. */
+const MIN_STREAM_WINDOW = 65_535;
+const MAX_STREAM_WINDOW = 1 << 20;
+const STREAM_WINDOW_SHARE = 1 / 512;
+/** The unread part of a window at which a stream is paused. A shorter body is charged only for its own bytes. */
+const PAUSE_SHARE = 1 / 4;
 /** Unread bytes of a request that are not charged: short requests are served even when the budget is used up. */
 export const FREE_REQUEST_BYTES = 1 << 10;
+
+/**
+ * Bytes that a client may send ahead on one stream. A body takes a round trip for each window, but every request that waits for room
+ * holds one. So the window is a share of the budget, which then has room for about 200 waiting requests.
+ */
+export function streamWindow({ limit }: MemoryBudget): number {
+  return Math.min(MAX_STREAM_WINDOW, Math.max(MIN_STREAM_WINDOW, Math.floor(limit * STREAM_WINDOW_SHARE)));
+}
 
 export function requestOf(
   stream: ServerHttp2Stream,
@@ -40,6 +50,8 @@ export interface Http2Request extends HttpRequest {
 export class Http2Body implements BodyReader {
   readonly #chunks: Uint8Array[] = [];
   readonly #reservation: Reservation;
+  readonly #window: number;
+  readonly #pauseBytes: number;
   #bytes = 0;
   #hasEnded = false;
   /** The client waits for "100 Continue", which it gets once the body is needed. */
@@ -55,6 +67,8 @@ export class Http2Body implements BodyReader {
   ) {
     this.#isWithheld = isWithheld;
     this.#reservation = new Reservation(resources.budget);
+    this.#window = streamWindow(resources.budget);
+    this.#pauseBytes = Math.ceil(this.#window * PAUSE_SHARE);
     stream.on("data", (chunk: Buffer) => this.#add(chunk));
     stream.on("end", () => {
       // Node also ends the data of a stream that was reset.
@@ -101,7 +115,7 @@ export class Http2Body implements BodyReader {
     if (this.#failure !== undefined) return;
     this.#bytes += chunk.length;
     // A short request is not refused for the window's sake.
-    const pauses = this.#bytes > PAUSE_BYTES && this.#reservation.resize(this.#bytes + STREAM_WINDOW);
+    const pauses = this.#bytes > this.#pauseBytes && this.#reservation.resize(this.#bytes + this.#window);
     if (!pauses && this.#bytes > FREE_REQUEST_BYTES && !this.#reservation.resize(this.#bytes)) {
       this.#drop(noRoom(this.resources.budget.held));
       return;
@@ -120,7 +134,7 @@ export class Http2Body implements BodyReader {
   }
 
   #empty(): void {
-    if (this.#bytes > PAUSE_BYTES) this.stream.resume();
+    if (this.#bytes > this.#pauseBytes) this.stream.resume();
     this.#bytes = 0;
     this.#reservation.release();
   }

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
 import type { HttpResponse } from "../../../../../host/server/net/http/message.js";
 import { MAX_CANCELLED, MAX_STREAMS } from "../../../../../host/server/net/http2/server.js";
-import { STREAM_WINDOW } from "../../../../../host/server/net/http2/stream.js";
+import { streamWindow } from "../../../../../host/server/net/http2/stream.js";
 import { serveEtcd } from "../../api/etcd/served.js";
 import { HOST, startService } from "../../api/v1/http-fixture.js";
 import { startListener } from "../listeners.js";
@@ -118,8 +118,27 @@ test("too many streams that are cancelled before their response end the connecti
   expect(client.goaway).toBe(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 });
 
+test.each([
+  [1, 65_535],
+  [128, 256 << 10],
+  [256, 512 << 10],
+  [4096, 1 << 20],
+])("with %i MiB for clients, a stream may send %i bytes in a round trip", async (mebibytes, initialWindowSize) => {
+  const budget = new MemoryBudget(mebibytes * 2 ** 20);
+  const { port } = await startListener({ budget, onRequest: (_, response) => response.end() });
+  expect((await once(connect2(port), "remoteSettings"))[0]).toMatchObject({ initialWindowSize });
+});
+
+test("a body far below the window is charged only for its own bytes while it waits", async () => {
+  const budget = new MemoryBudget();
+  const { port } = await startListener({ budget, onRequest: () => undefined });
+  connect2(port).request({ ":method": "POST", ":path": "/" }).end(Buffer.alloc(60_000));
+  await vi.waitFor(() => expect(budget.held).toBe(60_000), 20_000);
+});
+
 test("streams that nobody reads stall no others, and what they hold is charged until they close", async () => {
   const budget = new MemoryBudget();
+  const window = streamWindow(budget);
   const { port } = await startListener({
     budget,
     onRequest: async ({ body, url }, response) => {
@@ -130,12 +149,11 @@ test("streams that nobody reads stall no others, and what they hold is charged u
     },
   });
   const client = connect2(port);
-  const post = (path: string) =>
-    client.request({ ":method": "POST", ":path": path }).end(Buffer.alloc(4 * STREAM_WINDOW));
+  const post = (path: string) => client.request({ ":method": "POST", ":path": path }).end(Buffer.alloc(4 * window));
   const unread = Array.from({ length: 6 }, () => post("/unread"));
-  await vi.waitFor(() => expect(budget.held).toBeGreaterThanOrEqual(6 * STREAM_WINDOW), 20_000);
-  expect(String((await once(post("/"), "data"))[0])).toBe(String(4 * STREAM_WINDOW));
-  expect(budget.held).toBeLessThan(6 * 2 * STREAM_WINDOW);
+  await vi.waitFor(() => expect(budget.held).toBeGreaterThanOrEqual(6 * window), 20_000);
+  expect(String((await once(post("/"), "data"))[0])).toBe(String(4 * window));
+  expect(budget.held).toBeLessThan(6 * 2 * window);
   for (const stream of unread) stream.close(constants.NGHTTP2_CANCEL);
   await vi.waitFor(() => expect(budget.held).toBe(0), 20_000);
 });
