@@ -563,7 +563,7 @@ export class Engine<Result> implements NodeContext {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;
       throw isRefused ? errorOf(error.status, this.core, members) : error;
     });
-    if (this.core.configurationIndex === 0) expectFirst(first, this.#initialMembers);
+    expectFirst(this.core, first, this.#initialMembers);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
     const [latest = 0] = stored;

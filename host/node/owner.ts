@@ -37,10 +37,11 @@ export async function settleOwner(note: OwnerNote, given: Owner, isNew: boolean)
 }
 
 /**
- * For a log without a configuration.
- * @throws {RangeError} if the members are not those that the cluster began with
+ * Checks the given members against a restored core. Once the log or a snapshot has a configuration, the list may differ from the first one.
+ * @throws {RangeError} if the members are not those that the cluster began with, and that could split the cluster
  */
-export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]): void {
+export function expectFirst(core: CoreNode, first: readonly NodeId[], given: readonly NodeId[]): void {
+  if (core.configurationIndex !== 0 && !isOutnumbered(core, first, given)) return;
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;
   throw new RangeError(
@@ -56,6 +57,12 @@ export function isFromAnotherCluster(core: CoreNode, message: Uint8Array): boole
   if (core.members !== 1 || core.configurationIndex !== 0 || core.rolesOf(core.plan.id) === 0) return false;
   const kind = message[Header.kind];
   return kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT;
+}
+
+/** Whether the cluster has just its initial members, and the list names a majority of others: those would bootstrap a second cluster. */
+function isOutnumbered(core: CoreNode, first: readonly NodeId[], given: readonly NodeId[]): boolean {
+  const hasInitialMembers = core.members === first.length && first.every((id) => core.rolesOf(id) !== 0);
+  return hasInitialMembers && 2 * given.filter((id) => !first.includes(id)).length > given.length;
 }
 
 function nameMembers(ids: readonly NodeId[]): string {

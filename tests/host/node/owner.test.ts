@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
-import { RealTimers, StorageError, WalStorage } from "../../../host/index.js";
+import { DiskSnapshotStore, RealTimers, StorageError, WalStorage } from "../../../host/index.js";
 import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 
@@ -18,11 +18,12 @@ const members = (...ids: number[]) => ids.map((id) => ({ id, address: `memory:${
 /** In a real directory, and in real time, because disks are slower than ticks of the event loop. */
 const inDirectory = (directory: string) => ({
   storage: new WalStorage({ directory }),
+  snapshots: new DiskSnapshotStore({ directory }),
   timers: new RealTimers(),
 });
 
 /** A node on its own that has applied some commands, and was stopped. */
-async function alone(): Promise<{
+async function alone({ hasSnapshot = false } = {}): Promise<{
   readonly it: MemoryCluster;
   readonly directory: string;
   readonly commands: string[];
@@ -34,6 +35,7 @@ async function alone(): Promise<{
   await it.leader();
   const commands = Array.from({ length: 20 }, (_, i) => `command ${i}`);
   for (const command of commands) await node.propose(text(command));
+  if (hasSnapshot) await node.snapshot();
   await it.stop(1);
   return { it, directory, commands };
 }
@@ -50,6 +52,16 @@ test("members that are added to the list later do not outvote what was acknowled
   const { machine, node } = await it.start(1, { members: members(1), ...inDirectory(directory) });
   await until(() => node.isLeader && machine.applied.length >= commands.length);
   expect(machine.applied).toEqual(commands);
+});
+
+test("after a snapshot, the list must not name a majority of other members", async () => {
+  const { commands, directory, it } = await alone({ hasSnapshot: true });
+  const refusal = it
+    .start(1, { members: members(1, 2, 3), ...inDirectory(directory) })
+    .then(() => "it has started", String);
+  expect(await refusal).toContain("first started with member 1 alone, not with the members 1, 2, 3: give that again");
+  const { machine } = await it.start(1, { members: members(1, 2), ...inDirectory(directory) });
+  await until(() => machine.applied.length === commands.length);
 });
 
 test("the same members may have other addresses at each start", async () => {
