@@ -40,6 +40,8 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
       "boards with the identity: 3",
       "two erased boards beside the third commit: 0",
       "three erased boards commit: 1",
+      "boards with the identity after an old hello with a tentative one: 3",
+      "boards with the identity after an old hello with none: 3",
       "",
     ]);
   });

@@ -1,10 +1,12 @@
 /*
  * Hellos. The key-value store admits peers that send none, as older firmware does, and no other machine admits them. The cluster's
- * identity reaches every board, and keeps erased boards from bootstrapping the cluster again beside one that has its log.
+ * identity reaches every board, and keeps erased boards from bootstrapping the cluster again beside one that has its log. A hello
+ * of an earlier term gives no board a second identity.
  */
 #include <stdio.h>
 
 #include "cluster.h"
+#include "internal.h"
 
 #define MEMBERS 3u
 /* Heartbeats: twenty election timeouts. */
@@ -93,11 +95,63 @@ static void erase_one_by_one(void) {
   cluster_close();
 }
 
+static uint32_t isolated;
+
+/* Also loses the hellos that would show a final identity. */
+static uint32_t without_final_hellos(uint32_t from, uint32_t to, const uint8_t *datagram) {
+  if (from == isolated || to == isolated) return 0;
+  return !mr_origin_is_final(cluster_board(from)->log.origin) || without_hellos(from, to, datagram);
+}
+
+/* Board 2 leads in place of board 1, and then the network heals. Returns the number of boards with the final identity of board 1. */
+static unsigned identified_after_failover(void) {
+  unsigned count = 0;
+  const uint32_t origin = cluster_board(1)->log.origin;
+  if (!mr_origin_is_final(origin)) cluster_give_up("board 1 has no final identity");
+  isolated = 1;
+  run();
+  if (cluster_board(2)->core.state->role != METALRAFT_ROLE_LEADER) cluster_give_up("board 2 does not lead");
+  cluster_disturb(NULL);
+  run();
+  for (uint32_t id = 1; id <= MEMBERS; id++) count += ((cluster_board(id)->log.origin ^ origin) & ~MR_ORIGIN_IDS) == 0;
+  cluster_close();
+  return count;
+}
+
+/* Board 3 misses the bootstrap, and remembers the tentative identity that board 2 had before it. */
+static unsigned identified_despite_old_tentative(void) {
+  cluster_open();
+  for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+  mr_hello_send(cluster_board(2), 3);
+  cluster_settle();
+  isolated = 3;
+  cluster_disturb(without_final_hellos);
+  run();
+  return identified_after_failover();
+}
+
+/* Board 1 draws the identity of an upgraded cluster. The others remember that it had none. */
+static unsigned identified_despite_old_lack(void) {
+  cluster_open();
+  for (uint32_t id = 1; id <= MEMBERS; id++) cluster_start(id, MEMBERS, CLUSTER_SECTORS);
+  run();
+  for (uint32_t id = 1; id <= MEMBERS; id++) {
+    cluster_restart(id);
+    mr_flash_log_set_origin(&cluster_board(id)->log, 0);
+  }
+  isolated = 0;
+  cluster_disturb(without_final_hellos);
+  run();
+  return identified_after_failover();
+}
+
 int main(void) {
   printf("the store without hellos: %u\n", committing(NULL, without_hellos));
   printf("another machine without hellos: %u\n", committing(renamed_store, without_hellos));
   printf("another machine with hellos: %u\n", committing(renamed_store, NULL));
   printf("boards with the identity: %u\n", identified());
   erase_one_by_one();
+  printf("boards with the identity after an old hello with a tentative one: %u\n", identified_despite_old_tentative());
+  printf("boards with the identity after an old hello with none: %u\n", identified_despite_old_lack());
   return 0;
 }

@@ -5,7 +5,7 @@
  */
 
 import { describe, expect, it } from "vitest";
-import { Header } from "../../../../host/core/abi.js";
+import { Append, Header, MessageFormat, MessageKind } from "../../../../host/core/abi.js";
 import {
   type EntryPosition,
   ManualTimers,
@@ -17,7 +17,12 @@ import {
   type Transport,
 } from "../../../../host/index.js";
 import { Hellos } from "../../../../host/transport/udp/hello.js";
-import { type BoardIdentityStore, finalOrNone } from "../../../../host/transport/udp/identity.js";
+import {
+  BoardIdentity,
+  type BoardIdentityStore,
+  finalOrNone,
+  type PeerIdentity,
+} from "../../../../host/transport/udp/identity.js";
 import { isRpc } from "../../../../host/transport/udp/rpc-format.js";
 import { Random } from "../../../../sim/base/random.js";
 import { VirtualClock } from "../../../support/clocks.js";
@@ -230,4 +235,39 @@ describe("nodes among boards", { timeout: 60_000 }, () => {
       expect(cluster.refusals[0]).toMatch(/is refused: it was founded apart .* empty its data directory/);
     },
   );
+});
+
+describe("a hello of an earlier term", () => {
+  const TERM = 3;
+  const FINAL = 0x8000;
+  const hello = (identity: number, term: number): PeerIdentity => ({ kind: "keeps-identity", identity, term });
+
+  /** Node 1 of two, without an identity. */
+  function nodeWith(role: string, commit: number, peer: () => PeerIdentity | undefined): BoardIdentity {
+    const status = { id: 1, running: true, role, term: TERM, commit, lastIndex: 5, snapshotIndex: 0 };
+    const node = () => ({ status, members: () => [{ id: 1 }, { id: 2 }] });
+    const store = { boardIdentity: 0, keepBoardIdentity: async () => undefined };
+    return new BoardIdentity({ node, store }, { peer, onError: expect.unreachable });
+  }
+
+  it("does not show a leader's identity, which may have changed since", () => {
+    const append = new Uint8Array(MessageFormat.APPEND);
+    const view = viewOf(append);
+    view.setUint16(Header.magic, MessageFormat.MAGIC, true);
+    view.setUint8(Header.kind, MessageKind.APPEND);
+    view.setBigUint64(Header.term, BigInt(TERM), true);
+    view.setBigUint64(Header.size + Append.commit, 1n, true);
+    const follower = nodeWith("FOLLOWER", 0, () => undefined);
+    expect([follower.admit(hello(7, TERM - 1), append), follower.current]).toEqual(["outdated", 0]);
+    follower.admit(hello(9, TERM), append);
+    expect(follower.current).toBe(FINAL | 9);
+  });
+
+  it.each([0, FINAL | 7])("does not show a member's identity (%i) to a leader that has none", (identity) => {
+    let term = TERM - 1;
+    const leader = nodeWith("LEADER", 5, () => hello(identity, term));
+    expect(leader.current).toBe(0);
+    term = TERM;
+    expect(leader.current).toBeGreaterThan(FINAL);
+  });
 });
