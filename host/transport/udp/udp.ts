@@ -58,9 +58,10 @@ const MAX_UNKNOWN_SENDERS = 16;
 const RECEIVE_BUFFER_BYTES = 1 << 20;
 
 /**
- * A node's transport over UDP, for clusters with boards.
+ * A node's transport over UDP, for clusters with boards. Without the option `identity`, it admits members of another founding.
  * @example
- * const transport = new UdpTransport({ cluster: 1n, id: 4, host: "127.0.0.1", port: 7400 });
+ * const identity = { node: () => node, store: new BoardIdentityFile("data/4") };
+ * const transport = new UdpTransport({ cluster: 1n, id: 4, host: "127.0.0.1", port: 7400, identity });
  */
 export class UdpTransport implements Transport {
   readonly #options: UdpLimits;
