@@ -73,13 +73,18 @@ describe.skipIf(!boardIsBuilt)("boards", () => {
   );
 
   it("do not lead on a log that older firmware wrote alone, if their settings name others", async () => {
-    const { members, options } = await layout(3);
+    const { address, members, options } = await layout(3);
     const tried = await started({ ...options(1), members: members(1) });
     for (let i = 0; i < 300; i++) await until(tried, "put mode test", /^ok/);
     await tried.kill();
     removeOrigin(options(1).flash);
     const one = await started({ ...options(1), members: members(1, 2, 3) });
-    expect(await one.ask("put mode off")).toMatch(/^refused: this node was founded with other members/);
+    const hint = "to keep its data, name only those that `members` shows; otherwise erase its log";
+    expect(await one.ask("put mode off")).toMatch(
+      new RegExp(`^refused: this node was founded with other members.*${hint}$`),
+    );
+    await logs(one, `${hint}. Until then it does not lead`);
+    expect(await one.ask("members")).toBe(`1 voter ${address(1)}`);
     await one.kill();
     expect(await until(await started({ ...options(1), members: members(1) }), "get mode", /^value/)).toMatch(/ test$/);
   });
