@@ -16,6 +16,7 @@ import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { withoutHint } from "../../storage/wal/errors.js";
+import { GROUPS_FORMAT_VERSION } from "../../storage/wal/format.js";
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
 import { withGroupHint } from "./errors.js";
@@ -95,8 +96,14 @@ export class GroupWal implements GroupOwner {
 
   constructor(options: GroupWalOptions) {
     const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES, ...rest } = options;
-    // Each group has a note of its own.
-    this.#options = { ...rest, directory: directoryOf(options), segmentBytes, notesOwner: false };
+    this.#options = {
+      ...rest,
+      directory: directoryOf(options),
+      segmentBytes,
+      // Each group has a note of its own.
+      notesOwner: false,
+      formatVersion: GROUPS_FORMAT_VERSION,
+    };
     this.#wal = new WalStorage(this.#options);
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
     this.fileSystem = new CheckedFileSystem(inner, undefined, "start the node again");

@@ -36,6 +36,11 @@ export const RECORD_ALIGNMENT = 8;
 export const HARD_STATE_BYTES = 16;
 
 const FORMAT_VERSION = 1;
+/**
+ * The same layout, with the records of groups in their version 2 as its entries. Releases that cannot read those refuse this number
+ * before they change a file.
+ */
+export const GROUPS_FORMAT_VERSION = 102;
 const MAGIC = new TextEncoder().encode("METALWAL");
 
 const HEADER_CRC = 8;
@@ -85,6 +90,8 @@ export function getInteger(view: DataView, at: number): number {
 }
 
 export interface SegmentHeader {
+  /** The format version to write, if it is not that of a single node. */
+  readonly version?: number | undefined;
   readonly number: number;
   readonly salt: number;
   /** Bytes of the previous segment that were durable when this one was created; 0 if there was none. */
@@ -97,7 +104,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = new DataView(bytes.buffer);
   bytes.set(MAGIC);
-  view.setUint32(HEADER_VERSION, FORMAT_VERSION, true);
+  view.setUint32(HEADER_VERSION, header.version ?? FORMAT_VERSION, true);
   view.setUint32(HEADER_NUMBER, header.number, true);
   view.setUint32(HEADER_SALT, header.salt, true);
   view.setUint32(HEADER_PREVIOUS_LENGTH, header.previousLength, true);
@@ -118,7 +125,7 @@ export function decodeSegmentHeader(bytes: Uint8Array, file: string): SegmentHea
   const version = view.getUint32(HEADER_VERSION, true);
   const sound = view.getUint32(HEADER_CRC, true) === crc32c(bytes.subarray(HEADER_VERSION, SEGMENT_HEADER_BYTES));
   if (!sound) throw damage(file, HEADER_CRC, "the checksum of the segment header is wrong");
-  if (version !== FORMAT_VERSION) {
+  if (version !== FORMAT_VERSION && version !== GROUPS_FORMAT_VERSION) {
     const what = `${file} has format version ${version}, but this program reads version ${FORMAT_VERSION}`;
     throw new StorageError(`${what}. Start the node with the program that wrote it.`, file, HEADER_VERSION);
   }

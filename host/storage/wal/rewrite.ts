@@ -9,7 +9,7 @@ import { entriesIn } from "../../core/entry.js";
 import type { LogBase } from "../../traits/repair.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
-import { encodeMark, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
+import { encodeMark, encodeSegmentHeader, GROUPS_FORMAT_VERSION, SEGMENT_HEADER_BYTES } from "./format.js";
 import { LogState } from "./log-state.js";
 import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from "./segment.js";
 
@@ -23,6 +23,8 @@ export interface RewriteOptions {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly random: () => number;
+  /** See SegmentHeader. */
+  readonly version?: number | undefined;
 }
 
 export class Rewrite {
@@ -44,7 +46,8 @@ export class Rewrite {
     const state = this.#state;
     state.setHardState(base.term, base.vote);
     state.compact(base.compacted);
-    const batch = new Batch(RECORD_BYTES);
+    // A group's seal is found only at the start of a record, or after another seal.
+    const batch = new Batch(this.#options.version === GROUPS_FORMAT_VERSION ? 0 : RECORD_BYTES);
     let last = state.last;
     try {
       await this.#begin();
@@ -71,7 +74,7 @@ export class Rewrite {
   }
 
   async #begin(): Promise<void> {
-    const { directory, fs, random } = this.#options;
+    const { directory, fs, random, version } = this.#options;
     const previous = this.segments.at(-1);
     const segment = new Segment(directory, this.#number + this.segments.length, random());
     const header = {
@@ -79,6 +82,7 @@ export class Rewrite {
       salt: segment.salt,
       previousLength: previous?.end ?? 0,
       state: this.#state,
+      version,
     };
     this.segments.push(segment);
     if (previous !== undefined) {

@@ -63,6 +63,11 @@ export interface WalOptions extends DirectoryOption {
   readonly onNotice?: (notice: TornTail) => void;
   /** Told how long it took to write and sync each batch, in ms. */
   readonly onSync?: (duration: number) => void;
+  /**
+   * The format version of new segments.
+   * @internal
+   */
+  readonly formatVersion?: number;
 }
 
 /** Control of records and segments, for a log whose entries carry the logs of many groups. */
@@ -105,6 +110,7 @@ export class WalStorage implements Storage {
   };
   private readonly directory: string;
   private readonly segmentBytes: number;
+  private readonly version: number | undefined;
   private readonly held: DirectoryLock | undefined;
   private readonly random: () => number;
   private readonly onNotice: (notice: TornTail) => void;
@@ -117,6 +123,7 @@ export class WalStorage implements Storage {
     expectObject("the options object of a log", options);
     this.directory = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
+    this.version = options.formatVersion;
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
     this.onNotice = options.onNotice ?? (() => undefined);
@@ -248,6 +255,7 @@ export class WalStorage implements Storage {
       directory: this.directory,
       segmentBytes: this.segmentBytes,
       random: this.random,
+      version: this.version,
       lock,
     };
     const writerEvents = {
@@ -331,7 +339,7 @@ export class WalStorage implements Storage {
 
   private async salvage(): Promise<Salvage> {
     if (this.parts !== undefined) throw new Error("the storage is open");
-    const { directory, fs, random, segmentBytes } = this;
+    const { directory, fs, random, segmentBytes, version } = this;
     const lock = this.held ?? (await fs.lockWhenFree(directory));
     return {
       survey: (snapshotIndex) => survey(fs, directory, snapshotIndex),
@@ -340,7 +348,7 @@ export class WalStorage implements Storage {
         await discardRewrite(fs, directory);
         const known = readCheckpoint(fs, directory).checkpoint?.number ?? 0;
         const number = Math.max(known, ...listSegments(fs, directory).numbers) + 1;
-        const rewrite = new Rewrite({ fs, directory, random, segmentBytes }, number);
+        const rewrite = new Rewrite({ fs, directory, random, segmentBytes, version }, number);
         await rewrite.write(base, entries);
         await lock.confirm?.();
         await rewrite.commit();

@@ -32,6 +32,8 @@ export interface WriterOptions {
   readonly segmentBytes: number;
   /** Draws a random u32. */
   readonly random: () => number;
+  /** See SegmentHeader. */
+  readonly version?: number | undefined;
   /** Of the directory. */
   readonly lock: DirectoryLock;
 }
@@ -95,7 +97,8 @@ export class Writer {
     location: Pick<SegmentHeader, "number" | "previousLength">,
   ): Promise<Writer> {
     const salt = options.random();
-    const file = await createSegment(options.fs, options.directory, { ...location, salt, state: log.state });
+    const header = { ...location, salt, state: log.state, version: options.version };
+    const file = await createSegment(options.fs, options.directory, header);
     const segment = new Segment(options.directory, location.number, salt);
     log.index.segments.push(segment);
     const writer = new Writer(options, log, events, segment, file);
@@ -336,7 +339,7 @@ export class Writer {
     await this.confirm();
     const { options, active } = this;
     const salt = options.random();
-    const header = { number: active.number + 1, salt, previousLength: active.durable, state };
+    const header = { number: active.number + 1, salt, previousLength: active.durable, state, version: options.version };
     const full = this.file;
     this.file = await createSegment(options.fs, options.directory, header);
     this.active = new Segment(options.directory, header.number, salt);

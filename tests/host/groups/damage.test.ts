@@ -312,6 +312,31 @@ describe("at a start", () => {
     expect(await find(opened, 4)).toEqual({ isDamaged: true, hardState: undefined, last: UNBOUNDED, entries: [] });
   });
 
+  test("every segment has a version that earlier releases refuse, also after a rebuild and a repair", async () => {
+    const versions = (disk: FaultyDisk) =>
+      [...disk.contents()].filter(([name]) => name.includes("wal-")).map(([, bytes]) => bytes[12]);
+    const { disk, wal } = await written();
+    await wal.close();
+    expect(versions(disk)).toEqual([102]);
+    flipBit(disk, "2/4/1");
+    const opened = await openWal(disk);
+    expect(versions(disk)).toEqual([102, 102]);
+    opened.log?.evacuate();
+    await opened.close();
+    expect(new Set(versions(disk))).toEqual(new Set([102]));
+  });
+
+  test("in a log that was rebuilt, wrong bytes in an entry still cost only that entry", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    flipBit(disk, "2/4/1");
+    await (await openWal(disk)).close();
+    flipBit(disk, "1/4/1");
+    flipBit(disk, "3/4/1");
+    const opened = await openWal(disk);
+    expect([await find(opened, 1), await find(opened, 3)]).toEqual([without(1, "1/4/1"), without(3, "3/4/1")]);
+  });
+
   test("power may fail at any call of a rebuild", async () => {
     const { disk, wal } = await written();
     await wal.close();
