@@ -40,6 +40,11 @@ export interface SuspectRecord {
   /** The length of its entries in bytes. */
   readonly length: number;
   /**
+   * Its entries with one bit corrected, if that gives the record its checksum. Other damage may pass for such a flip, so they are unverified.
+   * @returns undefined if no bit does
+   */
+  withBitCorrected(): Uint8Array | undefined;
+  /**
    * Rewrites the record if some combination of its own entries and these copies has its checksum.
    * @param copies unverified runs of entries that begin at `first`
    * @returns whether it is intact now

@@ -81,7 +81,7 @@ class Carriers {
   /** No carrier had a higher index. */
   readonly upperBound: number;
   readonly #spans: readonly Span[];
-  /** The records that only their seals vouch for. */
+  /** The carriers of damaged records that a seal or a corrected bit identifies. */
   readonly #rescued = new Map<number, GroupRecord>();
 
   constructor(
@@ -91,21 +91,21 @@ class Carriers {
     this.#spans = survey.spans;
     /** The carrier after the previous suspect if all of that was rescued, and the survey's bound up to there. */
     let previous = { next: 0, bound: 0 };
-    for (const { first, length } of survey.suspects) {
+    for (const suspect of survey.suspects) {
+      const { first, length } = suspect;
       let next = first;
       let bytes = 0;
-      // A wrong length leads into a client's data, so nothing counts after a carrier without a seal.
-      for (const entry of entriesIn(survey.readSuspect(first))) {
-        const record = rescueRecord(entry, next);
-        if (record?.size !== entry.length || this.#spanOf(next) !== undefined) break;
+      const sealed = rescueBySeals(survey.readSuspect(first), first);
+      for (const record of sizeOf(sealed) === length ? sealed : (rescueByChecksum(suspect, sealed) ?? sealed)) {
+        if (this.#spanOf(next) !== undefined) break;
         this.#rescued.set(next++, record);
-        bytes += entry.length;
+        bytes += record.size;
       }
       if (bytes < length) continue;
       const bound = (first === previous.next ? previous.bound : first - 1) + Math.floor(length / MIN_ENTRY_BYTES);
       previous = { next, bound };
     }
-    // If only these suspects have raised the bound, their seals tell where the log ends.
+    // If only these suspects have raised the bound, their carriers tell where the log ends.
     const { index, term } = survey.head;
     this.upperBound = term === undefined && index === previous.bound && index > 0 ? previous.next - 1 : index;
   }
@@ -141,6 +141,42 @@ class Carriers {
   #spanOf(carrier: number): Span | undefined {
     return this.#spans.find(({ first, last }) => first <= carrier && carrier <= last);
   }
+}
+
+/** The carriers of a damaged record, up to the first one without a seal: a wrong length there leads into a client's data. */
+function rescueBySeals(entries: Uint8Array, first: number): GroupRecord[] {
+  const records: GroupRecord[] = [];
+  for (const entry of entriesIn(entries)) {
+    const record = rescueRecord(entry, first + records.length);
+    if (record?.size !== entry.length) break;
+    records.push(record);
+  }
+  return records;
+}
+
+/**
+ * All carriers of a damaged record, if one flipped bit explains its checksum and they are well-formed then. That identifies the groups'
+ * entries, but only a seal vouches for their contents.
+ * @param sealed its first carriers, from the bytes as they are. A wrong correction within an entry would pass the entry's checksum too
+ */
+function rescueByChecksum(suspect: SuspectRecord, sealed: readonly GroupRecord[]): GroupRecord[] | undefined {
+  const records: GroupRecord[] = [];
+  for (const entry of entriesIn(suspect.withBitCorrected() ?? new Uint8Array(0))) {
+    const record = sealed[records.length] ?? withoutContents(decodeRecord(entry));
+    if (record === undefined) return undefined;
+    records.push(record);
+  }
+  return sizeOf(records) === suspect.length ? records : undefined;
+}
+
+function withoutContents(record: GroupRecord | string): GroupRecord | undefined {
+  if (typeof record === "string") return undefined;
+  if (!("chunks" in record)) return record;
+  return { ...record, chunks: record.chunks.map((chunk) => ({ ...chunk, bytes: undefined })) };
+}
+
+function sizeOf(records: readonly GroupRecord[]): number {
+  return records.reduce((sum, { size }) => sum + size, 0);
 }
 
 /** Collects the remains of all groups from the records and the gaps between them. */

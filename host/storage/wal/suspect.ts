@@ -8,7 +8,7 @@ import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { SuspectRecord } from "../../traits/repair.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
-import { isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
+import { findFlippedBit, isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
 
 /** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */
 const MAX_COMBINATIONS = 64;
@@ -49,6 +49,14 @@ export class Suspect implements SuspectRecord {
     if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
     const entries = entriesIn(readLocation(this.fs, this.location).subarray(RECORD_HEADER_BYTES));
     return concat([...entries].slice(index - this.first));
+  }
+
+  withBitCorrected(): Uint8Array | undefined {
+    const record = readLocation(this.fs, this.location);
+    const bit = findFlippedBit(record);
+    if (bit === undefined) return undefined;
+    record[bit >>> 3] = (record[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
+    return record.subarray(RECORD_HEADER_BYTES);
   }
 
   async mend(copies: readonly Uint8Array[]): Promise<boolean> {

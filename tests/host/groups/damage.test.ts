@@ -483,9 +483,27 @@ describe("a log of format 1", () => {
     expect(await find(opened, 2)).toEqual({ ...intact(2), isDamaged: true, entries: commandsOf(2).toSpliced(3, 1) });
   });
 
-  test("with damage keeps its intact records, and trusts no vote from before the gap", async () => {
+  test("with a flipped bit loses the entries of one record, and no vote or end of a log", async () => {
+    const { length } = segment();
+    // The last record is a mark.
+    for (let at = 64; at < length - 32; at += 7) {
+      const bytes = Buffer.from(segment());
+      bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
+      const wal = await openWal(FaultyDisk.of(new Map([[SEGMENT, Uint8Array.from(bytes)]]), SECTOR));
+      for (const group of [1, 2]) {
+        const { entries, hardState, isDamaged, last } = await find(wal, group);
+        expect({ hardState, last }, `byte ${at}`).toEqual({ hardState: { term: 1, vote: 1 }, last: 5 });
+        expect(commandsOf(group)).toEqual(expect.arrayContaining(entries));
+        expect(isDamaged).toBe(entries.length < 5);
+      }
+      expect(await find(wal, 3)).toMatchObject({ isDamaged: false, last: 0 });
+    }
+  });
+
+  test("with other damage keeps its intact records, and trusts no vote from before the gap", async () => {
     const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
     flipBit(disk, "group 2 command 1");
+    flipBit(disk, "2 command 1");
     const found = await find(await openWal(disk), 1);
     expect(found).toEqual({ isDamaged: true, hardState: undefined, last: 5, entries: commandsOf(1).toSpliced(1, 2) });
   });
