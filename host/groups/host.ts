@@ -73,6 +73,8 @@ export interface GroupHostHealth {
   readonly groupsWithLostEntries: readonly number[];
   /** The groups whose members' states differ. */
   readonly corruptGroups: readonly number[];
+  /** Whether damage may have taken whole groups without a trace. See {@link GroupHost.confirmGroups}. */
+  readonly mayLackGroups: boolean;
   /** How often damage was found. */
   readonly damageFound: number;
   /** How often it was repaired. */
@@ -206,14 +208,37 @@ export class GroupHost<Result> {
     expectObject("the options object of a recovery", options);
     const { id, wal } = this.#options;
     const log = wal.expectWritable();
-    if (!log.groups.includes(group) && !log.isDamaged(group))
-      throw new RangeError(`this host has no log of group ${group}`);
+    if (!log.has(group) && !log.isDamaged(group)) throw new RangeError(`this host has no log of group ${group}`);
     this.#recovering.add(group);
     try {
       return await recoverGroup(id, wal.storage(group).repair as LogRepair, options);
     } finally {
       this.#recovering.delete(group);
     }
+  }
+
+  /**
+   * Ends the state `health.mayLackGroups`, in which every group without records counts as damaged. Afterwards only the listed ones do, and
+   * any other is new. Does nothing outside that state.
+   * @param groups every group that has run on this host and was not removed. One that is left out may vote twice, or lose a committed entry
+   * @throws {RangeError} if a group without records has a node here, and is not listed
+   * @example
+   * await host.confirmGroups([1, 2, 3]);
+   */
+  async confirmGroups(groups: readonly number[]): Promise<void> {
+    if (this.#stage !== "running") throw new StoppedError("the host is not running");
+    if (!Array.isArray(groups)) throw new TypeError("groups is no array: list every group that has run on this host");
+    for (const group of groups) expectWhole("a group", group, 0, MAX_GROUP);
+    const { wal } = this.#options;
+    const log = wal.expectWritable();
+    if (log.lacksGroups) {
+      const listed = new Set(groups);
+      const unlisted = this.groups.find((group) => !listed.has(group) && !log.has(group));
+      if (unlisted !== undefined)
+        throw new RangeError(`group ${unlisted} has a node on this host: list it, or close it first if it is new`);
+      log.confirmGroups(groups);
+    }
+    await wal.flush();
   }
 
   /** Damage, repairs, and the results of comparing states. `node(group).health` has those of one group. */
@@ -229,6 +254,7 @@ export class GroupHost<Result> {
       damagedGroups,
       groupsWithLostEntries: groupsWith(({ hasLostEntries }) => hasLostEntries),
       corruptGroups: groupsWith(({ corruption }) => corruption !== undefined),
+      mayLackGroups: wal.log?.lacksGroups === true,
       damageFound: nodes.reduce((sum, { health }) => sum + health.damageFound, this.#damageFound),
       repairs: nodes.reduce((sum, { health }) => sum + health.repairs, this.#repairs),
     };
@@ -270,7 +296,7 @@ export class GroupHost<Result> {
 
   /** Like `close`, and also deletes what the group wrote: its log, and its snapshots if the group was added to this host
    * since it started. Only for a node that was removed from the group's members, or a group that is given up on all hosts:
-   * the node must not return under the same id. */
+   * the node must not return under the same id. Resolves when the removal is durable. */
   async remove(group: number): Promise<void> {
     if (this.#stage !== "running") throw new StoppedError("the host is not running");
     await this.#closeGroup(group);
@@ -280,6 +306,7 @@ export class GroupHost<Result> {
     await this.#options.wal.storage(group).repair?.setOutlier(false);
     this.#options.wal.remove(group);
     this.#snapshots.delete(group);
+    await this.#options.wal.flush();
   }
 
   /** Stops all nodes, then everything they share. */

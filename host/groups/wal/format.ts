@@ -63,6 +63,8 @@ export const RecordKind = {
 export const CARRIER_TERM = 1;
 /** The vote of the underlying log if damage may have taken whole groups without a trace. */
 export const LACKS_GROUPS = 1;
+/** Its vote after those groups were named. A survey would not let a vote of 0 replace an earlier one. */
+export const HAS_ALL_GROUPS = 2;
 const CARRIER_KIND = 255;
 const GROUP = EntryFrame.HEADER;
 const KIND = GROUP + 4;

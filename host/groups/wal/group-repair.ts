@@ -57,8 +57,11 @@ export class GroupRepair implements LogRepair {
   async salvage(): Promise<Salvage> {
     const { group, owner } = this;
     if (this.openLog() !== undefined) throw new Error(`the storage of group ${group} is open`);
+    const recovery = `close group ${group} on all hosts, and call GroupHost.recover on one`;
+    const ifNew = ". If the group is new, close it, and call GroupHost.confirmGroups on this host instead";
+    const opened = owner.expectWritable();
     return {
-      lossHint: `close group ${group} on all hosts, and call GroupHost.recover on one`,
+      lossHint: opened.lacksGroups && !opened.has(group) ? recovery + ifNew : recovery,
       survey: async () => {
         const log = owner.expectWritable();
         const survey = surveyImage(log.image(group));

@@ -10,7 +10,7 @@ import type { LogLayout } from "../../storage/wal/wal.js";
 import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } from "../../traits/storage.js";
 import { CarrierReader, ReadFailure } from "./carrier-reader.js";
 import { type Chunk, linkTo, splitEntries } from "./chunk.js";
-import { CARRIER_TERM, type GroupImage, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
+import { CARRIER_TERM, type GroupImage, HAS_ALL_GROUPS, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
 import type { Head } from "./head.js";
 import type { HeadChanges } from "./head-table.js";
@@ -38,6 +38,7 @@ export class SharedLog {
   readonly #groups: Map<number, GroupLog | Remains>;
   readonly #encoder = new RecordEncoder();
   readonly #reader: CarrierReader;
+  #lacksGroups: boolean;
   /** Index of the next carrier. */
   #next: number;
   /** Bytes of all records since the log was opened, including those that were cut off. */
@@ -59,6 +60,7 @@ export class SharedLog {
     this.directory = replay.directory;
     this.#storage = storage;
     this.#options = options;
+    this.#lacksGroups = options.lacksGroups === true;
     this.#groups = replay.groups;
     this.#reader = new CarrierReader(storage, options, recovered);
     this.#unread = new Set(replay.groups.keys());
@@ -83,6 +85,11 @@ export class SharedLog {
     return this.#liveBytes;
   }
 
+  /** See SharedLogOptions. */
+  get lacksGroups(): boolean {
+    return this.#lacksGroups;
+  }
+
   /** Whether {@link evacuate} has work left. */
   get isEvacuating(): boolean {
     return this.#floor > 0;
@@ -100,7 +107,12 @@ export class SharedLog {
 
   /** Whether the group is known to have lost entries, the end of its log, or its vote. */
   isDamaged(group: number): boolean {
-    return this.#groups.get(group)?.isDamaged ?? this.#options.lacksGroups === true;
+    return this.#groups.get(group)?.isDamaged ?? this.#lacksGroups;
+  }
+
+  /** Whether the log has records of the group. */
+  has(group: number): boolean {
+    return this.#groups.has(group);
   }
 
   /** The note on the owner of a group's log; empty if there is none. */
@@ -164,6 +176,13 @@ export class SharedLog {
     this.#liveBytes -= log.liveBytes;
   }
 
+  /** Only these groups may be missing. Those without records get empty remains first, so they stay damaged after any crash. */
+  confirmGroups(groups: readonly number[]): void {
+    for (const group of groups) if (!this.has(group)) this.rewrite(group);
+    this.#lacksGroups = false;
+    this.#storage.writeHardState({ term: CARRIER_TERM, vote: HAS_ALL_GROUPS });
+  }
+
   /** See Storage.read; `index` is in the log. */
   read(group: number, index: number, count: number, into: Uint8Array): number {
     try {
@@ -200,7 +219,7 @@ export class SharedLog {
 
   /** Everything that is left of a group. Each chunk is valid until the next read. */
   image(group: number): GroupImage {
-    const absent = this.#options.lacksGroups === true ? new Remains(group) : new GroupLog(group, 0, 0, NO_NOTE);
+    const absent = this.#lacksGroups ? new Remains(group) : new GroupLog(group, 0, 0, NO_NOTE);
     const log = this.#groups.get(group) ?? absent;
     const chunks = log.chunks((run) => this.#reader.chunks(run));
     return { head: log.head, note: this.note(group), isExact: log.isExact, chunks };
@@ -335,6 +354,6 @@ export class SharedLog {
   }
 
   #writeCarrierTerm(): void {
-    this.#storage.writeHardState({ term: CARRIER_TERM, vote: this.#options.lacksGroups === true ? LACKS_GROUPS : 0 });
+    this.#storage.writeHardState({ term: CARRIER_TERM, vote: this.#lacksGroups ? LACKS_GROUPS : 0 });
   }
 }

@@ -199,6 +199,7 @@ export class GroupWal implements GroupOwner {
     // A failure has been reported.
     await this.flush().catch(() => undefined);
     this.#parts = undefined;
+    this.#notifyWatchers();
     await parts.mirror.close();
     if (this.#failure === undefined && parts.mirror.mirrored === this.#wal.written) {
       await parts.table.finish().catch((error: unknown) => this.#failed(error));
@@ -357,7 +358,10 @@ export class GroupWal implements GroupOwner {
     const damaged = log.groups.filter((group) => log.isDamaged(group));
     const rest =
       damaged.length === 0 ? "No group needs its peers" : `Groups that need a repair: ${nameSome(damaged, ", ")}`;
-    onNotice({ kind: "repaired", message: `the damaged files in ${log.directory} were replaced. ${rest}` });
+    const doubt = log.lacksGroups
+      ? ". Whole groups may be missing, so each group without records counts as damaged until GroupHost.confirmGroups is called"
+      : "";
+    onNotice({ kind: "repaired", message: `the damaged files in ${log.directory} were replaced. ${rest}${doubt}` });
   }
 
   /** Resolves when the condition holds after a sync, or the log has failed. */

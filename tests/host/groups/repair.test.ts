@@ -1,7 +1,7 @@
 /** Hosts of groups with damaged disks heal from each other. */
 
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { CorruptError } from "../../../host/index.js";
+import { CorruptError, GroupWal } from "../../../host/index.js";
 import { text } from "../../support/memory-cluster.js";
 import { flipBit, GroupCluster, MEMBERS, snapshotsOf } from "./group-hosts.js";
 
@@ -156,6 +156,50 @@ test("a group without a copy stops and names its entry, and goes on without it a
   await cluster.until(() => cluster.applied(2).every(({ length }) => length === 3));
   expect(cluster.applied(2)).toEqual(HOSTS.map(() => commandsOf(2).toSpliced(1, 1)));
   expect(HOSTS.filter((id) => healthOf(id).isDamaged)).toEqual([]);
+});
+
+test("a group whose removal has resolved stays removed after a power failure", async () => {
+  await begin();
+  await cluster.member(1).host.remove(2);
+  await cluster.crash(1);
+  const wal = new GroupWal({ directory: "/groups", fileSystem: cluster.disk(1).mount() });
+  await wal.open();
+  expect(wal.groups.toSorted()).toEqual([1, 3]);
+  await wal.close();
+});
+
+test("hosts that may lack whole groups take a group for new only after their groups are confirmed", async () => {
+  await begin();
+  await cluster.stopAll();
+  for (const id of HOSTS) {
+    for (const name of ["heads", "heads.copy"]) cluster.disk(id).volume.changeName({ remove: `/groups/${name}` });
+    // The first record of any group.
+    const segment = cluster.disk(id).names.get("/groups/wal-0000000001.log");
+    segment?.scatter({ at: 112, before: Uint8Array.of(), bytes: new Uint8Array(40).fill(0xa5) });
+  }
+  await cluster.startAll();
+  await expectWhole();
+  expect(cluster.told("repaired")).toEqual(HOSTS.map(() => expect.stringContaining("GroupHost.confirmGroups")));
+  expect(HOSTS.map((id) => healthOf(id).mayLackGroups)).toEqual([true, true, true]);
+  await Promise.all(HOSTS.map((id) => cluster.add(cluster.member(id), 4)));
+  await cluster.until(() => /is new, .*confirmGroups/.test(cluster.told("entries-lost", 4).join()));
+
+  for (const id of HOSTS) {
+    const { host } = cluster.member(id);
+    await expect(host.confirmGroups(GROUPS)).rejects.toThrow("group 4 has a node on this host");
+    await expect(host.confirmGroups([-1])).rejects.toThrow(RangeError);
+    await host.close(4);
+    await host.confirmGroups([...GROUPS, 5]);
+    await cluster.crash(id);
+    // The next rebuild reads the earlier state of the log too.
+    flipBit(cluster.disk(id), commandsOf(1)[id] as string);
+  }
+  await cluster.startAll();
+  await expectWhole();
+  await Promise.all(HOSTS.map((id) => cluster.add(cluster.member(id), 4)));
+  await cluster.until(() => cluster.leader(4) !== undefined);
+  // A listed group without records has lost them.
+  expect(HOSTS.map(healthOf)).toMatchObject(HOSTS.map(() => ({ mayLackGroups: false, damagedGroups: [5] })));
 });
 
 test("a group's node whose state differs serves no reads, also after a restart, and comparisons wake no group", async () => {
