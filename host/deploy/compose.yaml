@@ -1,7 +1,7 @@
 # Three nodes on one machine: docker compose -f host/deploy/compose.yaml up
 # Then: curl -X PUT -d hello http://127.0.0.1:8101/v1/kv/greeting
+# The services name no image: parallel builds that export the same tag collide.
 x-node: &node
-  # No image name: parallel builds that export the same tag collide.
   build: { context: ../.., dockerfile: host/deploy/Dockerfile }
   # Without --allowed-hosts, a web page could reach the published ports under a name of its own.
   command: [pod, --cluster, demo, --data, /data, --host, "metalraft-{n}", --replicas, "3", --allowed-hosts, localhost]
