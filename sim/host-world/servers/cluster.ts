@@ -279,7 +279,9 @@ export abstract class SimCluster {
       ...some(plan.watchers, WatchClient),
       ...some(plan.lessees, LeaseClient),
       ...some(plan.lockers, LockClient),
-      ...(plan.clients > 0 ? [new Flooder(parts(plan.users ? APP : undefined), targets, plan.users)] : []),
+      ...(plan.clients > 0
+        ? [new Flooder(parts(plan.users ? APP : undefined), targets, plan.users ? applied : undefined)]
+        : []),
       ...(plan.users
         ? [new Intruder(parts(undefined), targets, applied), new PasswordGuesser(parts(undefined), targets)]
         : []),

@@ -15,11 +15,11 @@ const WATCH = JSON.stringify({ create_request: { key: base64("k0") } });
 const FLOODS_ONE_IN = 40;
 
 export class Flooder extends Workload {
-  /** @param hasUsers then it also opens calls without a login */
+  /** @param enabledAt the index of the log at which the cluster had users, if any; then it also opens calls without a login */
   constructor(
     parts: WorkloadParts,
     private readonly members: () => readonly Addressee[],
-    private readonly hasUsers: boolean,
+    private readonly enabledAt: number | undefined,
   ) {
     super(parts);
   }
@@ -29,7 +29,9 @@ export class Flooder extends Workload {
     const host = members[this.random.below(Math.max(1, members.length))];
     const endpoint = host?.endpoint;
     if (host === undefined || endpoint === undefined || !this.random.oneIn(FLOODS_ONE_IN)) return;
-    if (this.hasUsers && this.random.oneIn(3)) await this.#openCalls(host);
+    // A member that was cut off while users were turned on is open until it hears of them.
+    const knowsUsers = this.enabledAt !== undefined && endpoint.server.status.applied >= this.enabledAt;
+    if (knowsUsers && this.random.oneIn(3)) await this.#openCalls(host);
     else await this.#sendLargeReads(host, endpoint);
   }
 
