@@ -155,6 +155,7 @@ export class BoardMember {
       cluster,
       members: Object.entries(members).map(([member, address]) => ({ id: Number(member), address })),
       joins: options.members === undefined,
+      strictMembers: true,
       machine: this.#machine,
       comparedState: () => [this.#machine.snapshot()],
       transport,

@@ -42,7 +42,7 @@ import {
   type NodeNotice,
   type RaftNodeOptions,
 } from "./options.js";
-import { expectFirst, isFromAnotherCluster, settleOwner } from "./owner.js";
+import { expectFirst, isFromAnotherCluster, isOutnumbered, settleOwner } from "./owner.js";
 import { PendingProposals } from "./proposals/pending.js";
 import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
@@ -563,7 +563,9 @@ export class Engine<Result> implements NodeContext {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;
       throw isRefused ? errorOf(error.status, this.core, members) : error;
     });
-    expectFirst(this.core, first, this.#initialMembers);
+    const given = this.#initialMembers;
+    const isSplit = this.#options.strictMembers === true && isOutnumbered(this.core, first, given);
+    if (this.core.configurationIndex === 0 || isSplit) expectFirst(first, given);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
     const [latest = 0] = stored;

@@ -27,6 +27,9 @@ export interface RaftNodeOptions<Result> {
   /** The node will be added to a running cluster. It starts without a configuration, and `members` only gives the
    * addresses of members that it must answer. */
   readonly joins?: boolean;
+  /** Refuses to start, as a board does, if the cluster has just its initial members and `members` names a majority of others: those
+   * would bootstrap a second cluster. Without this, `members` is checked only until the log or a snapshot has a configuration. */
+  readonly strictMembers?: boolean;
   readonly transport: Transport;
   readonly storage: Storage;
   readonly timers: Timers;

@@ -37,11 +37,10 @@ export async function settleOwner(note: OwnerNote, given: Owner, isNew: boolean)
 }
 
 /**
- * Checks the given members against a restored core. Once the log or a snapshot has a configuration, the list may differ from the first one.
- * @throws {RangeError} if the members are not those that the cluster began with, and that could split the cluster
+ * Checks the given members against the initial ones.
+ * @throws {RangeError} if they differ
  */
-export function expectFirst(core: CoreNode, first: readonly NodeId[], given: readonly NodeId[]): void {
-  if (core.configurationIndex !== 0 && !isOutnumbered(core, first, given)) return;
+export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]): void {
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;
   throw new RangeError(
@@ -60,7 +59,7 @@ export function isFromAnotherCluster(core: CoreNode, message: Uint8Array): boole
 }
 
 /** Whether the cluster has just its initial members, and the list names a majority of others: those would bootstrap a second cluster. */
-function isOutnumbered(core: CoreNode, first: readonly NodeId[], given: readonly NodeId[]): boolean {
+export function isOutnumbered(core: CoreNode, first: readonly NodeId[], given: readonly NodeId[]): boolean {
   const hasInitialMembers = core.members === first.length && first.every((id) => core.rolesOf(id) !== 0);
   return hasInitialMembers && 2 * given.filter((id) => !first.includes(id)).length > given.length;
 }

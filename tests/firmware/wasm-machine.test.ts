@@ -164,6 +164,16 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
     await agree(async () => [two.digest, await digestOf(one), await digestOf(three)]);
   });
 
+  it("refuse the list of three on a Node member that was tried alone", async () => {
+    const { address, member } = await layout();
+    const alone = await member(1, PROBE, { members: { 1: address(1) } });
+    await alone.propose("");
+    await alone.node.snapshot();
+    await alone.stop();
+    const members = { 1: address(1), 2: address(2), 3: address(3) };
+    await expect(member(1, PROBE, { members })).rejects.toThrow("first started with member 1 alone");
+  });
+
   it("refuse a board of an earlier bootstrap, also if the Node member led first both times", async () => {
     const { address, board, directory, member } = await layout();
     const members = { 1: address(1), 2: address(2), 3: address(3) };
