@@ -56,13 +56,14 @@ export class PodCluster extends SimCluster {
   protected async change(): Promise<void> {
     const { random } = this.root;
     // A lost volume is survived only by a majority that does not need it.
-    const choice = random.below(this.#replicas >= 3 ? 6 : 2);
+    const choice = random.below(this.#replicas >= 3 ? 8 : 2);
     if (choice === 0) await this.#rescale(1 + random.below(MAX_REPLICAS));
     else if (choice === 1) await (this.#replicas >= 3 ? this.#rollingRestart() : this.#rescale(3));
     else if (choice === 2) await this.#rescaleAndReturn();
     else if (choice === 3) await this.#loseVolume(random.oneIn(2) ? 0 : random.below(this.#replicas));
-    else if (choice === 4) await this.#scaleDownWithoutFirstPod();
-    else await this.#foundByMistake();
+    else if (choice === 4) await this.#foundByMistake();
+    // The rest, because this change has several outcomes.
+    else await this.#scaleDownWithoutFirstPod();
   }
 
   protected override targets(): ServerHost[] {
@@ -102,10 +103,12 @@ export class PodCluster extends SimCluster {
   async #scaleDownWithoutFirstPod(): Promise<void> {
     const { random } = this.root;
     const before = this.#replicas;
-    const replicas = 1 + random.below(2);
+    const outlastsGrace = random.oneIn(2);
+    // Two remaining pods can pass for a majority during the grace. One is left without a leader when the surplus pods are killed.
+    const harder = outlastsGrace ? 2 : 1;
+    const replicas = random.oneIn(3) ? 1 + random.below(2) : harder;
     const surplus = this.hosts.slice(replicas, before).filter(({ up }) => up !== undefined);
     const crashes = surplus.map((host) => host.crashes);
-    const outlastsGrace = random.oneIn(2);
     this.#isFirstPodDown = true;
     this.hosts[0]?.end("kill");
     this.#scale(replicas);

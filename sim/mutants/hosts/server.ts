@@ -41,8 +41,8 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     name: "server-witness-is-open",
     rule: "A witness, which has no users of its own, lets the other members decide.",
     file: "host/server/auth/remote-authorizer.ts",
-    text: "!this.#isCaughtUp || isWitness(this.options.node);",
-    instead: "(!this.#isCaughtUp && !isWitness(this.options.node));",
+    text: "mayMissUsers || !this.#isCaughtUp || isWitness(this.options.node);",
+    instead: "(mayMissUsers || !this.#isCaughtUp) && !isWitness(this.options.node);",
     ...FOUND_BY_SERVERS,
   },
   {
