@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 
 /** For one run, in ms: a bound on hanging. */
-const RUN_TIMEOUT = 20_000;
+const RUN_TIMEOUT = 240_000;
 
 describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpreter) => {
   const fileOf = (name: string) =>

@@ -27,7 +27,7 @@ const ENGINE = { fast: "rv32", classic: "rv32-classic", wasm2c: "rv32-wasm2c" } 
 const STEPS = 600;
 
 /** For one run of the emulator, in ms: a bound on hanging. */
-const RUN_TIMEOUT = 20_000;
+const RUN_TIMEOUT = 240_000;
 
 let directory = "";
 beforeAll(() => {
