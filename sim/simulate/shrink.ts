@@ -16,6 +16,8 @@ const STORE_CALL_COST = 10;
 const MAX_PAIRED = 8;
 /** Time between two steps in which a healthy cluster completes the first, in ms. */
 const SPACING = 10;
+/** Commands in a batch. A shared variable shows only if a batch reads it before it sets it, so several borders are tried. */
+const SMALL_BATCHES = [2, 3, 4, 5];
 
 interface Candidate {
   readonly plan: Required<Plan>;
@@ -98,8 +100,11 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
     if (plan.injections.length === 0) return;
     if (yield* this.accepts(this.withParts(plan.steps))) return;
     if (yield* this.accepts(this.withParts(timed), timed.length)) return;
-    // In one batch, the leader is ahead of the others, which shows a variable that they share.
-    yield* this.accepts(this.withParts(spaced.map((step) => ({ ...step, at: FIRST_CALL }))));
+    // In a batch, the leader is ahead of the others, which shows a variable that they share.
+    for (const size of [spaced.length, ...SMALL_BATCHES]) {
+      const batched = spaced.map((step, at) => ({ ...step, at: FIRST_CALL + Math.floor(at / size) * SPACING }));
+      if (yield* this.accepts(this.withParts(batched))) return;
+    }
   }
 
   *#withSnapshots(snapshotEntries: number): Search<Candidate, boolean> {
