@@ -151,6 +151,8 @@ test("a member that was down for the users learns of them from any other, also w
   await eventually("the version", () => nodes.running.get(5)?.identity || undefined);
   await nodes.stop(5);
   await addUsers(nodes, await nodes.leader());
+  // Only a majority is sure to know of the users at this point.
+  await eventually("node 1's record", () => existsSync(`${nodes.directory}/1/users`) || undefined);
   await nodes.stopAll();
   for (const id of [1, 5]) await nodes.start(id);
   await eventually("its record", () => existsSync(`${nodes.directory}/5/users`) || undefined);
