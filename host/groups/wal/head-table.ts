@@ -7,10 +7,10 @@
  * durable log, so a log that ends before its carrier is damaged, not torn.
  */
 
-import { openStored, readSectors } from "../../storage/fs/bad-sectors.js";
-import type { DirectoryLock, FileSystem, WalFile } from "../../storage/fs/file-system.js";
+import { readStored } from "../../storage/fs/bad-sectors.js";
+import type { DirectoryLock, FileSystem } from "../../storage/fs/file-system.js";
 import { describeDamage } from "../../storage/wal/errors.js";
-import { DamageError, StorageError } from "../../traits/storage.js";
+import { StorageError } from "../../traits/storage.js";
 import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, type Row, RowKind } from "./head.js";
 
 const NAMES = ["heads", "heads.copy"] as const;
@@ -32,7 +32,7 @@ export interface StoredHeads {
 
 /** Changes nothing. `damage` has one sentence for each damaged file. */
 export function readHeads(fs: FileSystem, directory: string): StoredHeads & { readonly damage: string[] } {
-  const files = NAMES.map((name) => readFile(fs, directory, name));
+  const files = NAMES.map((name) => readStored(fs, `${directory}/${name}`));
   const [one = new Uint8Array(0), other = new Uint8Array(0)] = files;
   const [first, second] = [parseHeads(one, other), parseHeads(other, one)];
   const { carrier, heads, isFinal } = first.carrier >= second.carrier ? first : second;
@@ -126,7 +126,7 @@ export class HeadTable {
       for (const name of NAMES) {
         const file = `${this.directory}/${name}`;
         await this.fs.prefetch?.(file, 0, this.#bytes);
-        const bad = findBadRow(readFile(this.fs, this.directory, name) ?? new Uint8Array(0), this.#bytes, () => true);
+        const bad = findBadRow(readStored(this.fs, file) ?? new Uint8Array(0), this.#bytes, () => true);
         if (bad === undefined) continue;
         this.#bytes = 0;
         return describeDamage(file, bad, "a row is bad or missing");
@@ -205,20 +205,6 @@ export class HeadTable {
 async function forBoth(operation: (name: string) => Promise<void>): Promise<void> {
   for (const result of await Promise.allSettled(NAMES.map(operation))) {
     if (result.status === "rejected") throw result.reason;
-  }
-}
-
-function readFile(fs: FileSystem, directory: string, name: string): Uint8Array | undefined {
-  let file: WalFile | undefined;
-  try {
-    file = openStored(fs, `${directory}/${name}`);
-    const bytes = new Uint8Array(file.size());
-    return bytes.subarray(0, readSectors(file, bytes, 0, fs.sectorBytes).length);
-  } catch (error) {
-    if (error instanceof DamageError) return undefined;
-    throw error;
-  } finally {
-    file?.close();
   }
 }
 

@@ -71,3 +71,18 @@ function tryRead(file: WalFile, into: Uint8Array, at: number): number | undefine
     throw error;
   }
 }
+
+/** A whole file, read by {@link readSectors}; undefined if damage keeps it from being opened. */
+export function readStored(fs: FileSystem, name: string): Uint8Array | undefined {
+  let file: WalFile | undefined;
+  try {
+    file = openStored(fs, name);
+    const bytes = new Uint8Array(file.size());
+    return bytes.subarray(0, readSectors(file, bytes, 0, fs.sectorBytes).length);
+  } catch (error) {
+    if (error instanceof DamageError) return undefined;
+    throw error;
+  } finally {
+    file?.close();
+  }
+}

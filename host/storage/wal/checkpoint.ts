@@ -20,9 +20,8 @@
 
 import { crc32c } from "../../base/crc32c.js";
 import type { TermStart } from "../../traits/repair.js";
-import { DamageError } from "../../traits/storage.js";
-import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
-import type { FileSystem, WalFile } from "../fs/file-system.js";
+import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
+import type { FileSystem } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";
@@ -98,7 +97,8 @@ export async function writeCheckpoint(fs: FileSystem, directory: string, bytes: 
 
 export function readCheckpoint(fs: FileSystem, directory: string): StoredCheckpoint {
   const name = `${directory}/${CHECKPOINT_NAME}`;
-  const bytes = fs.list(directory).includes(CHECKPOINT_NAME) ? readFile(fs, name) : new Uint8Array(0);
+  const stored = fs.list(directory).includes(CHECKPOINT_NAME) ? readStored(fs, name) : undefined;
+  const bytes = stored ?? new Uint8Array(0);
   const view = new DataView(bytes.buffer);
   const isSound = (at: number, crc: number) =>
     at + crc + 4 <= bytes.length && view.getUint32(at + crc, true) === crc32c(bytes.subarray(at, at + crc));
@@ -124,19 +124,4 @@ function decodeRow(view: DataView, at: number): TermStart {
   const term = getInteger(view, at + 8);
   const parent = getInteger(view, at + 16);
   return parent > 0 || first === 1 ? { first, term, parent } : { first, term, followsSnapshot: true };
-}
-
-/** Empty if the file cannot be opened. */
-function readFile(fs: FileSystem, name: string): Uint8Array {
-  let file: WalFile | undefined;
-  try {
-    file = openStored(fs, name);
-    const bytes = new Uint8Array(file.size());
-    return bytes.subarray(0, readSectors(file, bytes, 0, fs.sectorBytes).length);
-  } catch (error) {
-    if (error instanceof DamageError) return new Uint8Array(0);
-    throw error;
-  } finally {
-    file?.close();
-  }
 }
