@@ -1,125 +1,46 @@
 /** The component and its example, built by their own CMakeLists.txt, on fakes of ESP-IDF: firmware/ports/esp-idf/test/. */
 
-import { execFileSync, spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { symbolsTaken } from "./compile.js";
-import { BUILT, PROJECT, partition, rootOf, writeSdkconfig } from "./project.js";
+import { buildOnFakes, FakeBoard, type Hardware, RESTARTED, STORED } from "./fake-board.js";
+import { BUILT, PROJECT, partition, rootOf } from "./project.js";
 
 const WAMR = rootOf("WAMR");
-/** The presets. Sizes are those for a PC's pointers. */
+/** The presets. */
 const CHOSEN = {
   METALRAFT_WIFI_SSID: '"a network"',
   METALRAFT_ELECTION_TIMEOUT: "200",
   METALRAFT_LED_PIN: "5",
   METALRAFT_DATAGRAM_KEY: `"${"5e".repeat(32)}"`,
-  METALRAFT_POOL_KIB: "2048",
-  METALRAFT_THREAD_STACK: "262144",
-  ESP_CONSOLE_UART_DEFAULT: "y",
-  ESP_CONSOLE_UART_NUM: "0",
 };
-/** The exit status of the fakes when the board restarts. */
-const RESTARTED = 3;
-const STORED = "ok: it counts from the next restart on";
 
 let dir = "";
 let boards = 0;
-
-/** The environment of fakes.c. */
-type Hardware = Readonly<Record<string, string>> & { readonly FAKE_FLASH: string };
 
 function newHardware(kind: Readonly<Record<string, string>> = {}): Hardware {
   return { ...kind, FAKE_FLASH: join(dir, `${++boards}.flash`) };
 }
 
-class FakeBoard {
-  log = "";
-  readonly ended: Promise<number | null>;
-  readonly #input: NodeJS.WritableStream;
-  readonly #responses: AsyncIterator<string>;
-
-  constructor(
-    readonly hardware: Hardware,
-    program = "example",
-  ) {
-    const child = spawn(join(dir, "build", program), [], { env: hardware });
-    onTestFinished(() => void child.kill("SIGKILL"));
-    this.#input = child.stdin;
-    // A line may be typed after the board has ended.
-    this.#input.on("error", () => undefined);
-    this.#responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-    child.stderr.on("data", (text: Buffer) => {
-      this.log += text.toString();
-    });
-    this.ended = new Promise((resolve) => child.once("close", resolve));
-  }
-
-  /** Types a line; resolves with its response, or "gone". */
-  async type(line: string): Promise<string> {
-    this.#input.write(`${line}\r\n`);
-    const { done, value } = await this.#responses.next();
-    return done === true ? "gone" : value;
-  }
-
-  /** Types a line until its response matches. */
-  async until(line: string, wanted: RegExp): Promise<string> {
-    for (; ; await sleep(10)) {
-      const response = await this.type(line);
-      if (wanted.test(response) || response === "gone") return response;
-    }
-  }
-
-  /** Stores settings, and restarts. */
-  async setUp(settings: Readonly<Record<string, string | number>>, program?: string): Promise<FakeBoard> {
-    for (const [name, value] of Object.entries(settings))
-      expect(await this.type(`setup ${name} ${value}`)).toBe(STORED);
-    expect(await this.type("restart")).toBe("ok");
-    expect(await this.ended).toBe(RESTARTED);
-    return new FakeBoard(this.hardware, program);
-  }
-
-  /** Cuts the power, and gives it back. */
-  async powerCycle(): Promise<FakeBoard> {
-    this.#input.end();
-    await this.ended;
-    return new FakeBoard(this.hardware);
-  }
+function powerOn(hardware: Hardware, program = "example"): FakeBoard {
+  return new FakeBoard(hardware, join(dir, "build", program));
 }
 
 /** A board that is set up as a cluster of one. */
-async function loneBoard(hardware = newHardware(), program?: string): Promise<{ board: FakeBoard; port: number }> {
+async function loneBoard(hardware = newHardware(), program = "example"): Promise<{ board: FakeBoard; port: number }> {
   const [port = 0] = await freePorts(1);
-  return { board: await new FakeBoard(hardware).setUp({ id: 1, port, members: `1=127.0.0.1:${port}` }, program), port };
-}
-
-/** Builds the project with these settings in a directory of the directory. */
-function build(name: string, chosen: Readonly<Record<string, string>>, target = "all"): void {
-  const directory = join(dir, name);
-  mkdirSync(directory);
-  writeSdkconfig(directory, "esp32c3", chosen);
-  const settings = {
-    WAMR_INCLUDE: join(WAMR ?? "", "core/iwasm/include"),
-    WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
-    MBEDTLS_ROOT: rootOf("MBEDTLS"),
-    MBEDTLS_LIBRARY: join(BUILT, "parts/aead/libmr_mbedtls.a"),
-    SDKCONFIG: directory,
-    PARTITION: partition("raftlog").size,
-  };
-  const given = Object.entries(settings).map(([setting, value]) => `-D${setting}=${value}`);
-  execFileSync("cmake", ["-S", join(PROJECT, "test"), "-B", directory, ...given], { stdio: "pipe" });
-  execFileSync("cmake", ["--build", directory, "--parallel", "2", "--target", target], { stdio: "pipe" });
+  const settings = { id: 1, port, members: `1=127.0.0.1:${port}` };
+  return { board: await powerOn(hardware).setUp(settings, join(dir, "build", program)), port };
 }
 
 describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   beforeAll(() => {
     dir = mkdtempSync(join(tmpdir(), "metalraft-esp-idf-"));
-    build("build", CHOSEN);
+    buildOnFakes(join(dir, "build"), CHOSEN);
   }, 300_000);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -131,11 +52,11 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   });
 
   it("another project uses the component from several tasks, with its own app_main and machine", async () => {
-    expect(await new FakeBoard(newHardware(), "own_project").type("")).toBe("passed");
+    expect(await powerOn(newHardware(), "own_project").type("")).toBe("passed");
   });
 
   it("a board with the defaults bootstraps no cluster", async () => {
-    const board = new FakeBoard(newHardware());
+    const board = powerOn(newHardware());
     expect(await board.type("put a b")).toBe("refused: the member is not started");
     await expect
       .poll(() => board.log, { timeout: 20_000 })
@@ -146,7 +67,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   });
 
   it("setup refuses what cannot work, and stores a value as it was typed", async () => {
-    const board = new FakeBoard(newHardware());
+    const board = powerOn(newHardware());
     for (const line of [
       "id x",
       "id -1",
@@ -204,7 +125,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       [second, port],
       [third, second],
     ] as const) {
-      const board = await new FakeBoard(newHardware()).setUp({ port: own });
+      const board = await powerOn(newHardware()).setUp({ port: own });
       expect(await board.type(`join 127.0.0.1:${member}`)).toMatch(/^ok: this is node \d{9}$/);
       await board.until("members", new RegExp(`voter 127.0.0.1:${own}`));
       await board.until(`put by ${own}`, /^ok/);
@@ -214,9 +135,9 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   });
 
   it("the thermostat runs compiled, in the default pool", async () => {
-    const { METALRAFT_POOL_KIB: _, ...chosen } = CHOSEN;
     const machine = `"${join(BUILT, "../machines/thermostat.wasm")}"`;
-    build("compiled", { ...chosen, METALRAFT_ENGINE_WASM2C: "y", METALRAFT_MACHINE_FILE: machine }, "example");
+    const compiled = { METALRAFT_ENGINE_WASM2C: "y", METALRAFT_MACHINE_FILE: machine, METALRAFT_POOL_KIB: "0" };
+    buildOnFakes(join(dir, "compiled"), { ...CHOSEN, ...compiled }, "example");
     const { board } = await loneBoard(newHardware(), "../compiled/example");
     expect(await board.type("propose set 21.5")).toMatch(/^ok \d+ set 21.5, measured 20.0, heating$/);
     await expect.poll(() => board.log, { timeout: 20_000 }).toContain("wasm2c engine");
@@ -246,7 +167,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   it("a name that is not found holds nothing up, and is tried again", async () => {
     const { board: leader } = await loneBoard();
     const [port = 0] = await freePorts(1);
-    const learner = await new FakeBoard(newHardware()).setUp({ id: 2, port });
+    const learner = await powerOn(newHardware()).setUp({ id: 2, port });
     await leader.until(`learner 2 late:${port}`, /^ok/);
     expect(await leader.type("put a 1")).toMatch(/^ok/);
     await learner.until("local a", /^value/);
