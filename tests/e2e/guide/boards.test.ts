@@ -1,14 +1,18 @@
 /** The guide's commands and programs for boards. The boards are the firmware as processes. */
 
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { buildOnFakes, FakeBoard, STORED } from "../../firmware/esp-idf/fake-board.js";
+import { BUILT } from "../../firmware/esp-idf/project.js";
 import { Board, type BoardOptions } from "../../support/processes/board.js";
 import { ROOT } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
 import { Reader } from "./reader.js";
-import { commands, snippet } from "./snippets.js";
+import { commands, shapeOf, snippet } from "./snippets.js";
 
 const THREE_BOARDS = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
+const THERMOSTAT = join(BUILT, "../machines/thermostat.wasm");
 
 /** Starts the board at 192.168.1.2N. Without members, it waits to be added. */
 async function startBoard(reader: Reader, id: number, options: Partial<BoardOptions> = {}): Promise<Board> {
@@ -51,6 +55,89 @@ async function ready(reader: Reader, address: string): Promise<void> {
   const url = await reader.localized(`http://${address}/readyz`);
   await eventually(url, async () => (await fetch(url)).ok || undefined);
 }
+
+/** A board on the fakes of ESP-IDF, which runs a program of the reader's directory `build`. */
+function powerOn(reader: Reader, id: number, program: string): FakeBoard {
+  const hardware = { FAKE_FLASH: join(reader.directory, `${id}.flash`) };
+  return new FakeBoard(hardware, join(reader.directory, "build", program));
+}
+
+test("three ESP32s are set up on their consoles, and survive the leader", async () => {
+  const reader = new Reader();
+  buildOnFakes(join(reader.directory, "build"), { METALRAFT_MACHINE_FILE: `"${THERMOSTAT}"` }, "example");
+  const boards: FakeBoard[] = [];
+  for (const id of [1, 2, 3]) {
+    const block = snippet("firmware", id === 1 ? "setup id 1" : "ok: this is node");
+    const text = await reader.localized(block.replace("9f2c...e1", "9f".repeat(32)));
+    const [settings = "", afterRestart = ""] = text.split("restart\n");
+    const fresh = powerOn(reader, id, "example");
+    for (const line of settings.trim().split("\n")) expect(await fresh.type(line), line).toBe(STORED);
+    const board = await fresh.setUp({ port: await reader.port(`192.168.1.2${id}:7400`) });
+    const [command, shown = ""] = afterRestart.split("\n");
+    if (command) expect(shapeOf(await board.type(command))).toBe(shapeOf(shown));
+    await board.until("members", new RegExp(`^(\\d+ voter \\S+ ?){${id}}$`));
+    boards.push(board);
+  }
+  const [first, second, third] = boards;
+  await second?.until("propose set 21.5", /^ok/);
+  await third?.until("propose measured 19.8", /^ok/);
+  await first?.powerOff();
+  expect(await second?.until("query", /^value/)).toBe("value set 21.5, measured 19.8, heating");
+});
+
+test("your own ESP-IDF project switches its relay with the cluster's state", async () => {
+  const reader = new Reader();
+  const port = await reader.port("192.168.1.21:7400");
+  const program = await reader.localized(snippet("firmware", "start_thermostat"));
+  reader.write("snippet.c", program.replace("port = 7400", `port = ${port}`));
+  buildOnFakes(join(reader.directory, "build"), { METALRAFT_MACHINE_FILE: `"${THERMOSTAT}"` }, "guide_project");
+  const board = powerOn(reader, 1, "guide_project");
+  const others = await startBoards(reader, [2, 3], THREE_BOARDS, "--machine", THERMOSTAT);
+  await onLeader(reader, others, "propose set 20.0");
+  expect(await board.type("!led")).toBe("0 after 0");
+
+  expect(await board.type("press")).toBe("pressed");
+  await board.until("!led", /^1 /);
+  expect(await others[0]?.ask("query")).toBe("value set 20.5, measured 20.0, heating");
+  const restarted = await board.powerCycle();
+  await restarted.until("!led", /^1 /);
+  await onLeader(reader, others, "propose measured 25.0");
+  await restarted.until("!led", /^0 /);
+
+  for (const other of others) await other.kill();
+  await restarted.type("press");
+  await expect.poll(() => restarted.log, { timeout: 20_000 }).toMatch(/^W thermostat: \w/m);
+});
+
+test("the loop of a new port makes a majority with one other board", async () => {
+  const reader = new Reader();
+  const members = "1=10.0.0.1:7400,2=10.0.0.2:7400,3=10.0.0.3:7400";
+  const loop = snippet("porting", "mr_node_tick").replace(/\/\* Sleep .*/, "wait_for_datagram(wait);");
+  reader.write("snippet.c", await reader.localized(loop));
+  const firmware = join(ROOT, "firmware");
+  const includes = ["include", "base", "flash", "frame", "aead", "net", "node", "settings", "ports/posix"];
+  const parts = ["node", "flash", "frame", "kv", "aead"].map((part) => `parts/${part}/libmr_${part}.a`);
+  const libraries = ["libposix_node.a", ...parts, "parts/aead/libmr_mbedtls.a", "libmetalraft.a", "base/libmr_base.a"];
+  const program = join(reader.directory, "port");
+  const sources = [join(ROOT, "tests/e2e/guide/port.c"), ...libraries, "libvmlib.a", "-lm", "-lpthread"];
+  const flags = [reader.directory, ...includes.map((name) => join(firmware, name))].map((path) => `-I${path}`);
+  execFileSync("cc", ["-Wall", "-Wextra", "-Werror", ...flags, ...sources, "-o", program], { cwd: BUILT });
+
+  const boardAt = async (id: number, options: Partial<BoardOptions>) => {
+    const [port, flash] = [await reader.port(`10.0.0.${id}:7400`), join(reader.directory, `${id}.flash`)];
+    const board = new Board({ id, cluster: 1n, port, flash, members: await reader.localized(members), ...options });
+    await board.start();
+    return board;
+  };
+  const [own, second] = [await boardAt(1, { program }), await boardAt(2, {})];
+  await onLeader(reader, [second], "put greeting hello");
+  await Promise.all([own.kill(), second.kill()]);
+  // Now only the port's flash has the value.
+  await own.start();
+  const third = await boardAt(3, {});
+  const value = await eventually("a read", async () => /^value \d+ (.*)/.exec(await third.ask("get greeting"))?.[1]);
+  expect(value).toBe("hello");
+});
 
 test("a window into a cluster of boards, and its administration", async () => {
   const reader = new Reader();

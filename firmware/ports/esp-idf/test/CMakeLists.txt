@@ -54,3 +54,9 @@ target_link_libraries(example_trap PRIVATE main)
 # Another project, with an app_main and a machine of its own.
 add_executable(own_project fakes.c own_project.c ../../../examples/counter.c)
 target_link_libraries(own_project PRIVATE metalraft)
+
+# The program of the guide, which tests/e2e/guide/boards.test.ts writes beside the build's directory. ESP-IDF allows unused parameters.
+add_executable(guide_project EXCLUDE_FROM_ALL fakes.c guide_project.c)
+target_include_directories(guide_project PRIVATE ${CMAKE_BINARY_DIR}/..)
+target_compile_options(guide_project PRIVATE -Wno-unused-parameter)
+target_link_libraries(guide_project PRIVATE metalraft)
