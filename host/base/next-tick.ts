@@ -1,4 +1,4 @@
-/** Runs tasks in a later tick of the event loop, in order, in any JavaScript runtime. */
+/** Runs tasks in a later tick of the event loop, in any JavaScript runtime. */
 
 /** Browsers delay nested timeouts by 4 ms, and messages not at all. */
 function inBrowser(): (task: () => void) => void {
@@ -17,4 +17,14 @@ function choose(): (task: () => void) => void {
   return "document" in globalThis || "importScripts" in globalThis ? inBrowser() : (task) => void setTimeout(task, 0);
 }
 
+/** Tasks run in the order in which they were given. */
 export const runInNextTick = choose();
+
+/**
+ * Runs a task once, after `ms` ms.
+ * @returns a function that cancels it
+ */
+export function runAfter(ms: number, task: () => void): () => void {
+  const timer = setTimeout(task, ms);
+  return () => clearTimeout(timer);
+}

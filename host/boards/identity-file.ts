@@ -1,8 +1,7 @@
 /** The file in which a Node member among boards keeps its cluster's identity. Servers keep theirs in node.json. */
 
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { codeOf } from "../base/fs-errors.js";
+import { readIfThere } from "../base/text-file.js";
 import { readMirrored, writeMirrored } from "../storage/fs/mirrored-file.js";
 import { type BoardIdentityStore, MAX_BOARD_IDENTITY } from "../transport/udp/identity.js";
 
@@ -20,7 +19,10 @@ export class BoardIdentityFile implements BoardIdentityStore {
    */
   constructor(directory: string) {
     this.#file = join(directory, "identity.json");
-    const { text } = readMirrored(this.#file, readIfThere);
+    const { text } = readMirrored(this.#file, (file) => {
+      const bytes = readIfThere(file);
+      return bytes && new TextDecoder().decode(bytes);
+    });
     this.#identity = text === undefined ? 0 : Number(/"identity":\s*(\d+)\s*[,}]/.exec(text)?.[1]);
     if (this.#identity <= MAX_BOARD_IDENTITY) return;
     throw new Error(`${this.#file} is damaged: delete it, and the member takes its cluster's identity from the leader`);
@@ -34,14 +36,5 @@ export class BoardIdentityFile implements BoardIdentityStore {
   async keepBoardIdentity(identity: number): Promise<void> {
     await writeMirrored(this.#file, `${JSON.stringify({ identity })}\n`);
     this.#identity = identity;
-  }
-}
-
-function readIfThere(file: string): string | undefined {
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    if (["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "")) return undefined;
-    throw error;
   }
 }

@@ -3,7 +3,7 @@
  * provides its own, and then nothing that a node does depends on the machine.
  */
 
-import { runInNextTick } from "../base/next-tick.js";
+import { runAfter, runInNextTick } from "../base/next-tick.js";
 import { TIME_SLICER, type TimeSlicer } from "../base/time-slicer.js";
 
 export interface Runtime {
@@ -23,10 +23,7 @@ export interface Runtime {
 /** The event loop of this process. */
 export const EVENT_LOOP: Runtime = {
   nextTurn: runInNextTick,
-  after: (ms, task) => {
-    const timer = setTimeout(task, ms);
-    return () => clearTimeout(timer);
-  },
+  after: runAfter,
   random: Math.random,
   turns: TIME_SLICER,
 };

@@ -4,6 +4,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { runAfter } from "../../base/next-tick.js";
 import { Append, Header, MessageFormat, MessageKind } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 
@@ -61,13 +62,7 @@ interface Peers {
   onError(message: string): void;
 }
 
-const SYSTEM = {
-  after: (ms: number, task: () => void) => {
-    const timer = setTimeout(task, ms);
-    return () => clearTimeout(timer);
-  },
-  random: Math.random,
-};
+const SYSTEM = { after: runAfter, random: Math.random };
 
 export function isFinal(identity: number): boolean {
   return (identity & IS_FINAL) !== 0;
