@@ -221,6 +221,14 @@ export class RaftNode<Result> {
   }
 
   /**
+   * While the node waits for a repair, and so has no configuration: the latest members in its intact data. Otherwise none.
+   * @example const members = node.status.running ? node.members() : node.salvagedMembers();
+   */
+  salvagedMembers(): readonly MemberInfo[] {
+    return this.#engine.healer.salvagedMembers;
+  }
+
+  /**
    * Counts damage in {@link health} that the program has found and repaired in a file of its own.
    * @example node.countRepair();
    */

@@ -6,11 +6,13 @@ import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
+import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import { storeRoutes } from "./api/peer/store-routes.js";
 import { AuthActivation, type AuthActivationOptions, type UsersMemory } from "./auth/auth-activation.js";
 import type { Passwords } from "./auth/passwords.js";
 import { RemoteAuthorizer } from "./auth/remote-authorizer.js";
+import { UsersPoll } from "./auth/users-poll.js";
 import { Administration, type AdministrationOptions } from "./cluster/administration.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
 import type { ClusterRecord } from "./cluster/cluster-record.js";
@@ -27,7 +29,9 @@ import { StoreService, type StoreServiceOptions } from "./service/store-service.
 import { VersionMonitor } from "./service/version-monitor.js";
 
 export interface ClusterServicesOptions {
-  readonly node: BackendNode & AdministeredNode & Pick<RaftNode<KvResult>, "maxCommandBytes" | "requests">;
+  readonly node: BackendNode &
+    AdministeredNode &
+    Pick<RaftNode<KvResult>, "maxCommandBytes" | "members" | "requests" | "salvagedMembers">;
   /** The id made from the cluster's name. */
   readonly cluster: bigint;
   readonly record: ClusterRecord;
@@ -43,6 +47,8 @@ export interface ClusterServicesOptions {
   readonly runtime: ServerRuntime;
   /** The node's record of whether the cluster has users. */
   readonly usersMemory: UsersMemory;
+  /** See `ServerConfig`. */
+  readonly statusWithoutQuorum?: boolean | undefined;
   /** Called when this node learns that it was removed from the cluster. */
   readonly onRemoved?: (() => void) | undefined;
   readonly onUnrecorded: AuthActivationOptions["onUnrecorded"];
@@ -74,7 +80,7 @@ export class ClusterServices {
   readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterServicesOptions) {
-    const { client, cluster, credentials, join, kind, record, machine, node, runtime, timeout, tracer } = options;
+    const { client, cluster, credentials, kind, record, machine, node, runtime, timeout, tracer } = options;
     const { budget, historyBytes, passwords, quotaBytes, watchProgressInterval } = options;
     const { onRemoved, onUnrecorded, usersMemory } = options;
     const forwarder = new Forwarder(node.status.id, node.maxCommandBytes + RESPONSE_OVERHEAD_BYTES, {
@@ -94,7 +100,15 @@ export class ClusterServices {
     const checkVersion = (version: number) => withoutVersions ?? this.#version?.checkVersion(version);
     const isVersionPending = (version: number) => this.#version?.isVersionPending(version) ?? false;
     const authStore = () => machine.space.authStore;
-    const activation = new AuthActivation({ node, forwarder, memory: usersMemory, authStore, onUnrecorded });
+    const isUpgraded = () => record.identity !== NO_IDENTITY;
+    const activation = new AuthActivation({
+      node,
+      forwarder,
+      memory: usersMemory,
+      authStore,
+      isUpgraded,
+      onUnrecorded,
+    });
     const backend = new NodeBackend({
       node,
       machine,
@@ -114,7 +128,17 @@ export class ClusterServices {
         // Versions before 4 do not close the data directory. An older release stops at the snapshot instead.
         void node.snapshot().catch(() => undefined);
       };
-      this.#version = new VersionMonitor({ node, forwarder, record, runtime, version, isUnwritten, onRaised, take });
+      this.#version = new VersionMonitor({
+        node,
+        forwarder,
+        record,
+        runtime,
+        version,
+        isUnwritten,
+        prepare: () => activation.completeRecords(),
+        onRaised,
+        take,
+      });
       this.#identity = new IdentityMonitor({
         node,
         runtime,
@@ -125,17 +149,7 @@ export class ClusterServices {
           propose: (identity, replaces) => take(encodeRequest({ kind: "identify", identity, replaces }, NOBODY)),
         },
       });
-      this.#remoteAuthorizer = new RemoteAuthorizer({
-        node,
-        forwarder,
-        join,
-        runtime,
-        memory: usersMemory,
-        activation,
-        authStore,
-        refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
-          backend.read("linearizable", { deadline, givesUp, signal }),
-      });
+      this.#remoteAuthorizer = createRemoteAuthorizer(options, { activation, backend, forwarder });
       this.#removal = new RemovalMonitor({
         node,
         forwarder,
@@ -185,4 +199,25 @@ export class ClusterServices {
   close(): void {
     this.#identity?.stop();
   }
+}
+
+function createRemoteAuthorizer(
+  { join, machine, node, record, runtime, statusWithoutQuorum, timeout, usersMemory }: ClusterServicesOptions,
+  { activation, backend, forwarder }: { activation: AuthActivation; backend: NodeBackend; forwarder: Forwarder },
+): RemoteAuthorizer {
+  const authStore = () => machine.space.authStore;
+  const hasNoRecord = () => record.identity !== NO_IDENTITY && !usersMemory.hasUsers && !authStore().isEnabled;
+  return new RemoteAuthorizer({
+    node,
+    forwarder,
+    join,
+    runtime,
+    memory: usersMemory,
+    activation,
+    poll: new UsersPoll({ node, hasNoRecord }),
+    statusWithoutQuorum,
+    authStore,
+    refresh: ({ deadline = runtime.now() + timeout, givesUp, signal }) =>
+      backend.read("linearizable", { deadline, givesUp, signal }),
+  });
 }

@@ -41,6 +41,8 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly metrics?: SocketAddress | undefined;
   /** Further names that a node without TLS and users answers to (auth/host-check.ts). */
   readonly allowedHosts?: readonly string[] | undefined;
+  /** Whether a restarted node shows its status before it knows that the cluster has no users (auth/remote-authorizer.ts). */
+  readonly statusWithoutQuorum?: boolean | undefined;
   /** The name at which other nodes ask this one before it is a member. It answers to that name, too. */
   readonly hostName?: string | undefined;
   /** Undefined without TLS. */

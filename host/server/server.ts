@@ -291,6 +291,7 @@ export class Server {
       credentials: this.credentials,
       tracer: tracing?.tracer,
       usersMemory: this.#persistence.usersMemory,
+      statusWithoutQuorum: this.#config.statusWithoutQuorum,
       passwords,
       budget: clientBytes === undefined ? undefined : new MemoryBudget(clientBytes),
       timeout: this.#tuning.requestTimeout,

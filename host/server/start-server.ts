@@ -70,6 +70,11 @@ export interface ServerOptions extends Partial<ServerTuning> {
   };
   /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
   readonly allowedHosts?: readonly string[];
+  /**
+   * Whether a restarted member that reaches no majority shows its status, members and metrics to everybody, as with
+   * `--status-without-quorum`. It cannot know then whether users were turned on while it was down.
+   */
+  readonly statusWithoutQuorum?: boolean;
   /** Receives each line of the log, a JSON object as `metalraft serve` writes it. By default nothing is logged. */
   readonly onLog?: (line: string) => void;
   /**
@@ -175,7 +180,8 @@ function configOf(options: ServerOptions): ServerConfig {
     expectObject("tls", tls);
     for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
   }
-  const { allowedHosts = [] } = options;
+  const { allowedHosts = [], statusWithoutQuorum = false } = options;
+  if (typeof statusWithoutQuorum !== "boolean") throw new TypeError("statusWithoutQuorum is true or false");
   if (!Array.isArray(allowedHosts)) throw new TypeError("allowedHosts is an array of host names");
   const problem = allowedHosts.map(checkHostPattern).find((one) => one !== undefined);
   if (problem !== undefined) throw new RangeError(`allowedHosts: ${problem}`);
@@ -189,6 +195,7 @@ function configOf(options: ServerOptions): ServerConfig {
     cluster: parseClusterName(cluster),
     data,
     allowedHosts,
+    statusWithoutQuorum,
     tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key, anonymousClients: tls.anonymousClients === true },
     passwords: data === undefined ? new Passwords(MEMORY_PASSWORD_COST) : undefined,
     log: pino(

@@ -19,6 +19,7 @@ export interface NodeFlags extends ServerTuning, TracingFlags {
   /** Whether the explorer's page is served at /. */
   readonly explorer: boolean;
   readonly allowedHosts?: readonly string[];
+  readonly statusWithoutQuorum?: boolean;
 }
 
 /** Adds the flags to a command. */
@@ -87,6 +88,10 @@ export function addNodeFlags(command: Command): Command {
       "without TLS and users: answer to these names in the Host header, too; * for all. On loopback, other names are refused anyway",
       hostPatterns,
     )
+    .option(
+      "--status-without-quorum",
+      "after a restart without a majority, show status, members and metrics to everybody, although users may have been turned on meanwhile",
+    )
     .option("--no-explorer", "do not serve the explorer, the page at / that shows the cluster and its keys")
     .option("--log-level <level>", LOG_LEVELS.join(", "), logLevel, "info");
 }
@@ -125,6 +130,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--log-level", flags.logLevel],
     ...(flags.explorer ? [] : ["--no-explorer"]),
     ...(flags.allowedHosts === undefined ? [] : ["--allowed-hosts", flags.allowedHosts.join()]),
+    ...(flags.statusWithoutQuorum === true ? ["--status-without-quorum"] : []),
     ...tracingArguments(flags),
   ];
 }

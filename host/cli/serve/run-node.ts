@@ -105,6 +105,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     boards,
     explorer,
     allowedHosts: options.allowedHosts,
+    statusWithoutQuorum: options.statusWithoutQuorum,
     hostName: options.hostName,
     log,
     otlp: typeof otlp === "string" ? { url: otlp, ...(ratio === undefined ? {} : { ratio }) } : undefined,

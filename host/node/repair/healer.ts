@@ -111,6 +111,11 @@ export class Healer {
     };
   }
 
+  /** See `RaftNode.salvagedMembers`. */
+  get salvagedMembers(): readonly MemberInfo[] {
+    return this.#startup?.repair.salvaged?.own.configuration.members ?? [];
+  }
+
   /** Repairs a storage that is not open. The transport must be started. See {@link StartupRepair.run}. */
   async repair(cause: DamageError, onWaiting: () => void): Promise<void> {
     const { context, dial, joins, members, snapshots, storage } = this.#options;

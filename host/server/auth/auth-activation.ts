@@ -1,7 +1,7 @@
 /**
- * The activation of users. A node that restarts alone cannot ask whether its cluster has users, so it must have recorded that before.
- * So before the leader proposes to turn users on, every member that responds durably records that there may be some. A majority is
- * enough to go on: a member that is down must not keep a cluster open.
+ * The activation of users. Nodes that restart without a leader must be able to tell that their cluster has users (users-poll.ts). So before
+ * the leader proposes to turn users on, every member that responds durably records that there may be some. A majority is necessary, and
+ * enough: a member that is down must not keep a cluster open.
  *
  * A node deletes its record only on the leader's word that there are no users, and that no activation is in flight. An activation is
  * bound to its leader's term, so none that is older than this word can still take effect.
@@ -13,7 +13,7 @@ import type { SocketAddress } from "../../transport/address.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import { ClusterError } from "../cluster/cluster-error.js";
 import { type ForwardedRequest, type Forwarder, question } from "../cluster/forwarder.js";
-import { httpAddressOf } from "../cluster/served-node.js";
+import { httpAddressOf, isMajority } from "../cluster/served-node.js";
 import type { MemberResponse } from "../environment/member-client.js";
 import { ACCESS_PATH, USERS_PATH } from "../net/http/forwarded-paths.js";
 import { unavailable } from "../net/http/http-error.js";
@@ -35,6 +35,8 @@ export interface AuthActivationOptions {
   readonly memory: UsersMemory;
   /** This node's auth store. */
   readonly authStore: () => AuthStore;
+  /** Whether the cluster has an identity, and so no member of a release that makes no records. */
+  readonly isUpgraded: () => boolean;
   /** Users are being turned on, and these members have not recorded it. */
   readonly onUnrecorded: (ids: readonly number[]) => void;
 }
@@ -69,20 +71,19 @@ export class AuthActivation {
 
   constructor(private readonly options: AuthActivationOptions) {
     options.node.requests.handle(RequestKind.HAS_NO_USERS, async () => Uint8Array.of(Number(await this.#isOpen())));
+    options.node.requests.handle(RequestKind.RECORD_USERS, async () => Uint8Array.of(Number(await this.#record())));
   }
 
   /**
    * Proposes the entry that turns users on, once every member has recorded it or has failed to. Call it on the leader.
-   * @throws {ClusterError} if the leader changes before that
+   * @throws {ClusterError} if no majority records it, or the leader or the members change before that
    */
   async run<Result>(propose: () => Promise<Result>): Promise<Result> {
     const { authStore, node, onUnrecorded } = this.options;
     const { term } = node.status;
     this.#inFlight++;
     try {
-      const ids = node.configuration().members.map(({ id }) => id);
-      const recorded = await Promise.all(ids.map((id) => this.#recordAt(id)));
-      const missing = ids.filter((_, at) => !recorded[at]);
+      const missing = await this.#recordAtMajority();
       if (node.status.term !== term) throw new ClusterError("not ready", "the leader has changed");
       if (missing.length > 0 && !authStore().isEnabled) onUnrecorded(missing);
       return await propose();
@@ -90,6 +91,16 @@ export class AuthActivation {
       this.#inFlight--;
       this.#proposed = { term: node.status.term, index: node.status.lastIndex };
     }
+  }
+
+  /**
+   * Makes the records that a leader of an earlier release has left out. Call it on the leader, before it raises the cluster version.
+   * @throws if that fails
+   */
+  async completeRecords(): Promise<void> {
+    const { authStore, node } = this.options;
+    await node.read("index");
+    if (authStore().isEnabled) await this.#recordAtMajority();
   }
 
   /** Deletes this node's record if the leader says that there are no users. Never rejects. */
@@ -132,26 +143,46 @@ export class AuthActivation {
     const response = await this.#send(leader, question(USERS_PATH));
     const isOpen = fieldOf(response, "open");
     if (isOpen !== undefined) return isOpen === true;
-    if (response?.status !== NOT_FOUND) return await this.#askOverRaft(leader);
+    if (response?.status !== NOT_FOUND) return await this.#askOverRaft(leader, RequestKind.HAS_NO_USERS);
     // A leader of an older release prepares nobody. The first release has no users at all.
     const status = (await this.#send(leader, question(ACCESS_PATH)))?.status;
     return status === 200 || status === NOT_FOUND;
   }
 
-  /** Raft's connection may work although the leader's HTTP address leads elsewhere. */
-  #askOverRaft(leader: number): Promise<boolean> {
+  /** Raft's connection may work although a member's HTTP address leads elsewhere. */
+  #askOverRaft(id: number, kind: number): Promise<boolean> {
     const { requests } = this.options.node;
-    return requests.request(leader, RequestKind.HAS_NO_USERS, new Uint8Array(0), { timeout: RESPONSE_MS }).then(
-      ([isOpen]) => isOpen === 1,
+    return requests.request(id, kind, new Uint8Array(0), { timeout: RESPONSE_MS }).then(
+      ([isYes]) => isYes === 1,
       () => false,
     );
   }
 
-  /** @returns whether the member has recorded it */
+  /**
+   * @returns the members that have not recorded it
+   * @throws {ClusterError} if the others are no majority
+   */
+  async #recordAtMajority(): Promise<number[]> {
+    const { node } = this.options;
+    const { index, members } = node.configuration();
+    const recorded: number[] = [];
+    const missing = () => members.map(({ id }) => id).filter((id) => !recorded.includes(id));
+    const round = (record: (id: number) => Promise<boolean>) =>
+      Promise.all(missing().map(async (id) => (await record(id)) && recorded.push(id)));
+    await round((id) => this.#recordAt(id));
+    if (!isMajority(members, recorded))
+      await round(async (id) => id !== node.status.id && (await this.#askOverRaft(id, RequestKind.RECORD_USERS)));
+    if (node.configuration().index !== index) throw new ClusterError("not ready", "the members have changed");
+    if (isMajority(members, recorded)) return missing();
+    const reason = `no majority has recorded that there will be users: node ${missing().join(", ")} did not`;
+    throw new ClusterError("not ready", `${reason}. Check that they run, and that their disks have room`);
+  }
+
+  /** @returns whether the member has recorded it, or is of an earlier release: see {@link completeRecords} */
   async #recordAt(id: number): Promise<boolean> {
     if (id === this.options.node.status.id) return await this.#record();
     const response = await this.#send(id, { ...question(USERS_PATH), method: "POST" });
-    return fieldOf(response, "id") === id;
+    return fieldOf(response, "id") === id || (response?.status === NOT_FOUND && !this.options.isUpgraded());
   }
 
   #record(): Promise<boolean> {

@@ -2,8 +2,8 @@
  * Authorization on a node whose auth store may be out of date: a witness, a node that joins, one that has started and
  * not caught up yet, and one that was removed. The members with a current auth store decide for it.
  *
- * If none of them responds, the node refuses. The exception is its status, if it has no record of users (auth-activation.ts): operators
- * need the status of a node without a quorum. A node that was down while users were turned on then shows only what was open before.
+ * If none of them can, the node refuses: it may have been down while users were turned on. It shows its status, and nothing else, once it has
+ * been told that there are no users, by a member with a leader or by a majority (users-poll.ts).
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -20,12 +20,16 @@ import type { Caller } from "../net/caller.js";
 import { ACCESS_PATH } from "../net/http/forwarded-paths.js";
 import type { CallOptions } from "./access-control.js";
 import type { AuthActivation, UsersMemory } from "./auth-activation.js";
+import type { UsersPoll } from "./users-poll.js";
 
 export interface RemoteAuthorizerOptions {
-  readonly node: Pick<RaftNode<unknown>, "configuration" | "isLeader" | "roles" | "status">;
+  readonly node: Pick<RaftNode<unknown>, "configuration" | "health" | "isLeader" | "roles" | "status">;
   readonly forwarder: Pick<Forwarder, "send">;
   readonly memory: Pick<UsersMemory, "hasUsers" | "keep">;
   readonly activation: Pick<AuthActivation, "learnFrom" | "settle">;
+  readonly poll: Pick<UsersPoll, "run">;
+  /** Whether a node without a record of users shows its status although nobody has told it that there are none. */
+  readonly statusWithoutQuorum?: boolean | undefined;
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
   /** This node's auth store. */
@@ -46,7 +50,7 @@ const PASSWORD_RESPONSE_MS = 2000;
 const CATCH_UP_MS = 30_000;
 /** ms between two attempts to learn whether there are users. */
 const POLL_MS = 1000;
-/** The same for an administrative request that waits for a leader. */
+/** The same for a request that waits for a leader, or for this node's start. */
 const RETRY_MS = 100;
 /** The response of a member that cannot tell. */
 const UNAVAILABLE = 503;
@@ -56,10 +60,10 @@ export class RemoteAuthorizer {
   readonly #stopPolling: () => void;
   /** This node has caught up since it started, and has been a member since. */
   #isCaughtUp = false;
-  /** A member has said since the start that there are no users. */
+  /** A member or a majority has said since the start that there are no users. */
   #wasToldOpen = false;
-  /** This node was no member when it started, so it has never known whether there are users. */
-  #isNew = false;
+  #hasStarted = false;
+  #wasRemoved = false;
   /** This node was no voter when it started, and has had no leader since. An activation may have missed it. */
   #isUnprepared = false;
   #catchingUp: Promise<void> | undefined;
@@ -78,9 +82,8 @@ export class RemoteAuthorizer {
 
   /** Call this when the node has read its log. */
   started(): void {
-    const roles = this.options.node.roles();
-    this.#isNew = roles === 0;
-    this.#isUnprepared = (roles & MemberRole.VOTER) === 0;
+    this.#hasStarted = true;
+    this.#isUnprepared = (this.options.node.roles() & MemberRole.VOTER) === 0;
   }
 
   /** Call this when the node follows another leader, or leads. */
@@ -104,6 +107,7 @@ export class RemoteAuthorizer {
   /** Call this when the node was removed from the cluster: it hears of no further changes. */
   removed(): void {
     this.#isCaughtUp = false;
+    this.#wasRemoved = true;
   }
 
   stop(): void {
@@ -118,19 +122,21 @@ export class RemoteAuthorizer {
     const { caller = {}, deadline = this.#runtime.now() + PASSWORD_RESPONSE_MS, givesUp } = options;
     // Members are only asked about a login and the role root. A caller who lacks that role may still have a permission.
     const isExact = permissions.every(({ kind }) => kind === "login" || kind === "root");
+    const isStatus = permissions.every(({ kind }) => kind === "login");
     for (;;) {
       void this.#catchUp();
+      const polled = isStatus ? this.#askMajority() : undefined;
       const decision = await this.#ask(permissions, caller);
       if (decision === "allowed" || !this.isDoubtful) return;
       if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
-      const seemsOpen = isExact && this.#assumesNoUsers();
-      if (seemsOpen && permissions.every(({ kind }) => kind === "login")) return;
+      await polled;
+      if (isStatus && this.#showsStatus()) return;
       await this.#catchUpUntil(deadline);
       if (!this.isDoubtful) return;
-      if (!seemsOpen) throw this.#notKnown(decision);
-      // In a cluster without users, administration waits for an election.
-      if (givesUp?.() === true || this.#runtime.now() + RETRY_MS + RESPONSE_MS > deadline)
-        throw new StoreError("ErrNoLeader", "no leader is known: is a quorum up?");
+      // The status waits for the end of this node's start, and administration for an election.
+      const waits = isExact && !this.#hasRecord() && (!isStatus || this.#isStarting());
+      const isLate = givesUp?.() === true || this.#runtime.now() + RETRY_MS + RESPONSE_MS > deadline;
+      if (!waits || isLate) throw decision === undefined ? this.#refusal(isExact) : notCaughtUp();
       await sleep(this.#runtime, RETRY_MS);
     }
   }
@@ -139,27 +145,48 @@ export class RemoteAuthorizer {
   #poll(): void {
     const { memory, node } = this.options;
     this.leaderChanged();
+    if (!this.isDoubtful || memory.hasUsers) return;
     const isAsked = isWitness(node) && node.status.leader !== 0;
-    if (this.isDoubtful && !memory.hasUsers && node.roles() !== 0 && !isAsked) void this.#ask([], {});
+    if (node.roles() !== 0 && !isAsked) void this.#ask([], {});
+    void this.#askMajority();
   }
 
-  #notKnown(decision: Decision): StoreError {
-    if (decision !== undefined || !this.options.memory.hasUsers) {
-      const reason = "this node has not caught up with a leader, and does not know who may do this: ask another";
-      return new StoreError("ErrUnhealthy", reason);
+  async #askMajority(): Promise<void> {
+    if (this.#hasRecord() || this.#showsStatus()) return;
+    if (await this.options.poll.run()) this.#wasToldOpen = true;
+  }
+
+  #hasRecord(): boolean {
+    return this.options.memory.hasUsers || this.options.authStore().isEnabled;
+  }
+
+  #isStarting(): boolean {
+    return !this.#hasStarted && !this.options.node.health.isDamaged;
+  }
+
+  /** A node with an empty log has nothing to show. */
+  #showsStatus(): boolean {
+    const { node, statusWithoutQuorum = false } = this.options;
+    const { lastIndex, running } = node.status;
+    return !this.#hasRecord() && (this.#wasToldOpen || statusWithoutQuorum || (running && lastIndex === 0));
+  }
+
+  /** Strangers read it, so it says no more about this node than `/readyz`. */
+  #refusal(isExact: boolean): StoreError {
+    const { memory, node } = this.options;
+    const { leader, running } = node.status;
+    if (memory.hasUsers) {
+      const reason = "whom this node does not know at the moment, and no member that does answers";
+      return new StoreError("ErrNoLeader", `this cluster has users, ${reason}`);
     }
+    if (isExact && this.#showsStatus()) return new StoreError("ErrNoLeader", "no leader is known: is a quorum up?");
+    if (!isExact || leader !== 0 || this.#wasRemoved || this.#isStarting()) return notCaughtUp();
+    const state = running ? "has restarted" : "waits for the repair of its disk";
     return new StoreError(
       "ErrNoLeader",
-      "this cluster has users, whom this node does not know at the moment, and no member that does answers",
+      `this node ${state}, and reaches no majority that can say whether the cluster has users: start the other members. ` +
+        "To see its status meanwhile, start it with --status-without-quorum",
     );
-  }
-
-  /** A voter from before this start has a record of the users that it has heard of. A node with an empty log has nothing to show. */
-  #assumesNoUsers(): boolean {
-    const { memory, node, authStore } = this.options;
-    if (memory.hasUsers || authStore().isEnabled) return false;
-    const hadState = !this.#isNew && (node.roles() & MemberRole.VOTER) !== 0 && !isWitness(node);
-    return this.#wasToldOpen || hadState || node.status.lastIndex === 0;
   }
 
   #catchUpUntil(deadline: number): Promise<void> {
@@ -241,4 +268,9 @@ export class RemoteAuthorizer {
     const { message } = decodeError(outcome.response);
     return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", message);
   }
+}
+
+function notCaughtUp(): StoreError {
+  const reason = "this node has not caught up with a leader, and does not know who may do this: ask another";
+  return new StoreError("ErrUnhealthy", reason);
 }

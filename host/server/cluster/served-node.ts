@@ -1,6 +1,7 @@
 /** The parts of a node that the HTTP API uses, and queries about its members. */
 
 import { MemberRole } from "../../core/abi.js";
+import type { MemberInfo } from "../../core/configuration.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
@@ -68,6 +69,14 @@ export function keepsState(node: NodeWithRoles): boolean {
 /** Whether the node never has any state. */
 export function isWitness(node: NodeWithRoles): boolean {
   return (node.roles() & MemberRole.WITNESS) !== 0;
+}
+
+/** Whether these nodes are a majority of the voters, and in a joint configuration also of the outgoing ones. */
+export function isMajority(members: readonly MemberInfo[], ids: readonly number[]): boolean {
+  const withRole = (role: number) => members.filter(({ roles = MemberRole.VOTER }) => (roles & role) !== 0);
+  const isMost = (set: readonly MemberInfo[]) => 2 * set.filter(({ id }) => ids.includes(id)).length > set.length;
+  const outgoing = withRole(MemberRole.OUTGOING);
+  return isMost(withRole(MemberRole.VOTER)) && (outgoing.length === 0 || isMost(outgoing));
 }
 
 /** Whether a member has no vote. */

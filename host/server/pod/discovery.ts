@@ -57,17 +57,27 @@ export class Discovery {
 
   /** The statuses of those pods that respond, have this cluster's name, and are new or have a member in this StatefulSet. */
   async survey(pods: readonly SocketAddress[], timeout = STATUS_MS): Promise<PodStatus[]> {
+    return (await this.census(pods, timeout)).statuses;
+  }
+
+  /** The same, and the pods whose nodes keep their status to themselves, as one does that has restarted without a majority. */
+  async census(pods: readonly SocketAddress[], timeout = STATUS_MS) {
     const { cluster, set } = this.options;
-    const statuses = pods.map(async (address) => {
-      const client = new AdminClient([address], this.#adminTransport(NO_IDENTITY));
-      const reply = await client.send({ method: "GET", path: "/v1/status" }, timeout);
+    const request = { method: "GET", path: "/v1/status" } as const;
+    const replies = await Promise.all(
+      pods.map(async (address) => {
+        const client = new AdminClient([address], this.#adminTransport(NO_IDENTITY));
+        return { address, reply: await client.send(request, timeout) };
+      }),
+    );
+    const statuses = replies.flatMap(({ address, reply }): PodStatus[] => {
       const status = v.safeParse(statusSchema, reply.kind === "done" ? reply.body : undefined);
       if (!status.success || status.output.cluster !== cluster) return [];
       const { members } = status.output;
       const isOfSet = members.length === 0 || members.some(({ raft }) => set.ordinalOf(raft) !== undefined);
       return isOfSet ? [{ ...status.output, address }] : [];
     });
-    return (await Promise.all(statuses)).flat();
+    return { statuses, refusing: replies.flatMap(({ address, reply }) => (reply.kind === "refused" ? [address] : [])) };
   }
 
   /** The pods of the node's own cluster. A new node takes the only cluster there is, or the only one that counts on its pod. */

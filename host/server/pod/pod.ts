@@ -182,16 +182,16 @@ export class Pod {
     );
   }
 
-  /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond. */
+  /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond, but none may refuse. */
   async #planOfFirstPod(
     wanted: readonly SocketAddress[],
   ): Promise<{ readonly join: readonly SocketAddress[] } | { readonly silent: string[] } | { readonly found: true }> {
-    const statuses = await this.#discovery.survey(this.options.set.others(SERVER_CAPACITY.nodes));
+    const { refusing, statuses } = await this.#discovery.census(this.options.set.others(SERVER_CAPACITY.nodes));
     const members = statuses.filter((status) => status.members.length > 0 || status.identity !== NO_IDENTITY);
     const names = wanted.map(nameOf);
     const surplus = members.map(({ address }) => address).filter((address) => !names.includes(nameOf(address)));
     if (members.length > 0) return { join: [...wanted, ...surplus] };
-    const silent = names.filter(
+    const silent = [...new Set([...names, ...refusing.map(nameOf)])].filter(
       (name) => !statuses.some(({ address, running }) => running && nameOf(address) === name),
     );
     return silent.length > 0 ? { silent } : { found: true };

@@ -47,6 +47,8 @@ export interface VersionMonitorOptions {
   readonly version: () => number;
   /** Whether no key was ever written, as far as this node has applied. */
   readonly isUnwritten: () => boolean;
+  /** Further work before the leader raises it to {@link IDENTITY_VERSION} or beyond. A rejection ends the round. */
+  readonly prepare: () => Promise<void>;
   /** Called when it has risen. */
   readonly onRaised: () => void;
   /** Puts a request into the log. */
@@ -185,13 +187,14 @@ export class VersionMonitor {
 
   /** Closes the members' data directories to older releases. Rejects unless all confirm it. Earlier versions have no such step. */
   async #prepare(version: number, members: readonly Pick<MemberInfo, "id">[]): Promise<void> {
-    const { node, record } = this.#options;
+    const { node, prepare, record } = this.#options;
     if (version < IDENTITY_VERSION) return;
     const others = members.filter(({ id }) => id !== node.status.id);
     const options = { timeout: PREPARE_MS };
     const request = Uint8Array.of(version);
     await Promise.all([
       record.keepVersion(version),
+      prepare(),
       ...others.map(({ id }) => node.requests.request(id, RequestKind.PREPARE_VERSION, request, options)),
     ]);
   }

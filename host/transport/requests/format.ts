@@ -50,6 +50,10 @@ export const RequestKind = {
   DIGEST: 2,
   /** The identity of a member's cluster. */
   IDENTITY: 3,
+  /** Has a server record that its cluster may have users. */
+  RECORD_USERS: 12,
+  /** Whether a server has these voters, and no such record. */
+  HAS_NO_USERS_RECORD: 13,
   /** Whether a server leads a cluster that has no users, and is not getting any. */
   HAS_NO_USERS: 14,
   /** Has a server close its directory to releases that lack a cluster version. */

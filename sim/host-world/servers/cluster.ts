@@ -9,7 +9,7 @@ import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
 import { Flooder } from "./clients/flooder.js";
-import { GUARDED, Intruder } from "./clients/intruder.js";
+import { Intruder, LOCAL } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
 import { PasswordGuesser } from "./clients/password-guesser.js";
 import { RegisterClient, registerKeys } from "./clients/register-client.js";
@@ -241,7 +241,7 @@ export abstract class SimCluster {
     });
   }
 
-  /** A majority turns users on. The member that was down then starts alone, and may show a stranger nothing but its status. */
+  /** A majority turns users on. The member that was down then starts alone, and may show a stranger nothing. */
   async #enableWithoutMember(): Promise<void> {
     await this.until(() => this.checkMembership() === undefined && this.wanted.every(({ up }) => up?.store.isReady));
     const { wanted, world } = this;
@@ -256,7 +256,7 @@ export abstract class SimCluster {
     absent.start();
     await this.until(() => absent.up !== undefined);
     const stranger = new ApiClient(world, () => [absent], undefined);
-    for (const [method, target, body = ""] of GUARDED) {
+    for (const [method, target, body = ""] of LOCAL) {
       const outcome = await stranger.request(method, target, { body });
       if (outcome.kind === "answer" && outcome.response.status !== 503)
         world.violate("users", `node ${absent.id} is alone, and answers ${method} ${target} without a login`);

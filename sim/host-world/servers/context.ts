@@ -13,8 +13,6 @@ export interface ServerContext extends World {
   readonly module: CoreModule;
   /** The immortal process of all clients and operators. No partition cuts it off. */
   readonly outside: Incarnation;
-  /** The kinds of events that any server has logged. */
-  readonly loggedEvents: Set<string>;
   /** Something is about to happen to a machine, which is checked after the event. */
   touched(host: Addressee): void;
   /** A server has written a line of its log. */

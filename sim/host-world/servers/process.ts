@@ -64,7 +64,7 @@ export class ServerProcess {
       if (!incarnation.alive) return;
       world.logged(`node ${host.id} logs ${line.trimEnd()}`);
       const [, event] = /"event":"([^"]+)"/.exec(line) ?? [];
-      if (event !== undefined) for (const events of [this.events, world.loggedEvents]) events.add(event);
+      if (event !== undefined) this.events.add(event);
     };
     // Stacks hold the paths of this installation, and a run must be the same everywhere.
     this.log = pino({ base: null, timestamp: false, serializers: { err: String } }, { write });

@@ -29,7 +29,6 @@ const RECENT_LINES = 25;
 
 export class ServerWorld extends World implements ServerContext, Registry {
   readonly hosts: ServerHost[] = [];
-  readonly loggedEvents = new Set<string>();
   readonly outside: Incarnation;
   readonly clusters: readonly [SimCluster, ...SimCluster[]];
   readonly operator: ChaosOperator = {

@@ -47,10 +47,18 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "server-lone-member-obeys-strangers",
-    rule: "A member that may have missed the users shows only its status.",
+    rule: "A member that may have missed the users takes no orders.",
     file: "host/server/auth/remote-authorizer.ts",
-    text: 'if (seemsOpen && permissions.every(({ kind }) => kind === "login")) return;',
-    instead: "if (seemsOpen) return;",
+    text: "if (isStatus && this.#showsStatus()) return;",
+    instead: "if (isStatus ? this.#showsStatus() : isExact && !this.#hasRecord()) return;",
+    ...FOUND_BY_SERVERS,
+  },
+  {
+    name: "server-lone-member-shows-its-status",
+    rule: "A member that may have missed the users shows nothing.",
+    file: "host/server/auth/remote-authorizer.ts",
+    text: "(this.#wasToldOpen || statusWithoutQuorum || (running && lastIndex === 0));",
+    instead: "(this.#wasToldOpen || statusWithoutQuorum || running);",
     ...FOUND_BY_SERVERS,
   },
   {

@@ -14,7 +14,7 @@ import { expectParameters, memberId } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
-import { permit } from "../v1/errors.js";
+import { permit, withStore } from "../v1/errors.js";
 import { leaseIdOf } from "../v1/lease-routes.js";
 
 interface StoreRoutesOptions {
@@ -55,7 +55,7 @@ export function storeRoutes(options: StoreRoutesOptions): Route[] {
 
 /** Authorizes a caller for another node. */
 async function decide(
-  { access, remoteAuthorizer }: StoreRoutesOptions,
+  { access, backend, node, remoteAuthorizer }: StoreRoutesOptions,
   context: RequestContext,
 ): Promise<BufferedResponse> {
   const { caller, deadline, target } = context;
@@ -63,8 +63,12 @@ async function decide(
   if (remoteAuthorizer?.isDoubtful === true)
     throw unavailable("not ready", "this node does not know the users, either");
   const required = target.query.get("role") === "root" ? ROOT_ROLE : LOGIN;
-  const { revision } = await permit(access, () => [required], { caller, deadline });
-  return jsonResponse(200, { users: revision > 0 });
+  const hasUsers = async () => (await permit(access, () => [required], { caller, deadline })).revision > 0;
+  if (await hasUsers()) return jsonResponse(200, { users: true });
+  // Users may have been turned on while this node was cut off.
+  if (node.status.leader === 0) throw unavailable("no leader", "this node hears from nobody, either");
+  await withStore(() => backend.read("linearizable", { deadline, signal: undefined }));
+  return jsonResponse(200, { users: await hasUsers() });
 }
 
 /** Whether a node belongs to the latest configuration that is known here to be committed. */

@@ -87,12 +87,12 @@ export class NodeEvents {
     this.#say("info", "members-changed", what, "the members changed");
   }
 
-  /** This node no longer belongs to the cluster. */
   usersUnrecorded(members: readonly number[]): void {
-    const consequence = "if one of them starts alone, it shows its status to everybody until it reaches another member";
+    const consequence = "one that runs and is cut off stays open to everybody until it has a leader again";
     this.#say("warn", "users-unrecorded", { members }, `turning users on without these members: ${consequence}`);
   }
 
+  /** This node no longer belongs to the cluster. */
   removed(): void {
     this.#say(
       "warn",

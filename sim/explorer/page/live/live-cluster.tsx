@@ -19,8 +19,9 @@ import { Trend } from "./trend.js";
 
 export function LiveCluster() {
   const [user, setUser] = useState(NOBODY);
-  const { looks, problem, denial } = useCluster(user);
+  const { looks, problem, lacksQuorum, denial } = useCluster(user);
   const cluster = looks.at(-1)?.cluster;
+  const alarm = problem === null ? null : alarmOf(problem, lacksQuorum);
   const own = cluster?.members.find(({ id }) => id === cluster.node)?.status ?? null;
   const signIn = (login: Login | null) => {
     speakAs(login);
@@ -34,10 +35,10 @@ export function LiveCluster() {
           <button type="button" onClick={() => signIn(null)}>{`Sign out ${user.name}`}</button>
         )}
       </Header>
-      {problem !== null && cluster === undefined && (
-        <p class="problem" role="alert">
-          {problem}
-        </p>
+      {alarm !== null && cluster === undefined && (
+        <main class="live">
+          <Banner {...alarm} />
+        </main>
       )}
       {denial !== null && <SignIn reason={denial} onSignIn={signIn} />}
       {cluster === undefined && problem === null && denial === null && (
@@ -46,9 +47,27 @@ export function LiveCluster() {
         </p>
       )}
       {cluster !== undefined && (
-        <Shown key={user.attempt} looks={looks} cluster={cluster} problem={problem} onSignIn={signIn} />
+        <Shown key={user.attempt} looks={looks} cluster={cluster} alarm={alarm} onSignIn={signIn} />
       )}
     </>
+  );
+}
+
+function alarmOf(problem: string, lacksQuorum: boolean): Health {
+  if (!lacksQuorum) {
+    const detail = "The cluster's health is unknown, and this page is out of date. Try the address of another member.";
+    return { level: "alarm", headline: problem, detail };
+  }
+  const detail = `Writes fail here. ${problem.charAt(0).toUpperCase()}${problem.slice(1)}.`;
+  return { level: "alarm", headline: "This node reaches no majority: no quorum", detail };
+}
+
+function Banner({ detail, headline, level }: Health) {
+  return (
+    <div class={`health ${level}`} role={level === "alarm" ? "alert" : "status"}>
+      <p class="summary">{headline}</p>
+      <p>{detail}</p>
+    </div>
   );
 }
 
@@ -57,28 +76,17 @@ interface ShownProps {
   /** The latest of them. */
   readonly cluster: ClusterBody;
   /** Why there is no later one. */
-  readonly problem: string | null;
+  readonly alarm: Health | null;
   readonly onSignIn: (login: Login) => void;
 }
 
-function Shown({ cluster, looks, onSignIn, problem }: ShownProps) {
+function Shown({ alarm, cluster, looks, onSignIn }: ShownProps) {
   const [selection, setSelection] = useState<Selection>(null);
   const own = cluster.members.find(({ id }) => id === cluster.node)?.status ?? null;
   const selected = nodeIn(selection);
-  const { detail, headline, level }: Health =
-    problem === null
-      ? healthOf(cluster, leaderlessTime(looks))
-      : {
-          level: "alarm",
-          headline: problem,
-          detail: "The cluster's health is unknown, and this page is out of date. Try the address of another member.",
-        };
   return (
-    <main class={problem === null ? "live" : "live stale"}>
-      <div class={`health ${level}`} role={level === "alarm" ? "alert" : "status"}>
-        <p class="summary">{headline}</p>
-        <p>{detail}</p>
-      </div>
+    <main class={alarm === null ? "live" : "live stale"}>
+      <Banner {...(alarm ?? healthOf(cluster, leaderlessTime(looks)))} />
       <Keys commit={own?.applied ?? 0} count={own?.keys ?? 0} onSignIn={onSignIn} />
       <div class="state">
         <Members looks={looks} selected={selected} onSelect={(node) => setSelection({ node })} />

@@ -20,11 +20,13 @@ export interface Polled {
   readonly looks: readonly Look[];
   /** Why nothing new is known. */
   readonly problem: string | null;
+  /** Whether that is because the node reaches no majority. `problem` is its error then. */
+  readonly lacksQuorum: boolean;
   /** The error of a node that serves only users. It is not asked again until somebody signs in. */
   readonly denial: string | null;
 }
 
-const NOTHING: Polled = { looks: [], problem: null, denial: null };
+const NOTHING: Polled = { looks: [], problem: null, lacksQuorum: false, denial: null };
 
 async function look(): Promise<Look> {
   const body = await ask(CLUSTER_PATH.slice(1));
@@ -56,8 +58,9 @@ export function useCluster({ attempt }: User): Polled {
           setPolled({ ...NOTHING, denial: error.message });
           return;
         }
-        const problem = `This page has lost its node: ${describeError(error)}.`;
-        setPolled(({ looks }) => ({ ...NOTHING, looks, problem }));
+        const lacksQuorum = error instanceof Refused && error.reason === "no leader";
+        const problem = lacksQuorum ? error.message : `This page has lost its node: ${describeError(error)}.`;
+        setPolled(({ looks }) => ({ ...NOTHING, looks, problem, lacksQuorum }));
       }
       timer = window.setTimeout(() => void go(), INTERVAL);
     };

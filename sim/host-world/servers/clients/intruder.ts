@@ -19,21 +19,21 @@ const AGREED: readonly [string, string, string?][] = [
   ["POST", "/v1/transfer", "{}"],
 ];
 /** Requests that a member answers alone, and never before it knows that there are no users. */
-export const GUARDED: readonly [string, string, string?][] = [
+export const LOCAL: readonly [string, string, string?][] = [
   ["GET", "/v1/kv/k0?consistency=local"],
   ["POST", "/v1/snapshot"],
   ["POST", "/v3/maintenance/hash", "{}"],
-];
-/** Requests that a member which was down for the users may answer until it reaches another. */
-const STATUS: readonly [string, string, string?][] = [
   ["GET", "/v1/status"],
   ["GET", "/v1/members?consistency=local"],
+  ["GET", "/v1/cluster"],
+  ["POST", "/v3/maintenance/status", "{}"],
 ];
-const LOCAL = [...GUARDED, ...STATUS];
 
 export class Intruder extends Workload {
   /** The servers that have refused it, and so know that there are users. */
   readonly #informed = new WeakSet<Endpoint>();
+  /** The servers that ran while users were turned on. One that was cut off learns of them only with its next leader. */
+  readonly #earlier: WeakSet<Endpoint>;
 
   /** @param enabledAt the index of the log at which the cluster had users */
   constructor(
@@ -42,6 +42,7 @@ export class Intruder extends Workload {
     private readonly enabledAt: number,
   ) {
     super(parts);
+    this.#earlier = new WeakSet(members().flatMap(({ endpoint }) => endpoint ?? []));
   }
 
   protected async operate(): Promise<void> {
@@ -51,21 +52,12 @@ export class Intruder extends Workload {
     if (host === undefined || endpoint === undefined) return;
     const isLocal = this.random.oneIn(2);
     const requests = isLocal ? LOCAL : AGREED;
-    const request = requests[this.random.below(requests.length)] as (typeof requests)[number];
-    const [method, target, body = ""] = request;
+    const [method, target, body = ""] = requests[this.random.below(requests.length)] as (typeof requests)[number];
     // A new leader may not have applied the users yet, and a node with an empty log has nothing to show.
     const { applied, lastIndex } = endpoint.server.status;
-    const isUpToDate = lastIndex > 0 && applied >= this.enabledAt;
-    const wasInformed = this.#informed.has(endpoint);
-    const wasReady = endpoint.server.store.isReady;
-    // A member that has missed the users, and is cut off, still gives its word to those that have missed them too.
-    const mayBeMisled = members.some(
-      ({ endpoint: other }) => other?.server.store.isReady && other.server.status.applied < this.enabledAt,
-    );
+    const hasCause = lastIndex > 0 && (applied >= this.enabledAt || !this.#earlier.has(endpoint));
+    const mustKnow = !isLocal || hasCause || this.#informed.has(endpoint);
     const outcome = await this.api.request(method, target, { host, body });
-    const isRestarted = lastIndex > 0 && !wasReady && !endpoint.server.store.isReady;
-    const mayHaveMissed = (STATUS.includes(request) || mayBeMisled) && this.world.loggedEvents.has("users-unrecorded");
-    const mustKnow = !isLocal || wasInformed || isUpToDate || (isRestarted && !mayHaveMissed);
     if (outcome.kind !== "answer") return;
     const { status } = outcome.response;
     if (status === 401) {

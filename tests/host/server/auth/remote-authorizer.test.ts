@@ -6,7 +6,7 @@ import { TIMEOUT_HEADER } from "../../../../host/client/headers.js";
 import { MemberRole } from "../../../../host/core/abi.js";
 import { EMPTY_AUTH_STORE } from "../../../../host/kv/auth/auth-store.js";
 import { StoreError } from "../../../../host/kv/errors.js";
-import type { NodeStatus } from "../../../../host/node/raft-node.js";
+import type { NodeHealth, NodeStatus } from "../../../../host/node/raft-node.js";
 import { RemoteAuthorizer } from "../../../../host/server/auth/remote-authorizer.js";
 import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
@@ -116,7 +116,7 @@ test("a node that starts alone trusts neither the rules of its snapshot, nor the
   await missing(() => addUsers(nodes));
   expect(await ask(port, "POST", "/v1/snapshot", { [TIMEOUT_HEADER]: "500" })).toMatchObject({ status: 503 });
   expect(await ask(port, "GET", path)).toMatchObject({ status: 503 });
-  expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 200 });
+  expect(await ask(port, "GET", "/v1/status")).toMatchObject({ status: 503 });
 
   for (const id of [2, 3]) await nodes.start(id);
   await nodes.leader();
@@ -160,7 +160,7 @@ test("a member that was down for the users learns of them from any other, also w
   expect(await ask(members[4]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 503 });
 });
 
-test("after a failed attempt to turn users on, a member shows its status again when it is alone", async () => {
+test("after a failed attempt to turn users on, a member deletes its record", async () => {
   const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
@@ -169,7 +169,7 @@ test("after a failed attempt to turn users on, a member shows its status again w
   await expect(enabling).rejects.toMatchObject({ code: "ErrRootUserNotExist" });
   await eventually("the record to go", () => (existsSync(`${nodes.directory}/1/users`) ? undefined : true));
   await nodes.stopAll();
-  await nodes.start(1);
+  await nodes.start(1, { statusWithoutQuorum: true });
   expect(await ask(members[0]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 200 });
 });
 
@@ -203,6 +203,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
   const unknown = new RemoteAuthorizer({
     node: {
       status: { id: 2, leader: 1 } as NodeStatus,
+      health: { isDamaged: false } as NodeHealth,
       isLeader: false,
       roles: () => roles,
       configuration: () => ({ index: 1, committed: true, joint: false, pending: false, members }) as never,
@@ -223,6 +224,7 @@ test("a learner that has not caught up lets the leader decide, and decides itsel
     },
     memory,
     activation: { learnFrom: async () => undefined, settle: async () => memory.keep(false) },
+    poll: { run: async () => false },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: () => caughtUp,
   });
@@ -258,7 +260,8 @@ test.each([
   const memory = { hasUsers: false, keep: () => undefined };
   const witness = new RemoteAuthorizer({
     node: {
-      status: { id: 2, leader: 0, lastIndex: 7 } as NodeStatus,
+      status: { id: 2, leader: 0, lastIndex: 7, running: true } as NodeStatus,
+      health: { isDamaged: false } as NodeHealth,
       isLeader: false,
       roles: () => roles,
       configuration: () => ({ index: 7, committed: true, joint: false, pending: false, members }) as never,
@@ -266,13 +269,14 @@ test.each([
     forwarder: { send: async () => (isReachable ? open : { kind: "unreachable", reason: "down" }) },
     memory,
     activation: { learnFrom: async () => undefined, settle: async () => undefined },
+    poll: { run: async () => false },
     authStore: () => EMPTY_AUTH_STORE,
     refresh: async () => undefined,
   });
   onTestFinished(() => witness.stop());
   witness.started();
   roles = MemberRole.VOTER | MemberRole.WITNESS;
-  await expect(witness.allow([{ kind: "login" }], {})).rejects.toMatchObject({ code: "ErrUnhealthy" });
+  await expect(witness.allow([{ kind: "login" }], {})).rejects.toMatchObject({ code: "ErrNoLeader" });
   isReachable = true;
   await witness.allow([{ kind: "login" }], {});
   isReachable = false;

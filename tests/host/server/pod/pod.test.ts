@@ -47,6 +47,21 @@ test.each([
   expect(stop.signal.reason).toMatch(hint);
 });
 
+test("a pod bootstraps no cluster while a surplus pod keeps its status to itself", async () => {
+  const stop = new AbortController();
+  const log = pino({}, { write: (line) => stop.abort(line) });
+  const body = Buffer.from(JSON.stringify({ error: "no leader", message: "it has restarted", definite: true }));
+  const client: PodOptions["client"] = {
+    request: async ({ host }) =>
+      host === "m-2"
+        ? { kind: "answer", response: { status: 503, headers: {}, body } }
+        : { kind: "unreachable", reason: "no such pod" },
+    close: () => undefined,
+  };
+  expect(await chooseNode({}, { client, log }, stop)).toBeUndefined();
+  expect(stop.signal.reason).toMatch(/m-2:8101.*waiting to create the cluster/);
+});
+
 test("a pod that ended during its first start bootstraps the cluster anew", async () => {
   expect(await chooseNode({ "wal-1.log": "" })).toMatchObject({ origin: "first", hostName: "m-0" });
 });

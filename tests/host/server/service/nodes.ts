@@ -4,6 +4,7 @@ import { onTestFinished } from "vitest";
 import { pino } from "#included/pino";
 import { firstFilesOf, holderOf } from "../../../../host/cli/certs/certs-directory.js";
 import { identifyAs } from "../../../../host/client/admin-client.js";
+import type { ServerConfig } from "../../../../host/server/config.js";
 import { Server } from "../../../../host/server/server.js";
 import { Clock, ignorePauses } from "../../../support/clocks.js";
 import { InProcessCluster } from "../../../support/in-process-cluster.js";
@@ -53,7 +54,7 @@ export class Nodes extends InProcessCluster<Server> {
     });
   }
 
-  async start(id: number): Promise<Server> {
+  async start(id: number, overrides: Partial<ServerConfig> = {}): Promise<Server> {
     const place = this.members.find((member) => member.id === id);
     if (place === undefined) throw new RangeError(`there is no place for node ${id}`);
     const { certs, requestTimeout = 10_000, witnesses = [] } = this.options;
@@ -91,6 +92,7 @@ export class Nodes extends InProcessCluster<Server> {
       historyBytes: 1 << 20,
       quotaBytes: 1 << 30,
       clientBytes: this.options.clientBytes,
+      ...overrides,
     });
     if (node.credentials !== undefined) identifyAs(node.credentials);
     await node.start();

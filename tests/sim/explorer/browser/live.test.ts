@@ -155,6 +155,25 @@ test("where the cluster has users, the page asks who is there", async () => {
   forgetRefusals(explorer());
 });
 
+test("a node that restarts alone raises the alarm, and asks for no login", async () => {
+  const data = join(temporaryDirectory(), "data");
+  const ports = ["--http-port", `${await freePort(3)}`, "--raft-port", `${await freePort(3)}`];
+  const cluster = new CliProcess(["cluster", ...QUICK, "--data", data, ...ports]);
+  const url = await eventually("the address", () => /see: {2}(\S+)/.exec(cluster.stdout)?.[1]);
+  cluster.kill("SIGINT");
+  await cluster.ended;
+  const node = new CliProcess(["serve", "--data", join(data, "node-1")]);
+  await eventually("the node", () => fetch(`${url}livez`).catch(() => undefined));
+  const page = await explorer().visit(url);
+  await page.getByRole("alert").getByText("This node reaches no majority: no quorum").waitFor();
+  await page.getByRole("alert").getByText("start the other members").waitFor();
+  expect(await signInForm(page).form.count()).toBe(0);
+  await page.context().close();
+  node.kill("SIGINT");
+  await node.ended;
+  forgetRefusals(explorer(), /503/);
+});
+
 test("--no-explorer leaves the page out", async () => {
   const ports = ["--http-port", `${await freePort(1)}`, "--raft-port", `${await freePort(1)}`];
   const data = join(temporaryDirectory(), "data");

@@ -19,6 +19,6 @@ export function signInForm(page: Page): SignInForm {
 }
 
 /** The browser reports each rejection: where a test wants some, they are no problems. */
-export function forgetRefusals({ problems }: { readonly problems: string[] }): void {
-  problems.splice(0, problems.length, ...problems.filter((problem) => !/40[13]/.test(problem)));
+export function forgetRefusals({ problems }: { readonly problems: string[] }, statuses = /40[13]/): void {
+  problems.splice(0, problems.length, ...problems.filter((problem) => !statuses.test(problem)));
 }
