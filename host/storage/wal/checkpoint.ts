@@ -31,6 +31,8 @@ export const CHECKPOINT_NAME = "checkpoint";
 const SLOTS = [0, PAGE_BYTES] as const;
 const LAST_TERM = SEGMENT_HEADER_BYTES;
 const CRC = LAST_TERM + 8;
+/** With padding. */
+export const SLOT_BYTES = CRC + 8;
 const PAIR_BYTES = SLOTS.length * PAGE_BYTES;
 /** No row crosses a sector. */
 const ROW_BYTES = 32;
@@ -58,14 +60,37 @@ export interface StoredCheckpoint {
   readonly isIntact: boolean;
 }
 
-/** The contents of the file. Whole pages: to write a part of a bad one, the system would have to read it. */
-export function encodeCheckpoint(checkpoint: Checkpoint, termStarts: readonly TermStart[]): Uint8Array {
-  const { lastTerm, number, offset, salt, state } = checkpoint;
-  const bytes = new Uint8Array(Math.max(1, Math.ceil(termStarts.length / ROWS_PER_PAGE)) * PAIR_BYTES);
+export function encodeSlot({ lastTerm, number, offset, salt, state }: Checkpoint): Uint8Array {
+  const bytes = new Uint8Array(SLOT_BYTES);
   const view = new DataView(bytes.buffer);
   bytes.set(encodeSegmentHeader({ number, salt, previousLength: offset, state }));
   putInteger(view, LAST_TERM, lastTerm);
   view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
+  return bytes;
+}
+
+/** The slot at the start of `bytes`; undefined if it is bad. */
+export function decodeSlot(bytes: Uint8Array, file: string): Checkpoint | undefined {
+  if (!isSound(bytes, CRC)) return undefined;
+  const { number, previousLength: offset, salt, state } = decodeSegmentHeader(bytes, file);
+  return { number, salt, offset, state, lastTerm: getInteger(new DataView(bytes.buffer, bytes.byteOffset), LAST_TERM) };
+}
+
+export function newestFirst(one: Checkpoint, other: Checkpoint): number {
+  return other.number - one.number || other.offset - one.offset;
+}
+
+/** Whether the bytes before `crc` have the checksum that stands there. */
+function isSound(bytes: Uint8Array, crc: number): boolean {
+  if (bytes.length < crc + 4) return false;
+  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(crc, true) === crc32c(bytes.subarray(0, crc));
+}
+
+/** The contents of the file. Whole pages: to write a part of a bad one, the system would have to read it. */
+export function encodeCheckpoint(checkpoint: Checkpoint, termStarts: readonly TermStart[]): Uint8Array {
+  const bytes = new Uint8Array(Math.max(1, Math.ceil(termStarts.length / ROWS_PER_PAGE)) * PAIR_BYTES);
+  const view = new DataView(bytes.buffer);
+  bytes.set(encodeSlot(checkpoint));
   for (const [i, { first, parent = 0, term }] of termStarts.entries()) {
     const at = Math.floor(i / ROWS_PER_PAGE) * PAIR_BYTES + FIRST_ROW + (i % ROWS_PER_PAGE) * ROW_BYTES;
     putInteger(view, at, first);
@@ -100,18 +125,13 @@ export function readCheckpoint(fs: FileSystem, directory: string): StoredCheckpo
   const stored = fs.list(directory).includes(CHECKPOINT_NAME) ? readStored(fs, name) : undefined;
   const bytes = stored ?? new Uint8Array(0);
   const view = new DataView(bytes.buffer);
-  const isSound = (at: number, crc: number) =>
-    at + crc + 4 <= bytes.length && view.getUint32(at + crc, true) === crc32c(bytes.subarray(at, at + crc));
-  const slots = SLOTS.filter((at) => isSound(at, CRC)).map((at) => {
-    const { number, previousLength: offset, salt, state } = decodeSegmentHeader(bytes.subarray(at), name);
-    return { number, salt, offset, state, lastTerm: getInteger(view, at + LAST_TERM) };
-  });
-  const [checkpoint] = slots.sort((a, b) => b.number - a.number || b.offset - a.offset);
+  const slots = SLOTS.flatMap((at) => decodeSlot(bytes.subarray(at), name) ?? []);
+  const [checkpoint] = slots.sort(newestFirst);
   let isIntact = slots.length === SLOTS.length;
   const termStarts = new Map<string, TermStart>();
   for (let at = 0; at < bytes.length; at += ROW_BYTES) {
     if (at % PAGE_BYTES < FIRST_ROW) continue;
-    if (isSound(at, ROW_CRC)) {
+    if (isSound(bytes.subarray(at), ROW_CRC)) {
       const start = decodeRow(view, at);
       termStarts.set(`${start.first} ${start.term}`, start);
     } else isIntact &&= bytes.subarray(at, at + ROW_BYTES).every((byte) => byte === 0);

@@ -7,10 +7,10 @@
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
-import { readCheckpoint } from "./checkpoint.js";
 import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
+import { readLogEnd } from "./last-batch.js";
 import { Replay } from "./replay.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
 import { checkTail, locateRecord, type Tail } from "./tail.js";
@@ -41,7 +41,7 @@ export interface RecoveredLog {
 
 /** @returns the log in the directory; undefined if there is no segment in it. */
 export async function recover(fs: FileSystem, directory: string): Promise<RecoveredLog | undefined> {
-  const { checkpoint } = readCheckpoint(fs, directory);
+  const { checkpoint } = readLogEnd(fs, directory);
   const headers = await readHeaders(fs, directory, checkpoint?.number ?? 0);
   const replay = new Replay();
   const window = new FileWindow(fs.sectorBytes);

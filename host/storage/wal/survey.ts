@@ -1,7 +1,7 @@
 /**
  * Reads a damaged log, and collects everything in it that can be verified. Recovery stops at the first bad record; a survey goes on at the
  * next sound one. The bytes in between are a gap, which may have held any records. So entries before and after a gap are separate facts,
- * and a gap at the end leaves only an upper bound on the log.
+ * and a gap at the end leaves only an upper bound on the log: the one in `last-batch`, or else as many entries as the gap has room for.
  */
 
 import { concat } from "../../base/bytes.js";
@@ -11,7 +11,7 @@ import type { LogSurvey, PeerCopies, Span, TermStart } from "../../traits/repair
 import { DamageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
-import { type Checkpoint, readCheckpoint } from "./checkpoint.js";
+import type { Checkpoint } from "./checkpoint.js";
 import { damage, describeDamage } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import {
@@ -31,6 +31,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
 } from "./format.js";
+import { readLogEnd } from "./last-batch.js";
 import type { LogState } from "./log-state.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
@@ -48,7 +49,7 @@ interface SurveyedSpan extends Span {
 }
 
 export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
-  const { checkpoint, termStarts } = readCheckpoint(fs, directory);
+  const { bound, checkpoint, termStarts } = readLogEnd(fs, directory);
   const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
   const headers = new Map<number, SegmentHeader | DamageError>();
@@ -69,11 +70,12 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
       length: next instanceof DamageError ? undefined : next?.previousLength,
       isLast: number === newest,
       checkpoint: checkpoint?.number === number && number === newest ? checkpoint : undefined,
+      bound,
     });
   }
   if (checkpoint !== undefined && newest >= expected) {
     result.missing(`${segmentFile(directory, newest)} is missing`);
-    result.adoptVote(checkpoint.state);
+    result.ended(checkpoint, bound);
   }
   if (fs.list(directory).includes(PEER_COPIES_NAME))
     result.copies = await surveyCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
@@ -155,6 +157,15 @@ class Survey implements LogSurvey {
     this.#isAtSnapshot = state.lastIndex === 0;
     this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || this.#inferLastTerm(state) };
     this.#isAtReached = true;
+  }
+
+  /** All is read of the segment that the checkpoint names. */
+  ended(checkpoint: Checkpoint, bound: Checkpoint | undefined): void {
+    this.adoptVote(checkpoint.state);
+    if (bound === undefined) return;
+    this.adoptVote(bound.state);
+    // If the gap has no room for the last batch, that was torn.
+    if (this.head.term === undefined && bound.state.last <= this.head.index) this.reached(bound.state, bound.lastTerm);
   }
 
   /** A log with an entry of the node's present term ends with one: only that term's leader has written to it since. */
@@ -287,6 +298,8 @@ interface SegmentFacts {
   readonly isLast: boolean;
   /** The checkpoint, if this is the last segment and has its number. */
   readonly checkpoint: Checkpoint | undefined;
+  /** See `LogEnd`. */
+  readonly bound?: Checkpoint | undefined;
 }
 
 /** Divides one file into sound records, suspect records and gaps. */
@@ -307,7 +320,7 @@ class SegmentSurvey {
       file = openStored(this.fs, this.file);
     } catch (error) {
       this.survey.missing(asDamage(error).message);
-      if (facts.checkpoint !== undefined) this.survey.adoptVote(facts.checkpoint.state);
+      if (facts.checkpoint !== undefined) this.survey.ended(facts.checkpoint, facts.bound);
       return;
     }
     try {
@@ -319,7 +332,7 @@ class SegmentSurvey {
     }
   }
 
-  async #scan({ header, isLast, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
+  async #scan({ bound, header, isLast, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
     const { file, fs, survey } = this;
     const window = this.#window;
     const limit = Math.min(size, length ?? size);
@@ -361,7 +374,7 @@ class SegmentSurvey {
       survey.damage.push(describeDamage(file, size, "it ends too early"));
       survey.gap(Number.POSITIVE_INFINITY);
     }
-    if (checkpoint !== undefined) survey.adoptVote(checkpoint.state);
+    if (checkpoint !== undefined) survey.ended(checkpoint, bound);
   }
 
   /** @returns whether it is a gap */

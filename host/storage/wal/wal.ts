@@ -22,6 +22,7 @@ import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
 import { damage } from "./errors.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
+import { LAST_BATCH_NAME, LastBatchFile, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
@@ -116,6 +117,7 @@ export class WalStorage implements Storage {
   private readonly onNotice: (notice: TornTail) => void;
   private readonly fs: CheckedFileSystem;
   private readonly prefetcher: Prefetcher;
+  private readonly lastBatch: LastBatchFile;
   private parts: Parts | undefined;
   private closing = false;
 
@@ -129,7 +131,10 @@ export class WalStorage implements Storage {
     this.onNotice = options.onNotice ?? (() => undefined);
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
     // A node whose log fails has stopped.
-    this.fs = new CheckedFileSystem(inner, options.onSync, "start the node again");
+    const next = "start the node again";
+    this.fs = new CheckedFileSystem(inner, options.onSync, next);
+    // The figures count each batch once.
+    this.lastBatch = new LastBatchFile(new CheckedFileSystem(inner, undefined, next), this.directory);
     this.prefetcher = new Prefetcher(inner);
     this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.directory, inner);
   }
@@ -153,6 +158,7 @@ export class WalStorage implements Storage {
     const lock = this.held ?? (await this.fs.lockWhenFree(this.directory));
     try {
       const wasCheckpointBad = this.isCheckpointBad();
+      const repaired = this.lastBatch.isBad ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
       const parts = await this.start(events, lock);
       this.parts = parts;
       const { state } = parts.log;
@@ -160,7 +166,7 @@ export class WalStorage implements Storage {
       const entriesFrom = (index: number) => this.runs(parts.log, index);
       const entries = { [Symbol.iterator]: () => entriesFrom(compacted + 1) };
       // Power may have failed while the file was created, before the first term.
-      const repaired = wasCheckpointBad && hardState.term > 0 ? [`${this.directory}/${CHECKPOINT_NAME}`] : [];
+      if (wasCheckpointBad && hardState.term > 0) repaired.push(`${this.directory}/${CHECKPOINT_NAME}`);
       return { hardState, compacted, entries, entriesFrom, lastIndex, repaired };
     } catch (error) {
       this.release(lock);
@@ -257,6 +263,7 @@ export class WalStorage implements Storage {
       random: this.random,
       version: this.version,
       lock,
+      lastBatch: this.lastBatch,
     };
     const writerEvents = {
       durable: (sequence: number) => events.durable(sequence),
@@ -332,8 +339,11 @@ export class WalStorage implements Storage {
     const { scrubber, writer } = this.openParts();
     if (!(await scrubber.scrub(bytes))) return false;
     await writer.checkpointIdle();
-    if (this.closing || readCheckpoint(this.fs, this.directory).isIntact) return true;
-    this.found(damage(`${this.directory}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
+    if (this.closing) return true;
+    if (!readCheckpoint(this.fs, this.directory).isIntact)
+      this.found(damage(`${this.directory}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
+    if (!this.lastBatch.isIntact)
+      this.found(damage(`${this.directory}/${LAST_BATCH_NAME}`, 0, "a copy of the log's end is bad"));
     return true;
   }
 
@@ -346,7 +356,7 @@ export class WalStorage implements Storage {
       replace: async (base, entries) => {
         await lock.confirm?.();
         await discardRewrite(fs, directory);
-        const known = readCheckpoint(fs, directory).checkpoint?.number ?? 0;
+        const known = readLogEnd(fs, directory).checkpoint?.number ?? 0;
         const number = Math.max(known, ...listSegments(fs, directory).numbers) + 1;
         const rewrite = new Rewrite({ fs, directory, random, segmentBytes, version }, number);
         await rewrite.write(base, entries);

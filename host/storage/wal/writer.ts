@@ -19,6 +19,7 @@ import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
+import type { LastBatch, LastBatchFile } from "./last-batch.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
 import { LogReader } from "./reader.js";
@@ -36,6 +37,8 @@ export interface WriterOptions {
   readonly version?: number | undefined;
   /** Of the directory. */
   readonly lock: DirectoryLock;
+  /** The writer closes it. */
+  readonly lastBatch: LastBatchFile;
 }
 
 export interface WriterEvents {
@@ -103,9 +106,9 @@ export class Writer {
     log.index.segments.push(segment);
     const writer = new Writer(options, log, events, segment, file);
     try {
-      await writer.save(writer.reached);
+      await writer.saveAnew();
     } catch (error) {
-      file.close();
+      writer.closeFiles();
       throw error;
     }
     writer.prune(log.state.compacted);
@@ -149,7 +152,7 @@ export class Writer {
     await this.removal;
     await this.saving;
     try {
-      this.file.close();
+      this.closeFiles();
     } catch (cause) {
       this.fail(cause);
     }
@@ -161,6 +164,14 @@ export class Writer {
     this.failure = error instanceof Error ? error : new Error(String(error));
     this.rewritten?.(this.failure);
     this.events.failed(this.failure);
+  }
+
+  private closeFiles(): void {
+    try {
+      this.file.close();
+    } finally {
+      this.options.lastBatch.close();
+    }
   }
 
   private async run(): Promise<void> {
@@ -212,11 +223,11 @@ export class Writer {
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
-    if (!this.isAbandoned) await this.write(batch).catch((error: unknown) => this.abandon(error));
+    if (!this.isAbandoned) await this.write(batch, lastTerm, (error) => this.abandon(error));
     await this.mark;
     if (this.isAbandoned && this.failure === undefined) {
       await this.roll(before);
-      await this.write(batch);
+      await this.write(batch, lastTerm, (error) => this.fail(error));
     }
     if (this.failure !== undefined) return;
 
@@ -233,15 +244,40 @@ export class Writer {
     else if (hasNewLink && this.saved !== undefined) await this.store(this.saved);
   }
 
-  /** Makes a batch durable at the end of the active segment. */
-  private async write(batch: Batch): Promise<void> {
+  /**
+   * Makes a batch durable at the end of the active segment, and its bound in `last-batch`.
+   * @param failed receives an error of the segment
+   */
+  private async write(batch: Batch, lastTerm: number, failed: (error: unknown) => void): Promise<void> {
+    const before = this.checkpointOf(this.reached.state, this.reached.lastTerm);
+    const after = { ...before, offset: this.active.end + batch.end, state: this.state, lastTerm };
+    await Promise.all([
+      this.append(batch).catch(failed),
+      this.writeLastBatch({ before, after }).catch((error: unknown) => this.fail(error)),
+    ]);
+    if (this.failure === undefined) await this.confirm();
+  }
+
+  private async append(batch: Batch): Promise<void> {
     const { active, file } = this;
     batch.seal(active.salt, active.end, active.durable);
     await Promise.all([file.write(batch.bytes.subarray(0, batch.end), active.end), this.mark]);
     // A failed mark has left a hole before this batch.
     if (this.failure !== undefined || this.isAbandoned) return;
     await file.sync();
-    await this.confirm();
+  }
+
+  private async writeLastBatch(batch: LastBatch): Promise<void> {
+    const { lastBatch } = this.options;
+    try {
+      await lastBatch.write(batch);
+    } catch (error) {
+      if (!this.isSurvivable(error)) throw error;
+      lastBatch.close();
+      await this.confirm();
+      await lastBatch.write(batch);
+      this.events.damaged?.(asDamage(error));
+    }
   }
 
   /** A write to the active segment has failed. */
@@ -289,7 +325,7 @@ export class Writer {
     await this.roll(state);
     this.reached = this.checkpointOf(state, lastTerm);
     this.termStarts = termStarts;
-    await this.save(this.reached);
+    await this.saveAnew();
     this.finishRewrite();
     return true;
   }
@@ -302,6 +338,14 @@ export class Writer {
   private checkpointOf(state: LogState, lastTerm: number): Checkpoint {
     const { durable, number, salt } = this.active;
     return { number, salt, offset: durable, state, lastTerm };
+  }
+
+  /** Writes the checkpoint and a new `last-batch` for a segment without records. */
+  private async saveAnew(): Promise<void> {
+    const { reached } = this;
+    await this.save(reached);
+    this.options.lastBatch.close();
+    await this.writeLastBatch({ before: reached, after: reached });
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {

@@ -2,16 +2,17 @@
  * Rot on any number of nodes at once. The only limit is the promise under test: each committed entry keeps one intact copy somewhere, in
  * a log or in a snapshot. The cluster must then heal by itself.
  *
- * The rot spares entries that are not known to be committed, and lost sectors spare the end of a log. If that is gone on a quorum, no
- * node can tell whether it was committed, and the cluster rightly stops.
+ * The rot spares entries that are not known to be committed, and one copy in `last-batch`. If either is gone on a quorum, no node can
+ * tell what was committed, and the cluster rightly stops. A log loses the sectors at its end only when its node is killed.
  */
 
 import { basename } from "node:path";
 import { entriesIn } from "../../../host/core/entry.js";
 import * as wal from "../../../host/storage/wal/format.js";
+import { LAST_BATCH_NAME } from "../../../host/storage/wal/last-batch.js";
 import { segmentNumber } from "../../../host/storage/wal/segment.js";
 import type { IndexRange } from "../../../host/traits/repair.js";
-import type { Inode, Rot } from "../disk/inode.js";
+import { type Inode, type Rot, SECTOR } from "../disk/inode.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 
@@ -19,6 +20,9 @@ import type { NodeContext, SimulatedHost } from "./context.js";
 const PERIOD_MS = 15_000;
 /** Long enough for a node to restart, find rot, and give up asking its peers for the entries. */
 const ISOLATION_MS = 8000;
+/** One rot in this many takes the ends of logs, of at most so many sectors. */
+const LOG_ENDS = 12;
+const END_SECTORS = 3;
 
 /** A record with entries, at the bytes [from, to) of its segment. */
 interface EntryRecord extends IndexRange {
@@ -37,11 +41,14 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   // The files of a rewrite in progress are about to be the only ones.
   if (host.volume.count(/\.repair$/) > 0) return;
   if (isolate(world, host)) return `its process, and its network for ${ISOLATION_MS} ms`;
+  const ends = loseLogEnds(world, host, members);
+  if (ends.length > 0) return `the end of its log, in a kill of nodes ${ends.join(", ")}`;
   const drawn = host.volume.drawRot();
   if (drawn === undefined) return;
   const { inode, name, rot } = drawn;
   // It is being renamed or removed.
   if (host.volume.names.get(name) !== inode) return;
+  if (basename(name) === LAST_BATCH_NAME && inode.rots.length > 0) return;
   const committed = world.applications.last;
   const records = isSegment(name) ? recordsOf(inode) : [];
   const hit = records.filter(({ from, to }) => from < rot.at + rot.bytes.length && to > rot.at);
@@ -49,13 +56,45 @@ export function scatterRot(world: NodeContext, host: SimulatedHost): string | un
   const isFollowed = records.some(({ from, last }) => from >= rot.at + rot.bytes.length && last <= committed);
   // A bit of a header can be corrected, but a second one cannot.
   if (isSegment(name) && !isFollowed && (rot.bytes.length > 1 || inode.rots.length > 0)) return;
-  inode.rots.push(rot);
-  const hasCopy = hasEverything(members, committed);
-  inode.rots.pop();
-  if (!hasCopy) return;
+  if (!leavesCopies(world, members, inode, rot)) return;
   inode.scatter(rot);
   if (rot.isUnreadable === true) world.probe("unreadable sectors");
   return `${rot.bytes.length === 1 ? "a bit" : "a sector"} at byte ${rot.at} of ${basename(name)}`;
+}
+
+function leavesCopies(world: NodeContext, members: readonly SimulatedHost[], inode: Inode, rot: Rot): boolean {
+  inode.rots.push(rot);
+  const hasCopies = hasEverything(members, world.applications.last);
+  inode.rots.pop();
+  return hasCopies;
+}
+
+/**
+ * Kills a node and as many others as possible, before their checkpoints follow, and garbles the last sectors of their logs.
+ * @returns their ids
+ */
+function loseLogEnds(world: NodeContext, first: SimulatedHost, members: readonly SimulatedHost[]): number[] {
+  const { random } = first.volume.options;
+  if (!world.faults.has("kill") || !random.oneIn(LOG_ENDS)) return [];
+  const ids: number[] = [];
+  for (const host of new Set([first, ...members])) {
+    const { id, log, up, volume } = host;
+    const [newest = ""] = [...volume.names.keys()].filter(isSegment).sort().reverse();
+    const inode = volume.names.get(newest);
+    const isSettled = up !== undefined && log.last === log.lastDurable && log.last <= world.applications.last;
+    if (inode === undefined || !isSettled || volume.count(/\.repair$/) > 0) break;
+    const { bytes: durable } = inode.durable;
+    const at = Math.max(0, Math.ceil(durable.length / SECTOR) - 1 - random.below(END_SECTORS)) * SECTOR;
+    const before = durable.slice(at);
+    const rot = { at, before, bytes: before.map(() => random.below(256)) };
+    if (!leavesCopies(world, members, inode, rot)) break;
+    host.end("kill");
+    volume.settle();
+    inode.scatter(rot);
+    ids.push(id);
+  }
+  if (2 * ids.length > members.length) world.probe("log ends lost on a majority");
+  return ids;
 }
 
 /**

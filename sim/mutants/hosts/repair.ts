@@ -7,6 +7,7 @@ const SURVEY = "host/storage/wal/survey.ts";
 const WRITER = "host/storage/wal/writer.ts";
 const PLANS = ["tests/host/node/repair/plan.test.ts"];
 const STARTS = ["tests/host/node/repair/startup-repair.test.ts"];
+const LOG_ENDS = ["tests/host/node/repair/log-ends.test.ts"];
 const BAD_SECTORS = ["tests/host/node/repair/bad-sectors.test.ts"];
 const UNAPPLIED = ["tests/host/node/repair/unapplied-entries.test.ts"];
 const COMPARISONS = ["tests/host/node/repair/state-comparison.test.ts"];
@@ -93,6 +94,30 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: ["tests/host/storage/wal/survey.test.ts"],
   },
   {
+    name: "bound-ignored",
+    rule: "A node that has lost the end of its log knows from `last-batch` how much it may have acknowledged.",
+    file: SURVEY,
+    text: "bound.state.last <= this.head.index",
+    instead: "bound.state.last < 0",
+    tests: LOG_ENDS,
+  },
+  {
+    name: "bound-before-the-last-batch",
+    rule: "The bound of a log includes its last batch.",
+    file: "host/storage/wal/last-batch.ts",
+    text: "isCurrent ? batch?.after : undefined",
+    instead: "isCurrent ? batch?.before : undefined",
+    tests: LOG_ENDS,
+  },
+  {
+    name: "batch-reported-before-its-bound",
+    rule: "A batch is reported durable only when `last-batch` names it.",
+    file: WRITER,
+    text: "      this.writeLastBatch({ before, after })",
+    instead: "      void this.writeLastBatch({ before, after })",
+    tests: ["tests/host/storage/wal/commit.test.ts"],
+  },
+  {
     name: "vote-with-one-copy",
     rule: "A new term or vote is in the checkpoint before it is reported durable.",
     file: WRITER,
@@ -176,8 +201,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "batch-lost-with-its-segment",
     rule: "A batch that its segment did not take is written to a new one before it is reported durable.",
     file: WRITER,
-    text: "      await this.roll(before);\n      await this.write(batch);\n",
-    instead: "      await this.roll(before);\n",
+    text: "      await this.write(batch, lastTerm, (error) => this.fail(error));\n",
+    instead: "",
     tests: ["tests/host/node/repair/bad-files.test.ts"],
   },
   {

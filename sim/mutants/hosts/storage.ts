@@ -190,8 +190,8 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "acknowledged-without-the-lock",
     rule: "What is written to a directory that another has taken over is not acknowledged.",
     file: WRITER,
-    text: "    await file.sync();\n    await this.confirm();\n",
-    instead: "    await file.sync();\n",
+    text: "    if (this.failure === undefined) await this.confirm();\n",
+    instead: "",
     tests: ["tests/host/storage/fs/lock.test.ts"],
   },
   {

@@ -273,7 +273,7 @@ describe("the log of many groups", () => {
     }
     await ticks();
     const bytes = [...disk.contents().values()].reduce((sum, file) => sum + file.length, 0);
-    expect(bytes).toBeLessThan(5 * 4096);
+    expect(bytes).toBeLessThan(7 * 4096);
     await wal.close();
     const next = make(disk);
     await next.open();

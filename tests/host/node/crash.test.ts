@@ -141,8 +141,8 @@ describe("a node that loses power", () => {
     }
     // Two snapshots, the log back to the older one and by a threshold beyond the newer, in segments of 512 bytes, each with
     // one record an entry: 24 bytes of it and 32 of header. A log kept whole would have more than 100,000 bytes.
-    // The checkpoint takes two pages.
-    expect(most).toBeLessThan(4 * 50 * (24 + 32) + 2 * 4096);
+    // The checkpoint and `last-batch` take two pages each.
+    expect(most).toBeLessThan(4 * 50 * (24 + 32) + 4 * 4096);
     expect(incarnation.failures).toEqual([]);
     await incarnation.node.stop();
   });

@@ -4,10 +4,10 @@ import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 import { HOST_CAPACITY } from "../../../sim/host-world/settings.js";
 
-const PROBES = ["unreadable sectors", "repairs of entries that no peer's log has"];
+const PROBES = ["unreadable sectors", "repairs of entries that no peer's log has", "log ends lost on a majority"];
 const MAX_SEEDS = 60;
 
-test("nodes repair unreadable sectors, and entries that they have not applied", async () => {
+test("nodes repair unreadable sectors, the ends of their logs, and entries that they have not applied", async () => {
   const missing = new Set(PROBES);
   for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {
     const { detail, probes, rule } = await runHostWorld({

@@ -179,6 +179,19 @@ export class DiskCluster extends InProcessCluster<Member, VirtualClock> {
       bytes.fill(0, from, from + SECTOR);
   }
 
+  /** Fills a file from the sector around a location on. */
+  fill(id: number, { at, file }: { file: string; at: number }, byte: number): void {
+    const inode = this.disk(id).names.get(file);
+    for (const { bytes } of inode === undefined ? [] : [inode.cached, inode.durable])
+      bytes.fill(byte, at - (at % SECTOR));
+  }
+
+  /** Ends a file at a location. */
+  cut(id: number, { at, file }: { file: string; at: number }): void {
+    const inode = this.disk(id).names.get(file);
+    for (const content of inode === undefined ? [] : [inode.cached, inode.durable]) content.resize(at);
+  }
+
   /** Makes reads of the sector around a location fail with EIO. */
   makeUnreadable(id: number, { at, file }: { file: string; at: number }): void {
     const inode = this.disk(id).names.get(file);

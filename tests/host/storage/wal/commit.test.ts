@@ -9,6 +9,8 @@ import { describeRecovered, entry, Reports, split } from "../../../../sim/confor
 import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
 const DIRECTORY = "/log";
+/** The calls for one batch: its segment and `last-batch` are written side by side. */
+const BATCH = ["write", "write", "sync", "sync"];
 
 function makeWal(disk: FaultyDisk, segmentBytes = 1024 * 1024): WalStorage {
   return new WalStorage({ directory: DIRECTORY, segmentBytes, fileSystem: disk.mount(), random: () => 5 });
@@ -39,7 +41,7 @@ function segments(disk: FaultyDisk): number[] {
 }
 
 describe("group commit", () => {
-  test("100 appends in one tick take one fdatasync and one write", async () => {
+  test("100 appends in one tick are one batch", async () => {
     const { disk, storage, reports } = await opened();
     await turns();
     const { syncs, bytes } = storage.stats;
@@ -54,7 +56,7 @@ describe("group commit", () => {
     await reports.settled(storage);
     await turns();
     expect(storage.stats.syncs - syncs).toBe(1);
-    expect(disk.calls.slice(calls)).toEqual(["write", "sync", "write"]);
+    expect(disk.calls.slice(calls)).toEqual([...BATCH, "write"]);
     // The entries share a record, so there is one header for all of them; another one is the mark after it.
     expect(storage.stats.bytes - bytes).toBe(32 + size + 32);
     expect(reports.sequences).toEqual([1, 101]);
@@ -104,16 +106,16 @@ describe("group commit", () => {
     for (const index of [1, 2]) await write(index);
     lulls[0]?.();
     await turns();
-    expect(disk.calls.slice(calls)).toEqual(["write", "sync", "write", "sync"]);
+    expect(disk.calls.slice(calls)).toEqual([...BATCH, ...BATCH]);
     lulls[1]?.();
     await turns();
-    expect(disk.calls.slice(calls + 4)).toEqual(["write"]);
+    expect(disk.calls.slice(calls + 2 * BATCH.length)).toEqual(["write"]);
     // The end is marked, too, without a lull; one that comes later changes nothing.
     await write(3);
     await storage.close();
     lulls[2]?.();
     await turns();
-    expect(disk.calls.slice(calls + 5)).toEqual(["write", "sync", "write", "close"]);
+    expect(disk.calls.slice(calls + 2 * BATCH.length + 1)).toEqual([...BATCH, "write", "close", "close"]);
     expect((await makeWal(disk).open(new Reports())).lastIndex).toBe(3);
   });
 
@@ -172,13 +174,13 @@ describe("group commit", () => {
     await storage.close();
   });
 
-  test("is not reported before the sync has returned", async () => {
+  test("is not reported before both syncs have returned", async () => {
     const { disk, storage, reports } = await opened();
     await turns();
     disk.hold();
     storage.append(1, entry(1, 1, 1));
     storage.sync();
-    for (const call of ["write", "sync"]) {
+    for (const call of BATCH) {
       await turns();
       expect(reports.sequences, call).toEqual([1]);
       disk.releaseOne();
@@ -259,7 +261,7 @@ describe("segments", () => {
     storage.sync();
     await reports.settled(storage);
     const create = ["open", "write", "sync", "close", "rename", "syncFolder", "open", "close"];
-    expect(disk.calls.slice(calls, calls + create.length + 2)).toEqual([...create, "write", "sync"]);
+    expect(disk.calls.slice(calls, calls + create.length + BATCH.length)).toEqual([...create, ...BATCH]);
     expect(segments(disk)).toEqual([2, 3]);
     await storage.close();
   });
@@ -270,7 +272,7 @@ describe("segments", () => {
     disk.hold();
     storage.append(1, entry(1, 150, 1));
     storage.sync();
-    for (const call of ["write", "sync"]) {
+    for (const call of BATCH) {
       await turns();
       disk.releaseOne();
       await turns();
@@ -315,7 +317,7 @@ describe("segments", () => {
     const before = segments(disk);
     expect(before.length).toBeGreaterThanOrEqual(6);
     expect(storage.read(1, 1, new Uint8Array(300))).toBeGreaterThan(0);
-    expect(disk.openFiles).toBe(2);
+    expect(disk.openFiles).toBe(3);
     storage.compact(4);
     await turns();
     expect(segments(disk), "not before the compaction is durable").toEqual(before);
@@ -324,7 +326,7 @@ describe("segments", () => {
     await reports.settled(storage);
     await turns();
     // The file of the removed segment is open no longer, else its room would not be free.
-    expect(disk.openFiles).toBe(1);
+    expect(disk.openFiles).toBe(2);
     await storage.close();
     expect(disk.openFiles).toBe(0);
     const durable = disk.calls.indexOf("sync", disk.calls.indexOf("syncFolder", calls));

@@ -122,7 +122,9 @@ async function build(salt = SALT): Promise<Built> {
   }
   await storage.close();
   const closed = disk.contents();
-  for (const files of [closed, unmarked]) files.delete(`${DIRECTORY}/checkpoint`);
+  for (const files of [closed, unmarked]) {
+    for (const name of ["checkpoint", "last-batch"]) files.delete(`${DIRECTORY}/${name}`);
+  }
   return { closed, unmarked, history, beforeLast, lastBatch };
 }
 
@@ -361,6 +363,7 @@ describe("files that do not belong together", () => {
     await storage.close();
     expect(namesOf(disk.contents())).toEqual([
       `${DIRECTORY}/checkpoint`,
+      `${DIRECTORY}/last-batch`,
       `${DIRECTORY}/notes.txt`,
       file(1),
       file(2),

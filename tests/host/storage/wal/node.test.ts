@@ -129,13 +129,13 @@ test.runIf(isLocal(tmpdir()))(
   },
 );
 
-test("the directory is made, with those above it, and holds nothing but segments and the checkpoint when it is closed", async () => {
+test("the directory is made, with those above it, and holds nothing but the files of the log when it is closed", async () => {
   const path = join(directory, "a", "b", "c");
   const storage = new WalStorage({ directory: path });
   await storage.open(new Reports());
   expect(existsSync(path)).toBe(true);
   await storage.close();
-  expect(readdirSync(path)).toEqual(["checkpoint", "wal-0000000001.log"]);
+  expect(readdirSync(path)).toEqual(["checkpoint", "last-batch", "wal-0000000001.log"]);
 });
 
 test("what is new is for the user who runs the node alone; a directory that exists keeps its mode", async () => {
@@ -148,7 +148,7 @@ test("what is new is for the user who runs the node alone; a directory that exis
     await log.open(new Reports());
     await log.close();
     await replaceFile(join(path, "node.json"), "{}");
-    expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600]);
+    expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600, 0o600]);
   }
   expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
   // The owner of a directory of the node may have to get there.

@@ -8,9 +8,10 @@ import { FaultyDisk } from "../faulty-disk.js";
 const DIRECTORY = "/log";
 
 test.each([
-  ["is known from the checkpoint", true, { isVoteKnown: true, term: 2, vote: 3 }],
-  ["is unknown without a checkpoint", false, { isVoteKnown: false }],
-])("a vote in a lost sector %s", async (_, hasCheckpoint, expected) => {
+  ["is known from the checkpoint", ["last-batch"], { isVoteKnown: true, term: 2, vote: 3 }],
+  ["is known from last-batch", ["checkpoint"], { isVoteKnown: true, term: 2, vote: 3 }],
+  ["is unknown without both", ["checkpoint", "last-batch"], { isVoteKnown: false }],
+])("a vote in a lost sector %s", async (_, removed, expected) => {
   const disk = new FaultyDisk(512);
   const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
   const reports = new Reports();
@@ -24,7 +25,7 @@ test.each([
   }
   await storage.close();
   disk.names.get(`${DIRECTORY}/wal-0000000001.log`)?.cached.bytes.fill(0, 512, 1024);
-  if (!hasCheckpoint) disk.volume.changeName({ remove: `${DIRECTORY}/checkpoint` });
+  for (const name of removed) disk.volume.changeName({ remove: `${DIRECTORY}/${name}` });
   const salvage = await storage.repair.salvage();
   expect(await salvage.survey(0)).toMatchObject(expected);
   salvage.release();

@@ -1,0 +1,111 @@
+/**
+ * The file `last-batch`: the log before and after its newest batch. It is written beside each batch, and both are durable before the batch is
+ * reported. So whatever damage does to the end of the log, the node still knows how much it may have acknowledged.
+ *
+ *     0  a checkpoint's slot for the end of the previous batch, which is durable
+ *    80  a slot for the end of this batch, which a crash may have torn
+ *  4096  the same
+ *
+ * A crash may also tear this file, and leave a copy of zeros or an older one. That lacks only a batch that was never reported.
+ */
+
+import type { TermStart } from "../../traits/repair.js";
+import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
+import type { FileSystem, WalFile } from "../fs/file-system.js";
+import { replaceFileWith } from "../fs/replace-file.js";
+import { type Checkpoint, decodeSlot, encodeSlot, newestFirst, readCheckpoint, SLOT_BYTES } from "./checkpoint.js";
+
+export const LAST_BATCH_NAME = "last-batch";
+/** In different pages. */
+const COPIES = [0, PAGE_BYTES] as const;
+
+export interface LastBatch {
+  readonly before: Checkpoint;
+  readonly after: Checkpoint;
+}
+
+/** What the files beside the segments say about the end of the log. */
+export interface LogEnd {
+  /** The latest point that is known to have been durable. */
+  readonly checkpoint: Checkpoint | undefined;
+  /** A point in the same segment after which nothing was reported durable. */
+  readonly bound: Checkpoint | undefined;
+  readonly termStarts: readonly TermStart[];
+}
+
+export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
+  const { checkpoint: saved, termStarts } = readCheckpoint(fs, directory);
+  const copies = readCopies(fs, directory).filter((copy) => typeof copy === "object");
+  const [batch] = copies.sort((a, b) => newestFirst(a.after, b.after));
+  const [checkpoint] = [saved, batch?.before].filter((point) => point !== undefined).sort(newestFirst);
+  const isCurrent = batch?.after.number === checkpoint?.number && batch?.after.salt === checkpoint?.salt;
+  return { checkpoint, bound: isCurrent ? batch?.after : undefined, termStarts };
+}
+
+function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {
+  if (!fs.list(directory).includes(LAST_BATCH_NAME)) return ["missing"];
+  const name = `${directory}/${LAST_BATCH_NAME}`;
+  const stored = readStored(fs, name);
+  if (stored === undefined) return ["bad"];
+  return COPIES.map((at) => {
+    const bytes = stored.subarray(at, at + 2 * SLOT_BYTES);
+    const [before, after] = [0, SLOT_BYTES].map((slot) => decodeSlot(bytes.subarray(slot), name));
+    if (before !== undefined && after !== undefined) return { before, after };
+    return bytes.every((byte) => byte === 0) ? "missing" : "bad";
+  });
+}
+
+/** Takes one write at a time. */
+export class LastBatchFile {
+  readonly #name: string;
+  /** Whole pages: to write a part of a bad one, the system would have to read it. */
+  readonly #bytes = new Uint8Array(COPIES.length * PAGE_BYTES);
+  #file: WalFile | undefined;
+  #isWriting = false;
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly directory: string,
+  ) {
+    this.#name = `${directory}/${LAST_BATCH_NAME}`;
+  }
+
+  /** Whether the file is there, and has both copies or is getting new ones. */
+  get isIntact(): boolean {
+    const { directory, fs } = this;
+    if (this.#isWriting) return fs.list(directory).includes(LAST_BATCH_NAME);
+    return readCopies(fs, directory).every((copy) => typeof copy === "object");
+  }
+
+  /** Whether a copy is worse than a crash or an earlier release leaves it. */
+  get isBad(): boolean {
+    return readCopies(this.fs, this.directory).includes("bad");
+  }
+
+  /** Overwrites the open file durably, or else replaces whatever has its name. */
+  async write({ after, before }: LastBatch): Promise<void> {
+    const bytes = this.#bytes;
+    bytes.set(encodeSlot(before));
+    bytes.set(encodeSlot(after), SLOT_BYTES);
+    bytes.copyWithin(PAGE_BYTES, 0, 2 * SLOT_BYTES);
+    this.#isWriting = true;
+    try {
+      if (this.#file === undefined) {
+        await replaceFileWith(this.fs, this.#name, (file) => file.write(bytes, 0));
+        this.#file = this.fs.open(this.#name, "update");
+      } else {
+        await this.#file.write(bytes, 0);
+        await this.#file.sync();
+      }
+    } finally {
+      this.#isWriting = false;
+    }
+  }
+
+  /** The next write makes a new file. */
+  close(): void {
+    const file = this.#file;
+    this.#file = undefined;
+    file?.close();
+  }
+}
