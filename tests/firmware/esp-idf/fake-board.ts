@@ -44,6 +44,11 @@ export class FakeBoard {
     this.ended = new Promise((resolve) => child.once("close", resolve));
   }
 
+  /** Types without a line end. */
+  press(keys: string): void {
+    this.#input.write(keys);
+  }
+
   /** Types a line; resolves with its response, or "gone". */
   async type(line: string): Promise<string> {
     this.#input.write(`${line}\r\n`);

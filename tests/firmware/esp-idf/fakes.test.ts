@@ -66,6 +66,13 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     );
   });
 
+  it("the console shows its prompt, and each key before the line ends", async () => {
+    const board = powerOn(newHardware());
+    await expect.poll(() => board.log, { timeout: 20_000 }).toMatch(/metalraft>$/);
+    board.press("sez\bt");
+    await expect.poll(() => board.log, { timeout: 20_000 }).toContain("metalraft>sez\b \bt");
+  });
+
   it("setup refuses what cannot work, and stores a value as it was typed", async () => {
     const board = powerOn(newHardware());
     for (const line of [

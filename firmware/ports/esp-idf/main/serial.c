@@ -37,9 +37,10 @@ static bool read_byte(char *byte) { return uart_read_bytes(CONFIG_ESP_CONSOLE_UA
 static size_t length;
 static bool has_prompt;
 
-/* Echo and prompt go to standard error, which is the same device as standard output. */
+/* Echo and prompt go to standard error, which is the same device as standard output. ESP-IDF buffers it by lines. */
 static void echo(const char *bytes, size_t count) {
   fwrite(bytes, 1, count, stderr);
+  fflush(stderr);
   fsync(fileno(stderr));
 }
 

@@ -69,7 +69,9 @@ int main(void) {
   cells = map_file("", FAKE_PARTITION_BYTES, 0xff);
   nvs = map_file(".nvs", MAX_NVS_ENTRIES * sizeof *nvs, 0);
   partition.encrypted = getenv("FAKE_ENCRYPTED") != NULL;
-  setvbuf(stdout, NULL, _IOLBF, 0);
+  /* ESP-IDF buffers both by lines. */
+  setvbuf(stdout, NULL, _IOLBF, BUFSIZ);
+  setvbuf(stderr, NULL, _IOLBF, BUFSIZ);
   app_main();
   for (;;) pause();
 }
