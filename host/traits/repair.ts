@@ -39,6 +39,8 @@ export interface SuspectRecord {
   readonly first: number;
   /** The length of its entries in bytes. */
   readonly length: number;
+  /** The bytes of its entries as they are, well-formed or not. */
+  readAll(): Uint8Array;
   /**
    * Its entries with one bit corrected, if that gives the record its checksum. Other damage may pass for such a flip, so they are unverified.
    * @returns undefined if no bit does

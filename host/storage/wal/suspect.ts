@@ -47,8 +47,11 @@ export class Suspect implements SuspectRecord {
   /** The entries from `index` on, as far as their lengths fit. */
   read(index: number): Uint8Array {
     if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
-    const entries = entriesIn(readLocation(this.fs, this.location).subarray(RECORD_HEADER_BYTES));
-    return concat([...entries].slice(index - this.first));
+    return concat([...entriesIn(this.readAll())].slice(index - this.first));
+  }
+
+  readAll(): Uint8Array {
+    return readLocation(this.fs, this.location).subarray(RECORD_HEADER_BYTES);
   }
 
   withBitCorrected(): Uint8Array | undefined {
