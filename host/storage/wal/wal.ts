@@ -69,6 +69,12 @@ export interface WalOptions extends DirectoryOption {
    * @internal
    */
   readonly formatVersion?: number;
+  /**
+   * Takes the place of the file `last-batch`. It is called at the moment when a batch is closed, and the batch is reported durable only
+   * after it has resolved.
+   * @internal
+   */
+  readonly besideBatch?: () => Promise<void>;
 }
 
 /** Control of records and segments, for a log whose entries carry the logs of many groups. */
@@ -118,6 +124,7 @@ export class WalStorage implements Storage {
   private readonly fs: CheckedFileSystem;
   private readonly prefetcher: Prefetcher;
   private readonly lastBatch: LastBatchFile;
+  private readonly besideBatch: WalOptions["besideBatch"];
   private parts: Parts | undefined;
   private closing = false;
 
@@ -126,6 +133,7 @@ export class WalStorage implements Storage {
     this.directory = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
     this.version = options.formatVersion;
+    this.besideBatch = options.besideBatch;
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
     this.onNotice = options.onNotice ?? (() => undefined);
@@ -158,7 +166,8 @@ export class WalStorage implements Storage {
     const lock = this.held ?? (await this.fs.lockWhenFree(this.directory));
     try {
       const wasCheckpointBad = this.isCheckpointBad();
-      const repaired = this.lastBatch.isBad ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
+      const repaired =
+        this.besideBatch === undefined && this.lastBatch.isBad ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
       const parts = await this.start(events, lock);
       this.parts = parts;
       const { state } = parts.log;
@@ -264,6 +273,7 @@ export class WalStorage implements Storage {
       version: this.version,
       lock,
       lastBatch: this.lastBatch,
+      besideBatch: this.besideBatch,
     };
     const writerEvents = {
       durable: (sequence: number) => events.durable(sequence),
@@ -342,7 +352,7 @@ export class WalStorage implements Storage {
     if (this.closing) return true;
     if (!readCheckpoint(this.fs, this.directory).isIntact)
       this.found(damage(`${this.directory}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
-    if (!this.lastBatch.isIntact)
+    if (this.besideBatch === undefined && !this.lastBatch.isIntact)
       this.found(damage(`${this.directory}/${LAST_BATCH_NAME}`, 0, "a copy of the log's end is bad"));
     return true;
   }

@@ -39,6 +39,8 @@ export interface WriterOptions {
   readonly lock: DirectoryLock;
   /** The writer closes it. */
   readonly lastBatch: LastBatchFile;
+  /** See WalOptions. */
+  readonly besideBatch?: (() => Promise<void>) | undefined;
 }
 
 export interface WriterEvents {
@@ -220,6 +222,7 @@ export class Writer {
     this.state = state;
     const batch = this.log.index.swap();
     if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm, termStarts))) || batch.end === 0) return;
+    const beside = this.options.besideBatch?.().catch((error: unknown) => this.fail(error));
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
@@ -229,6 +232,7 @@ export class Writer {
       await this.roll(before);
       await this.write(batch, lastTerm, (error) => this.fail(error));
     }
+    if (beside !== undefined) await beside;
     if (this.failure !== undefined) return;
 
     const { active } = this;
@@ -268,7 +272,8 @@ export class Writer {
   }
 
   private async writeLastBatch(batch: LastBatch): Promise<void> {
-    const { lastBatch } = this.options;
+    const { besideBatch, lastBatch } = this.options;
+    if (besideBatch !== undefined) return;
     try {
       await lastBatch.write(batch);
     } catch (error) {
