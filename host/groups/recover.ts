@@ -4,7 +4,7 @@ import { expectObject } from "../base/checks.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
 import { LossyLog } from "../node/repair/lossy-log.js";
 import { Salvaged } from "../node/repair/salvaged.js";
-import { checkRecoveredMembers, encodeEntry, TERM_LEAP } from "../node/stopped-node.js";
+import { checkRecoveredMembers, writeLossy } from "../node/stopped-node.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import type { IndexRange, LogRepair } from "../traits/repair.js";
 import { StorageError } from "../traits/storage.js";
@@ -36,7 +36,8 @@ export async function recoverGroup(id: NodeId, repair: LogRepair, options: Recov
   if (!Array.isArray(members)) throw new TypeError("members is no array: give the group's members from now on");
   if (snapshots !== undefined) expectObject("snapshots", snapshots, ["open", "read", "remove", "close"]);
   checkRecoveredMembers(id, members);
-  const configuration = encodeConfiguration(members);
+  // Also a dry run refuses members that cannot be encoded.
+  encodeConfiguration(members);
   const salvage = await repair.salvage();
   snapshots?.reserve?.();
   try {
@@ -47,14 +48,7 @@ export async function recoverGroup(id: NodeId, repair: LogRepair, options: Recov
     const log = new LossyLog(salvaged);
     const { dropped, hasLostTail, head } = log;
     const snapshotIndex = log.snapshot?.index ?? 0;
-    if (!dryRun) {
-      const term = Math.max(salvaged.own.term, head.term) + TERM_LEAP;
-      await salvage.replace({ term, vote: 0, compacted: snapshotIndex }, [
-        ...log.entries(),
-        encodeEntry(term, configuration),
-      ]);
-      for (const index of salvaged.damagedSnapshots) await snapshots?.remove(index);
-    }
+    if (!dryRun) await writeLossy({ salvage, salvaged, log, store: snapshots }, members);
     return { lastIndex: head.index, lastTerm: head.term, snapshotIndex, dropped, hasLostTail };
   } finally {
     salvage.release();

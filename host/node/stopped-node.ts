@@ -21,6 +21,7 @@ import type { DirectoryLock, FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { snapshotIndex } from "../storage/snapshot/format.js";
+import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { getInteger, putInteger } from "../storage/wal/format.js";
 import { Log } from "../storage/wal/log.js";
 import { LogReader } from "../storage/wal/reader.js";
@@ -162,22 +163,6 @@ export class StoppedNode {
     }
   }
 
-  /**
-   * Replaces a damaged log in one step. The directory must never be an intact one of the old cluster with less than it
-   * acknowledged.
-   */
-  #writeLossy(term: number, entry: Uint8Array): Promise<void> {
-    return this.#withSalvage(async ({ damagedSnapshots }, log, salvage) => {
-      function* entries() {
-        yield* log.entries();
-        yield entry;
-      }
-      await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
-      const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
-      for (const index of damagedSnapshots) await store.remove(index);
-    });
-  }
-
   async #readIntact(): Promise<StoppedState> {
     const recovered = await recover(this.#fs, this.#directory);
     if (recovered === undefined) {
@@ -227,14 +212,14 @@ export class StoppedNode {
   async write(members: readonly MemberInfo[]): Promise<WrittenConfiguration> {
     checkRecoveredMembers(this.#id, members);
     const state = await this.read();
+    if (state.loss !== undefined) {
+      const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
+      return this.#withSalvage((salvaged, log, salvage) => writeLossy({ salvage, salvaged, log, store }, members));
+    }
     const { isLogSuperseded, lastIndex } = state;
     const term = Math.max(state.term, state.lastTerm) + TERM_LEAP;
     const index = lastIndex + 1;
     const entry = encodeEntry(term, encodeConfiguration(members));
-    if (state.loss !== undefined) {
-      await this.#writeLossy(term, entry);
-      return { term, index };
-    }
     const storage = this.#storage(this.#lock);
     let settle: (error?: Error) => void = () => undefined;
     const written = new Promise<void>((resolve, reject) => {
@@ -276,6 +261,33 @@ export class StoppedNode {
     const indexes = this.#fs.list(this.#directory).map(snapshotIndex);
     return indexes.filter((index) => index !== undefined).sort((a, b) => b - a);
   }
+}
+
+/** A log that is locked, and what a recovery leaves of it. */
+interface LossyParts {
+  readonly salvage: Salvage;
+  readonly salvaged: Salvaged;
+  readonly log: LossyLog;
+  readonly store: SnapshotStore | undefined;
+}
+
+/**
+ * Replaces a log with what is left of it and a configuration in a new term, in one step. It must never be an intact log of the old cluster
+ * with less than it acknowledged.
+ */
+export async function writeLossy(
+  { log, salvage, salvaged, store }: LossyParts,
+  members: readonly MemberInfo[],
+): Promise<WrittenConfiguration> {
+  const term = Math.max(salvaged.own.term, log.head.term) + TERM_LEAP;
+  const entry = encodeEntry(term, encodeConfiguration(members));
+  function* entries() {
+    yield* log.entries();
+    yield entry;
+  }
+  await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
+  for (const index of salvaged.damagedSnapshots) await store?.remove(index);
+  return { term, index: log.head.index + 1 };
 }
 
 /** @throws {BadConfigurationError} unless a cluster can go on with these members from the data of this node */
@@ -327,7 +339,7 @@ function newestIn(runs: Iterable<EntryRun>): { configuration: ConfigurationInfo 
   return { configuration, lastTerm };
 }
 
-export function encodeEntry(term: number, payload: Uint8Array): Uint8Array {
+function encodeEntry(term: number, payload: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(entrySizeOf(payload.length));
   const view = new DataView(bytes.buffer);
   putInteger(view, Entry.term, term);
