@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { dirname } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { errorSchema } from "../../client/admin-body.js";
@@ -24,12 +25,15 @@ Example:
   metalraft backup monday.backup --node 10.0.0.1:8101
 
 The file has all that was acknowledged before the command was given. The cluster goes on meanwhile. To use it, see
-metalraft restore. --timeout is how long a node may say nothing.`;
+metalraft restore. --timeout is how long to wait for a leader, and how long a node may say nothing.`;
 
 /** Longest error that is read, in bytes. */
 const MAX_ERROR_BYTES = 1 << 16;
 /** HTTP statuses for who is not logged in, and for who lacks the permission. */
 const REFUSED_BY_ALL: readonly number[] = [401, 403];
+/** The errors of a node during an election, or before it has caught up; and the ms until the nodes are asked again then. */
+const LEADERLESS: readonly string[] = ["no leader", "not ready"];
+const PAUSE_MS = 250;
 
 export function backupCommand(): Command {
   const command = new Command("backup").argument("<file>", "the file to write; it must not be there yet");
@@ -38,26 +42,47 @@ export function backupCommand(): Command {
 
 async function runBackup(file: string, flags: AdminFlags): Promise<void> {
   expectNew(file);
+  const deadline = performance.now() + flags.timeout * 1000;
+  const told = new Set<string>();
+  const tellOnce = (text: string) => {
+    if (!told.has(text)) tell(text);
+    told.add(text);
+  };
+  for (;;) {
+    const failures = await tryNodes(file, flags, tellOnce);
+    if (failures === undefined) return;
+    const { problems, rejections } = failures;
+    if (!rejections.some(({ kind }) => LEADERLESS.includes(kind)) || performance.now() + PAUSE_MS >= deadline) {
+      const problem = `no node gave a backup (${problems.join("; ")})`;
+      const rejection = rejections.at(-1);
+      if (rejection !== undefined) throw new UsageError(problem, rejection.kind);
+      throw new UsageError(`${problem}: name one that runs with --node`, "no answer");
+    }
+    tellOnce(`waiting for a leader, for up to ${flags.timeout} s`);
+    await setTimeout(PAUSE_MS);
+  }
+}
+
+/** @returns undefined once a node has given the backup, otherwise why each has not */
+async function tryNodes(file: string, flags: AdminFlags, report: (text: string) => void) {
   const problems: string[] = [];
-  let rejection: UsageError | undefined;
+  const rejections: UsageError[] = [];
   for (const node of nodesOf(flags)) {
     const name = formatAddress(node.host, node.port);
     try {
       const { bytes, index } = await download(node, file, flags.timeout * 1000);
       if (flags.json === true) sayJson({ file, node: name, index, bytes });
       else say(`${file} has the state up to index ${index}, ${bytes} bytes, from ${name}`);
-      return;
+      return undefined;
     } catch (error) {
       // Another node would not help.
       if (error instanceof StorageError || error instanceof UsageError) throw error;
-      if (error instanceof TransientError) rejection = error.reason;
+      if (error instanceof TransientError) rejections.push(error.reason);
       problems.push(`${name}: ${whyUnanswered(error)}`);
-      tell(`no backup from ${problems.at(-1)}`);
+      report(`no backup from ${problems.at(-1)}`);
     }
   }
-  const problem = `no node gave a backup (${problems.join("; ")})`;
-  if (rejection !== undefined) throw new UsageError(problem, rejection.kind);
-  throw new UsageError(`${problem}: name one that runs with --node`, "no answer");
+  return { problems, rejections };
 }
 
 function expectNew(file: string): void {
