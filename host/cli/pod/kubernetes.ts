@@ -1,4 +1,4 @@
-/** The client of Kubernetes' API, as the pod's service account. It reads and sets the number of replicas, finds claims, and keeps the cluster marker. */
+/** The client of Kubernetes' API, as the pod's service account. It reads and sets the number of replicas, finds and deletes claims, and keeps the cluster marker. */
 
 import { readFile } from "node:fs/promises";
 import { type IncomingMessage, request as plainRequest } from "node:http";
@@ -10,6 +10,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
 import type { MarkerStore } from "../../server/pod/cluster-marker.js";
 import type { DormantClaim } from "../../server/pod/pod.js";
+import type { StatefulSet } from "../../server/pod/stateful-set.js";
 import { variable } from "../process/environment.js";
 
 /** Where a pod finds its service account. */
@@ -18,6 +19,8 @@ const TIMEOUT_MS = 5000;
 const MAX_RESPONSE_BYTES = 1 << 20;
 /** The annotation of the ConfigMap that holds the cluster marker. */
 const MARKER = "metalraft/cluster";
+/** The annotation of the StatefulSet that has pods delete their claims after a scale-down, if it is "Delete". */
+const WHEN_SCALED = "metalraft/when-scaled";
 
 /** The API group and the path of each kind of object. */
 const RESOURCES = {
@@ -27,16 +30,15 @@ const RESOURCES = {
   PersistentVolumeClaim: ["api/v1", "persistentvolumeclaims", ""],
 } as const;
 
+const annotations = v.optional(v.record(v.string(), v.string()), {});
 const statefulSetSchema = v.object({
-  metadata: v.optional(v.object({ generation: v.optional(v.number(), 1) }), {}),
+  metadata: v.optional(v.object({ annotations, generation: v.optional(v.number(), 1) }), {}),
   spec: v.object({
     replicas: v.optional(v.number(), 1),
     volumeClaimTemplates: v.optional(v.array(v.object({ metadata: v.object({ name: v.string() }) })), []),
   }),
 });
-const configMapSchema = v.object({
-  metadata: v.object({ annotations: v.optional(v.record(v.string(), v.string()), {}) }),
-});
+const configMapSchema = v.object({ metadata: v.object({ annotations }) });
 
 export interface KubernetesAccess {
   /** The API server, as https://host:port. Over http: no token is sent. */
@@ -49,7 +51,9 @@ export interface KubernetesAccess {
 interface ApiRequest {
   readonly kind: keyof typeof RESOURCES;
   readonly name: string;
-  /** A JSON merge patch, or the operations of a JSON patch; without one, the object is read. */
+  /** "get" by default. */
+  readonly verb?: "get" | "patch" | "delete";
+  /** A JSON merge patch, or the operations of a JSON patch. */
   readonly patch?: object;
   /** In ms. */
   readonly timeout?: number | undefined;
@@ -92,7 +96,7 @@ export function scaler(access: KubernetesAccess, name: string, log: Logger) {
       { op: "test", path: "/spec/replicas", value: from },
       { op: "replace", path: "/spec/replicas", value: to },
     ];
-    const scale = await attempt(() => send(access, { kind: "scale of the StatefulSet", name, patch }));
+    const scale = await attempt(() => send(access, { kind: "scale of the StatefulSet", name, verb: "patch", patch }));
     return v.is(v.object({ spec: v.object({ replicas: v.literal(to) }) }), scale);
   };
 }
@@ -112,14 +116,35 @@ export function claimsReader(access: KubernetesAccess, set: string, log: Logger)
     attempt(async () => {
       const { metadata, spec } = v.parse(statefulSetSchema, await send(access, { kind: "StatefulSet", name: set }));
       const ordinals = Array.from({ length: SERVER_CAPACITY.nodes }, (_, ordinal) => ordinal).slice(replicas);
-      const claims = ordinals.flatMap((ordinal) =>
-        spec.volumeClaimTemplates.map((template) => ({ name: `${template.metadata.name}-${set}-${ordinal}`, ordinal })),
-      );
+      const claims = ordinals.flatMap((ordinal) => claimsOf(spec, set, ordinal).map((name) => ({ name, ordinal })));
       const states = await Promise.all(claims.map(look));
       const present = claims.filter((_, at) => states[at] === "present");
       // A StatefulSet that was never changed has never had more pods.
       return present.length === 0 && states.includes("forbidden") && metadata.generation > 1 ? "forbidden" : present;
     });
+}
+
+/**
+ * A function that deletes this pod's claims, if the pod is scaled away and the StatefulSet's annotation says so. Kubernetes' own policy
+ * would also delete those of a pod that is still a member. The volume stays until the pod has ended.
+ */
+export function claimsDeleter(access: KubernetesAccess, set: StatefulSet, log: Logger) {
+  const attempt = warningOnce(log, "cannot delete the claim of this pod, which the cluster no longer needs");
+  return (): Promise<void> =>
+    attempt(async () => {
+      const { metadata, spec } = v.parse(
+        statefulSetSchema,
+        await send(access, { kind: "StatefulSet", name: set.name }),
+      );
+      if (metadata.annotations[WHEN_SCALED] !== "Delete" || !set.isSurplus(set.ordinal, spec.replicas)) return;
+      const claims = claimsOf(spec, set.name, set.ordinal);
+      for (const name of claims) await send(access, { kind: "PersistentVolumeClaim", name, verb: "delete" });
+      log.info({ claims }, "deleted the claim of this pod, which the cluster no longer needs");
+    });
+}
+
+function claimsOf(spec: v.InferOutput<typeof statefulSetSchema>["spec"], set: string, ordinal: number): string[] {
+  return spec.volumeClaimTemplates.map(({ metadata }) => `${metadata.name}-${set}-${ordinal}`);
 }
 
 /** The cluster marker as an annotation of a ConfigMap, which must exist. */
@@ -131,7 +156,9 @@ export function configMapMarker(access: KubernetesAccess, name: string, log: Log
     read: () =>
       reading(async () => v.parse(configMapSchema, await send(access, target)).metadata.annotations[MARKER] ?? ""),
     write: async (text) => {
-      await writing(() => send(access, { ...target, patch: { metadata: { annotations: { [MARKER]: text } } } }));
+      await writing(() =>
+        send(access, { ...target, verb: "patch", patch: { metadata: { annotations: { [MARKER]: text } } } }),
+      );
     },
     clearCommand: `kubectl --namespace ${access.namespace} annotate configmap ${name} ${MARKER}-`,
   };
@@ -156,7 +183,7 @@ function warningOnce(log: Logger, message: string) {
 
 /** @returns the object. Rejects with a message for operators. */
 async function send({ account, namespace, url }: KubernetesAccess, request: ApiRequest): Promise<unknown> {
-  const { kind, name, patch, timeout = TIMEOUT_MS } = request;
+  const { kind, name, patch, timeout = TIMEOUT_MS, verb = "get" } = request;
   const [group, resource, subresource] = RESOURCES[kind];
   const path = `/${group}/namespaces/${encodeURIComponent(namespace)}/${resource}/${encodeURIComponent(name)}${subresource}`;
   const target = new URL(path, url);
@@ -164,7 +191,7 @@ async function send({ account, namespace, url }: KubernetesAccess, request: ApiR
   // Read each time: Kubernetes renews the token.
   const token = isSecure ? (await readFile(join(account, "token"), "utf8")).trim() : undefined;
   const ca = isSecure ? await readFile(join(account, "ca.crt")) : undefined;
-  const method = patch === undefined ? "GET" : "PATCH";
+  const method = verb.toUpperCase();
   const headers = {
     accept: "application/json",
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
@@ -189,9 +216,8 @@ async function send({ account, namespace, url }: KubernetesAccess, request: ApiR
   return JSON.parse(text);
 }
 
-function errorText(status: number | undefined, namespace: string, { kind, name, patch }: ApiRequest): string {
+function errorText(status: number | undefined, namespace: string, { kind, name, verb = "get" }: ApiRequest): string {
   if (status === 401 || status === 403) {
-    const verb = patch === undefined ? "get" : "patch";
     return `the pod's service account may not ${verb} the ${kind} ${name} in ${namespace}: allow it with a Role`;
   }
   if (status === 404) return `there is no ${kind} ${name} in ${namespace}`;

@@ -31,6 +31,7 @@ import { allInterfaces, checkPorts } from "../process/ports.js";
 import { liveAsProcess, type ProcessContext, serveUntilStopped } from "../serve/run-node.js";
 import { serveProbes } from "./early-probes.js";
 import {
+  claimsDeleter,
   claimsReader,
   configMapMarker,
   findKubernetes,
@@ -171,6 +172,7 @@ async function live(
     replicas: kubernetes === undefined ? async () => undefined : replicasReader(kubernetes, set.name, log),
     scale: kubernetes && scaler(kubernetes, set.name, log),
     scaleDownTimeout: flags.scaleDownTimeout,
+    releaseVolume: kubernetes && claimsDeleter(kubernetes, set, log),
     dormantClaims: kubernetes && claimsReader(kubernetes, set.name, log),
     marker: markerStore && new ClusterMarker(markerStore, restore),
     defaultReplicas: flags.replicas,

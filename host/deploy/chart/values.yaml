@@ -22,7 +22,7 @@ storage:
   size: 10Gi
   # Empty: the cluster's default class.
   className: ""
-  # What becomes of a pod's volume: Retain or Delete. With whenScaled: Delete, scaling to zero deletes the data of the whole cluster.
+  # What becomes of a pod's volume: Retain or Delete. With whenScaled: Delete, a pod deletes its claim once it has left the cluster.
   # A volume that is kept is reused, but not its data: a pod that was scaled away comes back as a new node.
   whenScaled: Retain
   whenDeleted: Retain

@@ -57,6 +57,8 @@ export interface ScalingOptions {
   readonly scale?: ((from: number, to: number) => Promise<boolean>) | undefined;
   /** Seconds for which a surplus pod waits for the remaining pods, before it reverts the scale-down. */
   readonly scaleDownTimeout?: number | undefined;
+  /** Called before a stop if the cluster needs nothing on this pod's volume. Only then may a scale-down delete it. Never rejects. */
+  readonly releaseVolume?: (() => Promise<void>) | undefined;
 }
 
 export interface PodMembershipOptions extends DiscoveryOptions, ScalingOptions {
@@ -124,20 +126,30 @@ export class PodMembership {
     this.#end.abort();
   }
 
+  /** Call this when the process is asked to stop, while the node still serves. */
+  async beforeStop(): Promise<void> {
+    this.stop();
+    const { releaseVolume, server, volume } = this.#options;
+    const hasLeft = await this.#leave();
+    const { lastIndex, running } = server.status;
+    const isEmpty = running && lastIndex === 0 && volume.damagedDirectory() === undefined;
+    if (hasLeft || server.store.isRemoved || isEmpty) await releaseVolume?.();
+  }
+
   /**
    * Removes the surplus members while this node still counts towards the majority. A rollback can end all pods at once, so the pods that
    * stay do it, too. A surplus pod waits for as long as the others would have no majority without it, or until it is wanted again.
+   * @returns whether it has seen the removal of this pod's node committed
    */
-  async beforeStop(): Promise<void> {
-    this.stop();
+  async #leave(): Promise<boolean> {
     const { log, runtime, scaleDownTimeout = DEFAULT_SCALE_DOWN_TIMEOUT_S, server, set } = this.#options;
-    if (server.node.members().length === 0) return;
+    if (server.node.members().length === 0) return false;
     const begun = runtime.now();
     for (let left = STOP_QUESTIONS; !(await this.#askReplicas()) && left > 1; left--)
       await sleep(runtime, STOP_POLL_MS);
     const isLeaving = () => set.isSurplus(set.ordinal, this.#replicas ?? 0) && !server.store.isRemoved;
     const wasLeaving = isLeaving();
-    if (!wasLeaving && this.#surplus().length === 0) return;
+    if (!wasLeaving && this.#surplus().length === 0) return false;
     if (wasLeaving) log.info({ replicas: this.#replicas }, "this pod is no longer wanted: leaving the cluster");
     const surplusPods = this.#surplus().flatMap(({ address }) => httpAddressIn(address) ?? []);
     for (let hasWarned = false; wasLeaving ? isLeaving() : this.#surplus().length > 0; await this.#askReplicas()) {
@@ -149,12 +161,14 @@ export class PodMembership {
         if (runtime.now() - begun >= scaleDownTimeout * 1000) await this.#revertScaleDown(set.ordinal + 1);
       } else if (runtime.now() - begun >= STOP_MS) {
         log.warn({ reason: problem }, "could not leave the cluster: the leader removes this node later");
-        return;
+        return false;
       }
       await sleep(runtime, STOP_POLL_MS);
     }
     if (!wasLeaving) await this.#linger(surplusPods);
-    else if (set.isSurplus(set.ordinal, this.#replicas ?? 0)) log.info("left the cluster");
+    const hasLeft = wasLeaving && set.isSurplus(set.ordinal, this.#replicas ?? 0);
+    if (hasLeft) log.info("left the cluster");
+    return hasLeft;
   }
 
   async #round(): Promise<void> {
@@ -177,8 +191,10 @@ export class PodMembership {
     if (!isMember(members)) return lastIndex === 0 ? undefined : await this.#removed(identity);
     await this.#options.marker?.keep(identity);
     await this.#settle();
+    // The round may have waited for a leader, and the scale-down may have been reverted meanwhile.
+    if (!server.node.isLeader || this.#surplus().length === 0 || !(await this.#askReplicas())) return;
     const surplus = this.#surplus().map((member) => member.id);
-    if (!server.node.isLeader || surplus.length === 0) return;
+    if (surplus.length === 0) return;
     log.info({ surplus, replicas: this.#replicas }, "removing the members whose pods are no longer wanted");
     await this.#reconcile(statuses, absent(surplus), ROUND_S, this.#end.signal);
   }

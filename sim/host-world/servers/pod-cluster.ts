@@ -225,6 +225,7 @@ export class PodCluster extends SimCluster {
         return true;
       },
       scaleDownTimeout: SCALE_DOWN_TIMEOUT_S,
+      releaseVolume: async () => this.#releaseVolume(process, name),
       dormantClaims: async (replicas) => {
         if (!responds()) return undefined;
         const ordinals = [...this.#claims].filter((ordinal) => ordinal >= replicas);
@@ -235,6 +236,15 @@ export class PodCluster extends SimCluster {
       runtime,
       log,
     });
+  }
+
+  /** As with `whenScaled=Delete`, in half of the cases. The others leave the volumes of removed nodes for pods that return. */
+  #releaseVolume({ incarnation, runtime }: ServerProcess, name: string): void {
+    const ordinal = this.hosts.findIndex((host) => host.name === name);
+    if (!incarnation.alive || this.#replicas === 0 || ordinal < this.#replicas || runtime.random() < 0.5) return;
+    this.#claims.delete(ordinal);
+    this.world.probe("claims deleted");
+    this.world.spawn(this.world.sleep(0).then(() => this.hosts[ordinal]?.loseVolume()));
   }
 
   /** A pod may end when it finds another cluster that counts on it. The supervisor starts it again. */

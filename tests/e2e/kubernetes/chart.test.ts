@@ -76,6 +76,20 @@ test("a scale-down without the first pod is reverted, and no write is lost", asy
   await plane.kubectl("scale", "statefulset", NAME, "--replicas=1");
   await release.voters(1);
   expect((await load.stop()).lost).toEqual([]);
+  const claims = async () => (await plane.list("persistentvolumeclaims")).map(({ metadata }) => metadata.name);
+  await eventually("the surplus claims to go", async () => (await claims()).join() === `data-${NAME}-0` || undefined);
+});
+
+test("surplus pods that are killed while they are needed keep their volumes, also with whenScaled=Delete", async () => {
+  const release = await Release.install("replicas=3", "storage.whenScaled=Delete");
+  const { plane, pods } = release;
+  const three = await release.voters(3);
+  const suspended = [0, 1, 2].map((ordinal) => pods.suspend(ordinal));
+  await plane.kubectl("scale", "statefulset", NAME, "--replicas=1");
+  await eventually("one pod", async () => (await release.podIds()).size === 1 || undefined);
+  for (const resume of suspended) resume();
+  await eventually("three pods again", async () => (await release.podIds()).size === 3 || undefined, UPGRADE);
+  expect(await release.voters(3)).toEqual(three);
 });
 
 test("without the marker, the first pod creates no cluster beside the volumes of pods that were scaled away", async () => {

@@ -29,7 +29,7 @@ rules:
       {{- range untilStep 1 9 1 }}
       - data-{{ include "metalraft.name" $ }}-{{ . }}
       {{- end }}
-    verbs: [get]
+    verbs: [get{{ if eq .Values.storage.whenScaled "Delete" }}, delete{{ end }}]
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{ include "metalraft.name" . }}-cluster]

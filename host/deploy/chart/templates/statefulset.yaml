@@ -7,6 +7,8 @@ kind: StatefulSet
 metadata:
   name: {{ include "metalraft.name" . }}
   labels: {{- include "metalraft.labels" . | nindent 4 }}
+  annotations:
+    metalraft/when-scaled: {{ .Values.storage.whenScaled }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "metalraft.name" . }}-peers
@@ -18,7 +20,8 @@ spec:
   # each other, and could do nothing without it.
   minReadySeconds: 30
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: {{ .Values.storage.whenScaled }}
+    # Kubernetes would also delete the volume of a pod that the others still need. The pods follow the annotation above instead.
+    whenScaled: Retain
     whenDeleted: {{ .Values.storage.whenDeleted }}
   selector:
     matchLabels: {{- include "metalraft.selector" . | nindent 6 }}
