@@ -1,20 +1,23 @@
 /** The repair trait of one group's storage. With it, the group's node repairs its log from its peers, as a single node does. */
 
+import { concat } from "../../base/bytes.js";
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { LogRepair, LogSurvey, PeerCopies, Salvage, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { type Chunk, sliceEntries, splitEntries } from "./chunk.js";
+import type { Evidence } from "./evidence.js";
 import type { GroupImage } from "./format.js";
 import type { SharedLog } from "./shared-log.js";
 
 /** The part of the shared log that a group's repair uses. */
 export interface RepairOwner {
   readonly fileSystem: FileSystem;
+  readonly evidence: Evidence | undefined;
   /** @throws {StorageError} if the log has failed */
   expectWritable(): SharedLog;
-  /** Resolves when everything written so far is durable, with the second copy of its votes. */
+  /** Resolves when everything written so far is durable, and its loss would not pass for a torn write. */
   flush(): Promise<void>;
 }
 
@@ -64,9 +67,12 @@ export class GroupRepair implements LogRepair {
       lossHint: opened.lacksGroups && !opened.has(group) ? recovery + ifNew : recovery,
       survey: async () => {
         const log = owner.expectWritable();
-        const survey = surveyImage(log.image(group));
+        const evidence = log.remainsOf(group) && owner.evidence;
+        const survey = surveyImage(log.image(group), evidence?.confirmed(group) ?? []);
         return {
           ...survey,
+          suspects: evidence?.suspects(group, (survey.spans.at(-1)?.last ?? survey.compacted) + 1) ?? [],
+          readSuspect: (index) => evidence?.read(group, index) ?? new Uint8Array(0),
           copies: this.#copies,
           damage: log.isDamaged(group) ? [groupDamage(log, group).message] : [],
         };
@@ -76,6 +82,7 @@ export class GroupRepair implements LogRepair {
         for await (const run of entries) runs.push(Uint8Array.from(run));
         owner.expectWritable().replace({ group, term, vote, compacted }, runs);
         this.#copies = undefined;
+        await owner.evidence?.offer(group, compacted + 1, [concat(runs)]);
         await owner.flush();
       },
       keepCopies: async (runs) => {
@@ -123,9 +130,13 @@ export class GroupRepair implements LogRepair {
   }
 }
 
-function surveyImage({ chunks, head }: GroupImage): Omit<LogSurvey, "damage"> {
+/** @param confirmed further intact entries */
+function surveyImage(
+  { chunks, head }: GroupImage,
+  confirmed: readonly Chunk[],
+): Omit<LogSurvey, "damage" | "suspects" | "readSuspect"> {
   const { compacted, isVoteKnown, last, lastTerm, term, vote } = head;
-  const { configurations, read, spans } = collect(chunks);
+  const { configurations, read, spans } = collect(chunks, confirmed);
   return {
     term,
     vote,
@@ -134,17 +145,15 @@ function surveyImage({ chunks, head }: GroupImage): Omit<LogSurvey, "damage"> {
     head: { index: last, term: last === 0 ? 0 : lastTerm || undefined },
     spans,
     configurations: configurations.filter(({ index }) => index <= last),
-    suspects: [],
     read,
-    readSuspect: () => new Uint8Array(0),
   };
 }
 
 /** Copies the intact entries into memory, because the shared log may move them while the repair waits. */
-function collect(chunks: Iterable<Chunk>): PeerCopies {
+function collect(...sources: Iterable<Chunk>[]): PeerCopies {
   const spans: (Span & { last: number; readonly chunks: Chunk[] })[] = [];
   const configurations: LogSurvey["configurations"][number][] = [];
-  for (const { bytes, ...span } of chunks) {
+  for (const { bytes, ...span } of chain(sources)) {
     if (bytes === undefined) continue;
     const chunk = { ...span, bytes: Uint8Array.from(bytes) };
     const previous = spans.at(-1);
@@ -158,6 +167,10 @@ function collect(chunks: Iterable<Chunk>): PeerCopies {
     }
   }
   return { spans, configurations, read: (span, index) => entriesFrom((span as (typeof spans)[number]).chunks, index) };
+}
+
+function* chain<T>(sources: readonly Iterable<T>[]): Generator<T> {
+  for (const source of sources) yield* source;
 }
 
 /** @param chunks consecutive ones, of which one has this index */

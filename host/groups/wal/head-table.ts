@@ -1,143 +1,136 @@
 /**
- * The heads of all groups as of one carrier, in the files `heads` and `heads.copy`. Damage in the log before that carrier hides
- * nothing: the table says what each group had. It is also the second copy of terms and votes.
- *
- * A file is a sequence of rows (head.ts). A commit row, whose origin is the carrier, makes the rows before it count. The first commit has
- * all groups, and its carrier is the generation of the file. Later ones have the groups that changed. The table never runs ahead of the
- * durable log, so a log that ends before its carrier is damaged, not torn.
+ * Writes the table of heads (head-files.ts). A batch of the log is reported durable only together with its rows. So whatever damage does to
+ * the log, the table says what each group may have acknowledged. It is also the second copy of terms and votes.
  */
 
-import { readStored } from "../../storage/fs/bad-sectors.js";
-import type { DirectoryLock, FileSystem } from "../../storage/fs/file-system.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import { isIoError, PAGE_BYTES, readStored } from "../../storage/fs/bad-sectors.js";
+import type { DirectoryLock, FileSystem, WalFile } from "../../storage/fs/file-system.js";
 import { describeDamage } from "../../storage/wal/errors.js";
-import { StorageError } from "../../traits/storage.js";
-import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, type Row, RowKind } from "./head.js";
+import { EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind, setKind } from "./head.js";
+import { applyChanges, doublePages, HEADS_NAME, type HeadChanges, JOURNAL_NAME, OBSOLETE_NAME } from "./head-files.js";
 
-const NAMES = ["heads", "heads.copy"] as const;
 /** The files are replaced when they exceed this many times the table, plus the slack. */
 const GROWTH = 4;
 
-/** The heads that changed, by group; undefined for a group that was removed. */
-export type HeadChanges = ReadonlyMap<number, Head | undefined>;
-
-export interface StoredHeads {
-  readonly heads: ReadonlyMap<number, Head>;
-  /** 0 if there is no table. */
-  readonly carrier: number;
-  /** Whether no row after the carrier is lost. Then the table has every vote that was reported durable. */
-  readonly isComplete: boolean;
-  /** Whether the log was closed at the carrier. Then nothing was written after it. */
-  readonly isFinal: boolean;
+export interface HeadTableOptions {
+  readonly fs: FileSystem;
+  readonly directory: string;
+  readonly lock: DirectoryLock;
+  readonly slackBytes: number;
+  /** A file took no write, and was replaced. */
+  readonly onRepaired: (damage: string) => void;
 }
 
-/** Changes nothing. `damage` has one sentence for each damaged file. */
-export function readHeads(fs: FileSystem, directory: string): StoredHeads & { readonly damage: string[] } {
-  const files = NAMES.map((name) => readStored(fs, `${directory}/${name}`));
-  const [one = new Uint8Array(0), other = new Uint8Array(0)] = files;
-  const [first, second] = [parseHeads(one, other), parseHeads(other, one)];
-  const { carrier, heads, isFinal } = first.carrier >= second.carrier ? first : second;
-  const damage = files.flatMap((bytes, i) => {
-    const file = `${directory}/${NAMES[i]}`;
-    if (bytes === undefined) return carrier > 0 ? [`${file} is missing or cannot be read`] : [];
-    // A power failure leaves rows missing or zero.
-    const bad = findBadRow(bytes, bytes.length, (row) => row.length === ROW_BYTES && row.some((byte) => byte !== 0));
-    return bad === undefined ? [] : [describeDamage(file, bad, "a bad row")];
-  });
-  return { heads, carrier, isFinal, isComplete: first.isComplete || second.isComplete, damage };
-}
-
-/** @param spare the other copy, which stands in for bad rows */
-export function parseHeads(bytes: Uint8Array, spare: Uint8Array): StoredHeads {
-  const heads = new Map<number, Head>();
-  let uncommitted: Row[] = [];
-  let generation: number | undefined;
-  let carrier = 0;
-  let end = 0;
-  let isFinal = false;
-  for (let at = 0; at < bytes.length; at += ROW_BYTES) {
-    const row = decodeRow(bytes.subarray(at)) ?? decodeRow(spare.subarray(at));
-    generation ??= row?.generation;
-    if (row === undefined || row.generation !== generation) break;
-    uncommitted.push(row);
-    if (row.kind < RowKind.commit) continue;
-    for (const { head, kind } of uncommitted) {
-      if (kind === RowKind.head) heads.set(head.group, head);
-      else if (kind === RowKind.removed) heads.delete(head.group);
-    }
-    uncommitted = [];
-    carrier = row.head.origin;
-    end = at + ROW_BYTES;
-    isFinal = row.kind === RowKind.finalCommit;
-  }
-  return { heads, carrier, isFinal, isComplete: end > 0 && end >= bytes.length };
-}
-
+/** Its methods reject with a StorageError if the disk fails. */
 export class HeadTable {
+  readonly #options: HeadTableOptions;
+  /** The heads as of the last carrier that is known to be durable. */
   readonly #heads = new Map<number, Head>();
-  readonly #changed = new Set<number>();
   #carrier = 0;
+  /** The batch after that carrier. */
+  #pending: HeadChanges | undefined;
+  /** Undefined if the files must be replaced. */
+  #journal: WalFile | undefined;
   #generation = 0;
-  /** The size of the files; 0 if they must be replaced. */
-  #bytes = 0;
-  #isSynced = true;
-  #isFinal = false;
-  /** The operations on the files, which go one after the other. */
+  /** The contents of the journal, and its room. */
+  #rows = new Uint8Array(0);
+  #end = 0;
+  /** Whether the journal ends with a pending row. */
+  #endsPending = false;
+  /** The bytes of rows that the file `heads` has. */
+  #copied = 0;
+  /** A write to `heads`. No batch waits for it. */
+  #copying: Promise<unknown> | undefined;
+  /** All other operations on the files, which go one after the other. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    private readonly fs: FileSystem,
-    private readonly directory: string,
-    private readonly lock: DirectoryLock,
-    private readonly slackBytes: number,
-  ) {}
-
-  /** The log is durable up to this carrier. */
-  update(carrier: number, changes: HeadChanges): void {
-    this.#carrier = carrier;
-    for (const [group, head] of changes) {
-      this.#changed.add(group);
-      if (head === undefined) this.#heads.delete(group);
-      else this.#heads.set(group, head);
-    }
+  /** @param durable all groups of a log that is durable */
+  constructor(options: HeadTableOptions, durable: HeadChanges) {
+    this.#options = options;
+    this.#pending = durable;
+    this.markDurable();
   }
 
-  /**
-   * Writes the updates so far. Without a sync, they still outlive the process.
-   * @throws {StorageError}
-   */
-  save({ sync }: { readonly sync: boolean }): Promise<void> {
+  /** Makes the rows of the log's next batch durable. Unless it has no carrier, the previous batch must be marked as durable. */
+  write(batch: HeadChanges): Promise<void> {
     return this.#enqueue(async () => {
-      if (this.#bytes > 0 && this.#changed.size === 0 && (this.#isSynced || !sync) && !this.#isFinal) return;
-      await this.lock.confirm?.();
-      const hasRoom = this.#bytes > 0 && this.#bytes < GROWTH * ROW_BYTES * this.#heads.size + this.slackBytes;
-      if (!hasRoom || !(await this.#append(sync))) await this.#replace();
+      if (batch.carrier > (this.#pending?.carrier ?? this.#carrier)) this.#pending = batch;
+      else if (this.#journal !== undefined) return;
+      const from = this.#end - ROW_BYTES;
+      if (this.#journal === undefined || this.#end + sizeOf(batch) > this.#rows.length) return this.#replace();
+      setKind(this.#rows.subarray(from), RowKind.commit);
+      this.#add(batch, RowKind.pending);
+      return this.#writeJournal(this.#journal, from);
     });
   }
 
-  /** Notes that the log ends at the carrier. The next start replaces the files before it writes to the log. */
-  finish(): Promise<void> {
-    this.#isFinal = true;
-    return this.save({ sync: true });
+  /** The last batch is durable in the log. */
+  markDurable(): void {
+    if (this.#pending === undefined) return;
+    applyChanges(this.#heads, this.#pending);
+    this.#carrier = this.#pending.carrier;
+    this.#pending = undefined;
   }
 
-  /** @returns the damage, if there is any. The next save repairs it */
+  /** Notes the marked batches on the disk, unless the rows of a later one have. Their loss no longer passes for a torn write then. */
+  confirm(): Promise<void> {
+    return this.#enqueue(async () => {
+      if (this.#journal === undefined) return this.#replace();
+      if (this.#pending !== undefined || !this.#endsPending) return;
+      setKind(this.#rows.subarray(this.#end - ROW_BYTES), RowKind.final);
+      this.#endsPending = false;
+      return this.#writeJournal(this.#journal, this.#end - ROW_BYTES);
+    });
+  }
+
+  /**
+   * Brings the file `heads` up to date.
+   * @param isFinal nothing will be written any more. The next start replaces the files before it writes to the log
+   */
+  async copy({ isFinal }: { readonly isFinal: boolean }): Promise<void> {
+    while (isFinal && this.#copying !== undefined) await this.#copying;
+    const end = this.#end - (this.#pending === undefined ? 0 : sizeOf(this.#pending));
+    if (this.#journal === undefined || this.#copying !== undefined || (end === this.#copied && !isFinal)) return;
+    const written = this.#writeCopy(end, isFinal ? RowKind.final : RowKind.commit);
+    this.#copying = written
+      .catch(() => undefined)
+      .then(() => {
+        this.#copying = undefined;
+      });
+    await written.catch((error: unknown) => this.#enqueue(() => this.#survive(HEADS_NAME, error)));
+  }
+
+  /** @returns the damage, if there is any. The next operation replaces the files then */
   verify(): Promise<string | undefined> {
     return this.#enqueue(async () => {
-      for (const name of NAMES) {
-        const file = `${this.directory}/${name}`;
-        await this.fs.prefetch?.(file, 0, this.#bytes);
-        const bad = findBadRow(readStored(this.fs, file) ?? new Uint8Array(0), this.#bytes, () => true);
-        if (bad === undefined) continue;
-        this.#bytes = 0;
-        return describeDamage(file, bad, "a row is bad or missing");
+      const { directory, fs } = this.#options;
+      if (this.#journal === undefined) return undefined;
+      const journal = doublePages(this.#rows.subarray(0, this.#end));
+      const files = [
+        [JOURNAL_NAME, journal] as const,
+        [HEADS_NAME, this.#copyOf(0, this.#copied, RowKind.commit)] as const,
+      ];
+      for (const [name, expected] of files) {
+        const file = `${directory}/${name}`;
+        await fs.prefetch?.(file, 0, expected.length);
+        const found = (readStored(fs, file) ?? new Uint8Array(0)).subarray(0, expected.length);
+        if (Buffer.compare(found, expected) === 0) continue;
+        this.#closeJournal();
+        return describeDamage(
+          file,
+          expected.findIndex((byte, at) => byte !== found[at]),
+          "a row is bad or missing",
+        );
       }
       return undefined;
     });
   }
 
-  /** Resolves when no operation is in flight. */
-  async idle(): Promise<void> {
-    await this.#queue;
+  /** Waits for the operations in flight. */
+  async close(): Promise<void> {
+    await this.#copying;
+    await this.#enqueue(async () => this.#closeJournal());
   }
 
   #enqueue<T>(operation: () => Promise<T>): Promise<T> {
@@ -146,73 +139,97 @@ export class HeadTable {
     return result;
   }
 
-  /** @returns false if the disk failed. New files do not depend on what became of these */
-  async #append(sync: boolean): Promise<boolean> {
-    const rows = this.#encode([...this.#changed]);
-    const at = this.#bytes;
+  /** Writes whole pages: to write a part of a bad one, the system would have to read it. */
+  async #writeJournal(journal: WalFile, from: number): Promise<void> {
+    const start = from - (from % PAGE_BYTES);
     try {
-      await forBoth((name) => this.#write(name, "update", rows, at, sync));
+      // A later owner of the directory has another file, so this needs no confirmation of the lock.
+      await journal.write(doublePages(this.#rows.subarray(start, this.#end)), 2 * start);
+      await journal.sync();
     } catch (error) {
-      if (error instanceof StorageError) return false;
-      throw error;
+      await this.#survive(JOURNAL_NAME, error);
     }
-    this.#bytes = at + rows.length;
-    this.#isSynced = sync;
-    return true;
+  }
+
+  async #writeCopy(end: number, kind: number): Promise<void> {
+    const from = Math.min(this.#copied, end - ROW_BYTES);
+    const rows = this.#copyOf(from, end, kind);
+    await this.#options.lock.confirm?.();
+    await this.#write(HEADS_NAME, "update", rows, from);
+    this.#copied = end;
+  }
+
+  /** Rows for the file `heads`, of which the last one gets this kind. */
+  #copyOf(from: number, end: number, kind: number): Uint8Array {
+    const rows = this.#rows.slice(from, end);
+    setKind(rows.subarray(-ROW_BYTES), kind);
+    return rows;
+  }
+
+  /** New files do not depend on what became of one that has failed or is gone. */
+  async #survive(name: string, error: unknown): Promise<void> {
+    if (!isIoError(error) && this.#options.fs.list(this.#options.directory).includes(name)) throw error;
+    await this.#replace();
+    this.#options.onRepaired(
+      `${this.#options.directory}/${name} takes no writes (${reasonOf((error as Error).cause)})`,
+    );
   }
 
   async #replace(): Promise<void> {
-    const { directory, fs } = this;
-    this.#bytes = 0;
-    this.#generation = this.#carrier;
+    const { directory, fs, lock, slackBytes } = this.#options;
+    const pending = this.#pending;
+    this.#closeJournal();
     // Files of one generation must have the same rows in the same places.
-    const rows = this.#encode([...this.#heads.keys()].sort((a, b) => a - b));
-    await forBoth((name) => this.#write(`${name}.new`, "create", rows, 0, true));
-    for (const name of NAMES) fs.rename(`${directory}/${name}.new`, `${directory}/${name}`);
+    const heads = [...this.#heads.values()].sort((a, b) => a.group - b.group);
+    const all = { carrier: this.#carrier, removed: [], heads };
+    await this.#copying;
+    this.#generation = all.carrier;
+    this.#rows = new Uint8Array(GROWTH * (sizeOf(all) + (pending === undefined ? 0 : sizeOf(pending))) + slackBytes);
+    this.#end = 0;
+    this.#add(all, pending === undefined ? RowKind.final : RowKind.commit);
+    this.#copied = this.#end;
+    if (pending !== undefined) this.#add(pending, RowKind.pending);
+    await lock.confirm?.();
+    const results = await Promise.allSettled([
+      this.#write(`${JOURNAL_NAME}.new`, "create", doublePages(this.#rows.subarray(0, this.#end)), 0),
+      this.#write(`${HEADS_NAME}.new`, "create", this.#copyOf(0, this.#copied, RowKind.commit), 0),
+    ]);
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+    for (const name of [JOURNAL_NAME, HEADS_NAME]) fs.rename(`${directory}/${name}.new`, `${directory}/${name}`);
     await fs.syncFolder(directory);
-    this.#bytes = rows.length;
-    this.#isSynced = true;
+    if (fs.list(directory).includes(OBSOLETE_NAME)) await fs.remove(`${directory}/${OBSOLETE_NAME}`);
+    this.#journal = fs.open(`${directory}/${JOURNAL_NAME}`, "update");
   }
 
-  async #write(name: string, mode: "create" | "update", rows: Uint8Array, at: number, sync: boolean): Promise<void> {
-    const file = this.fs.open(`${this.directory}/${name}`, mode);
+  async #write(name: string, mode: "create" | "update", bytes: Uint8Array, at: number): Promise<void> {
+    const file = this.#options.fs.open(`${this.#options.directory}/${name}`, mode);
     try {
-      await file.write(rows, at);
-      if (sync) await file.sync();
+      await file.write(bytes, at);
+      await file.sync();
     } finally {
       file.close();
     }
   }
 
-  /** The rows of these groups, and a commit. */
-  #encode(groups: readonly number[]): Uint8Array {
-    const generation = this.#generation;
-    const rows = new Uint8Array((groups.length + 1) * ROW_BYTES);
-    for (const [i, group] of groups.entries()) {
-      const head = this.#heads.get(group);
-      const kind = head === undefined ? RowKind.removed : RowKind.head;
-      encodeRow(rows.subarray(i * ROW_BYTES), { kind, head: head ?? { ...EMPTY_HEAD, group }, generation });
-    }
-    const kind = this.#isFinal ? RowKind.finalCommit : RowKind.commit;
-    const commit = { kind, head: { ...EMPTY_HEAD, origin: this.#carrier }, generation };
-    encodeRow(rows.subarray(-ROW_BYTES), commit);
-    this.#changed.clear();
-    return rows;
+  #closeJournal(): void {
+    const journal = this.#journal;
+    this.#journal = undefined;
+    journal?.close();
+  }
+
+  /** @param last the kind of the row that ends them */
+  #add({ carrier, heads, removed }: HeadChanges, last: number): void {
+    const add = (kind: number, head: Head) => {
+      encodeRow(this.#rows.subarray(this.#end), { kind, head, generation: this.#generation });
+      this.#end += ROW_BYTES;
+    };
+    for (const group of removed) add(RowKind.removed, { ...EMPTY_HEAD, group });
+    for (const head of heads) add(RowKind.head, head);
+    add(last, { ...EMPTY_HEAD, origin: carrier });
+    this.#endsPending = last === RowKind.pending;
   }
 }
 
-/** Runs at the same time, and settles only when both have ended. */
-async function forBoth(operation: (name: string) => Promise<void>): Promise<void> {
-  for (const result of await Promise.allSettled(NAMES.map(operation))) {
-    if (result.status === "rejected") throw result.reason;
-  }
-}
-
-/** The offset of the first bad row below `end` that counts. */
-function findBadRow(bytes: Uint8Array, end: number, counts: (row: Uint8Array) => boolean): number | undefined {
-  for (let at = 0; at < end; at += ROW_BYTES) {
-    const row = bytes.subarray(at, at + ROW_BYTES);
-    if (decodeRow(row) === undefined && counts(row)) return at;
-  }
-  return undefined;
+function sizeOf({ heads, removed }: HeadChanges): number {
+  return (removed.length + heads.length + 1) * ROW_BYTES;
 }

@@ -3,7 +3,7 @@
  *
  *      0  u32 CRC32C of bytes 4..64      16  u64 term            40  u64 term of the last entry
  *      4  u32 flags                      24  u64 compacted       48  u64 origin
- *      8  u32 group                      32  u64 last index      56  u64 generation of the file (head-table.ts)
+ *      8  u32 group                      32  u64 last index      56  u64 generation of the file (head-files.ts)
  *     12  u32 vote
  */
 
@@ -45,8 +45,8 @@ export const EMPTY_HEAD: Head = {
   origin: 0,
 };
 
-export const RowKind = { head: 0, removed: 1, commit: 2, finalCommit: 3 } as const;
-const KIND_MASK = 3;
+export const RowKind = { head: 0, removed: 1, commit: 2, final: 3, pending: 16 } as const;
+const KIND_MASK = 19;
 const KNOWN = 4;
 const VOTE_KNOWN = 8;
 
@@ -69,6 +69,16 @@ export function encodeRow(row: Uint8Array, { generation, head, kind }: Row): voi
   putInteger(view, 48, head.origin);
   putInteger(view, 56, generation);
   view.setUint32(0, crc32c(row.subarray(4, ROW_BYTES)), true);
+}
+
+/** @param row begins with an intact row */
+export function setKind(row: Uint8Array, kind: number): void {
+  encodeRow(row, { ...(decodeRow(row) as Row), kind });
+}
+
+/** Whether a head has a later term than a log, or a vote that the log lacks. */
+export function hasLaterVote({ known, term, vote }: Head, log: Pick<Head, "term" | "vote">): boolean {
+  return known && (term > log.term || (term === log.term && vote !== 0 && log.vote === 0));
 }
 
 /** @returns undefined unless the bytes begin with an intact row */

@@ -5,7 +5,7 @@ import { withoutHint } from "../../storage/wal/errors.js";
 import type { WalStorage } from "../../storage/wal/wal.js";
 import { DamageError, type StorageEvents } from "../../traits/storage.js";
 import { LACKS_GROUPS } from "./format.js";
-import { readHeads } from "./head-table.js";
+import { type HeadChanges, readHeads, type StoredHeads } from "./head-files.js";
 import { rebuild } from "./rebuild.js";
 import { RecoveredRuns } from "./recovered-runs.js";
 import { Replay } from "./replay.js";
@@ -25,7 +25,10 @@ export interface OpenedLog {
   readonly recovered: RecoveredRuns;
   /** The index of the next carrier. */
   readonly next: number;
+  readonly compacted: number;
   readonly lacksGroups: boolean;
+  /** A batch that the table of heads has, and the log has not, or only in part. */
+  readonly torn: HeadChanges | undefined;
   /** One sentence for each damaged region that was found. */
   readonly damage: readonly string[];
 }
@@ -35,16 +38,15 @@ export async function openLog(options: OpenOptions): Promise<OpenedLog> {
   const { directory, fs, wal } = options;
   const table = readHeads(fs, directory);
   const damage = new Set(table.damage);
-  const pause = async () => fs.pause?.();
   for (let rebuilds = 0; ; rebuilds++) {
     try {
-      const opened = await replayLog(options, table.carrier);
+      const opened = await replayLog(options, table);
       return { ...opened, damage: [...damage, ...opened.damage] };
     } catch (cause) {
       await wal.close();
       if (!(cause instanceof DamageError) || rebuilds === MAX_REBUILDS) throw cause;
       const salvage = await wal.repair.salvage();
-      const found = await rebuild({ directory, salvage, table, pause }).catch((error: unknown) => {
+      const found = await rebuild({ fs, directory, salvage, table }).catch((error: unknown) => {
         // More has gone bad since the survey.
         if (error instanceof DamageError) return [];
         throw error;
@@ -54,8 +56,8 @@ export async function openLog(options: OpenOptions): Promise<OpenedLog> {
   }
 }
 
-/** @param durable a carrier that is known to have been durable */
-async function replayLog({ directory, events, wal }: OpenOptions, durable: number): Promise<OpenedLog> {
+async function replayLog({ directory, events, wal }: OpenOptions, table: StoredHeads): Promise<OpenedLog> {
+  const { carrier: durable, pending } = table;
   const { compacted, entries, hardState, lastIndex, repaired = [] } = await wal.open(events);
   const last = Math.max(lastIndex, compacted);
   if (last < durable) {
@@ -75,7 +77,9 @@ async function replayLog({ directory, events, wal }: OpenOptions, durable: numbe
     replay,
     recovered,
     next: last + 1,
+    compacted,
     lacksGroups: hardState.vote === LACKS_GROUPS,
+    torn: pending !== undefined && last < pending.carrier ? pending : undefined,
     damage: repaired.map((file) => `${file} is damaged`),
   };
 }

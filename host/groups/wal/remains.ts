@@ -34,6 +34,19 @@ export class Remains {
     return this.head.isVoteKnown && this.#chain().isWhole;
   }
 
+  /** Whether these remains tell more about the group than the others do, and nothing less. */
+  isBetterThan(other: Remains): boolean {
+    const theirs = other.#knowledge;
+    const gains = this.#knowledge.map((value, i) => value - (theirs[i] ?? 0));
+    return Math.min(...gains) >= 0 && Math.max(...gains) > 0;
+  }
+
+  get #knowledge(): number[] {
+    const entries = this.#distinctRuns().reduce((sum, { first, last }) => sum + last + 1 - first, 0);
+    const { compacted, isVoteKnown, last } = this.head;
+    return [compacted + entries, Number(isVoteKnown), Number(last !== UNBOUNDED), Number(this.isExact)];
+  }
+
   /** In the order of terms, and then of indexes. */
   *chunks(read: RunReader): Generator<Chunk> {
     const { isWhole, runs } = this.#chain();
@@ -55,6 +68,8 @@ export class Remains {
       const isSameEnd = this.#isCopying && record.head.last === head.last && head.last > record.head.compacted;
       this.head = { ...record.head, lastTerm: isSameEnd ? head.lastTerm : record.head.lastTerm, origin: this.origin };
       this.note = record.note;
+      // A gap may hide the removal of a group with the same number.
+      if (record.type === "checkpoint" && !record.head.known) this.forgetBefore(carrier);
       this.#continueAfter(record.head.compacted, 0);
     } else if (record.type === "truncate") this.#truncate(record.index);
     else if (record.type === "compact") this.#compact(record.index);
@@ -62,18 +77,19 @@ export class Remains {
 
   /** Records of any group are lost here. */
   gap({ hidesVotes }: { readonly hidesVotes: boolean }): void {
-    this.head = { ...this.head, isVoteKnown: this.head.isVoteKnown && !hidesVotes, last: UNBOUNDED, lastTerm: 0 };
-    this.#next = undefined;
-    this.#isCopying = false;
+    this.adopt({ ...this.head, isVoteKnown: this.head.isVoteKnown && !hidesVotes, last: UNBOUNDED, lastTerm: 0 });
   }
 
   /** The table of heads says what the group had at this point. */
   adopt(head: Head): void {
     this.head = head;
-    // Earlier runs may be those of a removed group with the same number.
-    this.#runs = this.#runs.filter(({ carrier }) => carrier >= head.origin);
     this.#next = undefined;
     this.#isCopying = false;
+  }
+
+  /** Runs before this carrier may be those of a removed group with the same number. */
+  forgetBefore(origin: number): void {
+    this.#runs = this.#runs.filter(({ carrier }) => carrier >= origin);
   }
 
   #takeChunk(chunk: Chunk, { size, type }: GroupRecord, carrier: number): void {

@@ -10,6 +10,7 @@ import { foreignLog, GROUP_DAMAGE_HINT } from "./errors.js";
 import { decodeRecord, type GroupRecord } from "./format.js";
 import { GroupLog } from "./group-log.js";
 import { Remains } from "./remains.js";
+import type { Removal } from "./tombstones.js";
 
 /** A checkpoint whose copies are not complete yet. If a crash cut them off, the group's records continue from
  * the previous checkpoint, and the next one replaces this one. */
@@ -22,6 +23,7 @@ interface Unfinished {
 export class Replay {
   /** The groups, in the order in which their records begin. */
   readonly groups = new Map<number, GroupLog | Remains>();
+  readonly removals: Removal[] = [];
   /** Whether there are entries in records of version 1. */
   hasUnsealed = false;
   readonly #unfinished = new Map<number, Unfinished>();
@@ -61,6 +63,7 @@ export class Replay {
     if (record.type === "removed") {
       this.groups.delete(group);
       this.#headless.delete(group);
+      this.removals.push({ group, carrier });
       return undefined;
     }
     if ("head" in record) this.#begin(record, carrier);

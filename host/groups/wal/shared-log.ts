@@ -12,17 +12,20 @@ import { CarrierReader, ReadFailure } from "./carrier-reader.js";
 import { type Chunk, linkTo, splitEntries } from "./chunk.js";
 import { CARRIER_TERM, type GroupImage, HAS_ALL_GROUPS, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import type { Head } from "./head.js";
-import type { HeadChanges } from "./head-table.js";
+import { type Head, hasLaterVote } from "./head.js";
+import type { HeadChanges } from "./head-files.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
 import { Remains } from "./remains.js";
 import { Replay } from "./replay.js";
+import type { Removal } from "./tombstones.js";
 
 const NO_NOTE = new Uint8Array(0);
 
 export interface SharedLogOptions {
   readonly layout?: LogLayout;
   readonly recovered?: RecoveredRuns;
+  /** See SharedLog.compacted. */
+  readonly compacted?: number;
   /** Why the underlying log has failed. */
   readonly failure?: () => Error | undefined;
   /** Whether damage may have taken whole groups. Then a group without records counts as damaged, not as new. */
@@ -33,6 +36,8 @@ export interface SharedLogOptions {
 
 export class SharedLog {
   readonly directory: string;
+  /** The removals that have no tombstone yet, or may have none. The caller takes them out. */
+  readonly removals: Removal[];
   readonly #storage: Storage;
   readonly #options: Omit<SharedLogOptions, "recovered">;
   readonly #groups: Map<number, GroupLog | Remains>;
@@ -45,6 +50,7 @@ export class SharedLog {
   #position: number;
   /** Bytes that were cut off. */
   #cut = 0;
+  #compacted: number;
   #liveBytes = 0;
   /** The carriers below this index must be cut off, however little garbage there is; 0 if none must. */
   #floor = 0;
@@ -52,12 +58,15 @@ export class SharedLog {
   readonly #unread: Set<number>;
   /** The groups whose heads have changed since they were last taken. */
   readonly #changed: Set<number>;
+  /** The groups that were removed since then. */
+  readonly #removed: number[] = [];
   /** Notes that a group's next checkpoint takes up. */
   readonly #notes = new Map<number, Uint8Array>();
 
   /** `storage` is open, its entries have been replayed, and the next one gets index `next`. */
   constructor(storage: Storage, replay: Replay, next: number, { recovered, ...options }: SharedLogOptions = {}) {
     this.directory = replay.directory;
+    this.removals = replay.removals;
     this.#storage = storage;
     this.#options = options;
     this.#lacksGroups = options.lacksGroups === true;
@@ -67,6 +76,7 @@ export class SharedLog {
     this.#changed = new Set(replay.groups.keys());
     this.#position = replay.position;
     this.#next = next;
+    this.#compacted = options.compacted ?? 0;
     for (const { liveBytes } of this.#groups.values()) this.#liveBytes += liveBytes;
   }
 
@@ -83,6 +93,11 @@ export class SharedLog {
   /** Bytes of the log that are needed. */
   get liveBytes(): number {
     return this.#liveBytes;
+  }
+
+  /** The carriers up to this one are cut off. */
+  get compacted(): number {
+    return this.#compacted;
   }
 
   /** See SharedLogOptions. */
@@ -103,6 +118,12 @@ export class SharedLog {
   logOf(group: number): GroupLog | undefined {
     const log = this.#groups.get(group);
     return log instanceof GroupLog ? log : undefined;
+  }
+
+  /** Undefined unless the group waits for a repair before it can be opened. */
+  remainsOf(group: number): Remains | undefined {
+    const log = this.#groups.get(group) ?? (this.#lacksGroups ? new Remains(group) : undefined);
+    return log instanceof Remains ? log : undefined;
   }
 
   /** Whether the group is known to have lost entries, the end of its log, or its vote. */
@@ -126,11 +147,19 @@ export class SharedLog {
   }
 
   /** The heads that have changed since the last call, as of the last carrier. */
-  takeChanges(): { readonly carrier: number; readonly heads: HeadChanges } {
-    const heads = new Map<number, Head | undefined>();
-    for (const group of this.#changed) heads.set(group, this.#groups.get(group)?.head);
+  takeChanges(): HeadChanges {
+    const heads = Array.from(this.#changed, (group) => (this.#groups.get(group) as GroupLog | Remains).head);
     this.#changed.clear();
-    return { carrier: this.#next - 1, heads };
+    return { carrier: this.#next - 1, removed: this.#removed.splice(0), heads };
+  }
+
+  /** Writes the terms and votes of a batch that seems torn. It may have been durable, and a vote that was never sent does no harm. */
+  restoreVotes({ heads }: HeadChanges): void {
+    for (const head of heads) {
+      const { group, term, vote } = head;
+      if (this.remainsOf(group) === undefined && hasLaterVote(head, this.state(group)))
+        this.hardState(group, term, vote);
+    }
   }
 
   hardState(group: number, term: number, vote: number): void {
@@ -170,9 +199,10 @@ export class SharedLog {
     this.#notes.delete(group);
     const log = this.#groups.get(group);
     if (log === undefined) return;
-    this.#write(this.#encoder.mark(group, RecordKind.removed, 0));
+    this.removals.push({ group, carrier: this.#write(this.#encoder.mark(group, RecordKind.removed, 0)) });
     this.#groups.delete(group);
-    this.#changed.add(group);
+    this.#changed.delete(group);
+    this.#removed.push(group);
     this.#liveBytes -= log.liveBytes;
   }
 
@@ -230,7 +260,7 @@ export class SharedLog {
    * @throws {ReadFailure}
    */
   rewrite(group: number): void {
-    this.#writeImage(this.image(group));
+    this.restore(this.image(group));
     if (this.logOf(group)?.isDamaged === true) this.#options.onLoss?.(group);
   }
 
@@ -243,7 +273,20 @@ export class SharedLog {
     }
     const { last = base.compacted, term: lastTerm = 0 } = chunks.at(-1) ?? {};
     const head = { ...base, known: true, isVoteKnown: true, last, lastTerm, origin: this.#next };
-    this.#writeImage({ head, note: this.note(base.group), isExact: true, chunks });
+    this.restore({ head, note: this.note(base.group), isExact: true, chunks });
+  }
+
+  /** Begins a group's records anew. */
+  restore(image: GroupImage): void {
+    const { group } = image.head;
+    const replay = new Replay(this.directory, this.#position);
+    for (const bytes of this.#encoder.image(image, this.#next)) replay.apply({ first: this.#write(bytes), bytes });
+    const log = replay.groups.get(group) as GroupLog | Remains;
+    this.#liveBytes += log.liveBytes - (this.#groups.get(group)?.liveBytes ?? 0);
+    this.#groups.delete(group);
+    this.#groups.set(group, log);
+    this.#changed.add(group);
+    this.#notes.delete(group);
   }
 
   /** Has {@link clean} move all groups out of the present segments, which are then removed. */
@@ -278,6 +321,7 @@ export class SharedLog {
     const [{ origin = this.#next, position = this.#position } = {}] = this.#groups.values();
     this.#storage.compact(origin - 1);
     this.#cut = position;
+    this.#compacted = origin - 1;
     if (origin >= this.#floor) this.#floor = 0;
     return true;
   }
@@ -320,18 +364,6 @@ export class SharedLog {
     if (log === undefined) throw new Error(`write to group ${group}, which must be repaired first`);
     this.#changed.add(group);
     return log;
-  }
-
-  #writeImage(image: GroupImage): void {
-    const { group } = image.head;
-    const replay = new Replay(this.directory, this.#position);
-    for (const bytes of this.#encoder.image(image, this.#next)) replay.apply({ first: this.#write(bytes), bytes });
-    const log = replay.groups.get(group) as GroupLog | Remains;
-    this.#liveBytes += log.liveBytes - (this.#groups.get(group)?.liveBytes ?? 0);
-    this.#groups.delete(group);
-    this.#groups.set(group, log);
-    this.#changed.add(group);
-    this.#notes.delete(group);
   }
 
   #change(log: GroupLog, change: () => void): void {

@@ -15,7 +15,7 @@ export interface GroupOwner extends RepairOwner {
   /** Sequence number of the newest write to the log. */
   readonly sequence: number;
   /** The storage has written something that is not durable yet. */
-  wrote(storage: GroupStorage, isVote?: boolean): void;
+  wrote(storage: GroupStorage): void;
   /** Asks for everything written to become durable. */
   sync(): void;
 }
@@ -33,8 +33,6 @@ export class GroupStorage implements Storage {
   #durable = 0;
   /** For each write that is not durable yet, its sequence number in the shared log. */
   #waiting: number[] = [];
-  /** The same for hard states that have no second copy yet. */
-  #votes: number[] = [];
   /** Set while the storage closes. */
   #closed: (() => void) | undefined;
   #closing: Promise<void> | undefined;
@@ -72,8 +70,7 @@ export class GroupStorage implements Storage {
 
   writeHardState({ term, vote }: HardState): void {
     this.#log().hardState(this.#group, term, vote);
-    this.#votes.push(this.#owner.sequence);
-    this.#wrote(true);
+    this.#wrote();
   }
 
   truncate(from: number): void {
@@ -117,12 +114,10 @@ export class GroupStorage implements Storage {
   }
 
   /**
-   * All writes to the shared log up to `durable` are durable. A vote counts only when it has a second copy, as those up to `mirrored` do.
+   * All writes to the shared log up to `sequence` are durable.
    * @returns whether all writes of this storage are
    */
-  acknowledge(durable: number, mirrored: number): boolean {
-    while ((this.#votes[0] ?? Number.POSITIVE_INFINITY) <= mirrored) this.#votes.shift();
-    const sequence = Math.min(durable, (this.#votes[0] ?? Number.POSITIVE_INFINITY) - 1);
+  acknowledge(sequence: number): boolean {
     const reached = this.#waiting.findIndex((each) => each > sequence);
     const count = reached < 0 ? this.#waiting.length : reached;
     if (count > 0) {
@@ -158,7 +153,6 @@ export class GroupStorage implements Storage {
       await settled;
     }
     this.#waiting = [];
-    this.#votes = [];
     this.repair.scrubSnapshots = undefined;
     this.#events = undefined;
     this.#closed = undefined;
@@ -172,9 +166,9 @@ export class GroupStorage implements Storage {
     return log;
   }
 
-  #wrote(isVote = false): void {
+  #wrote(): void {
     this.#written++;
     this.#waiting.push(this.#owner.sequence);
-    this.#owner.wrote(this, isVote);
+    this.#owner.wrote(this);
   }
 }

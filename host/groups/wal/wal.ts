@@ -8,7 +8,7 @@
  *
  * Memory: that of the underlying log; 12 bytes for each record of entries since its group's newest checkpoint; two
  * buffers of the size of the largest record; and, after opening, up to 64 MiB of the log until every group in it has
- * written again.
+ * written again. The table of heads takes 256 bytes for each group, and 1 MiB.
  */
 
 import { directoryOf } from "../../base/directory-option.js";
@@ -20,11 +20,12 @@ import { GROUPS_FORMAT_VERSION } from "../../storage/wal/format.js";
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
 import { withGroupHint } from "./errors.js";
-import { HeadMirror } from "./head-mirror.js";
+import { Evidence } from "./evidence.js";
 import { HeadTable } from "./head-table.js";
 import { openLog } from "./open.js";
 import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
+import { Tombstones } from "./tombstones.js";
 
 /** Smaller than a single node's segments, because a log of many small groups is removed in units of this. */
 export const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;
@@ -62,7 +63,8 @@ interface Parts {
   readonly log: SharedLog;
   readonly lock: DirectoryLock;
   readonly table: HeadTable;
-  readonly mirror: HeadMirror;
+  readonly tombstones: Tombstones;
+  evidence: Evidence | undefined;
   readonly onNotice: (notice: GroupWalNotice) => void;
 }
 
@@ -86,8 +88,7 @@ export class GroupWal implements GroupOwner {
   #parts: Parts | undefined;
   #failure: Error | undefined;
   #syncIsDue = false;
-  /** Whether the table of heads must be synced after the next sync of the log. */
-  #isUrgent = false;
+  #isConfirmationDue = false;
   #isClosing = false;
   /** The replacement of damaged files that is in progress. */
   #healing: Promise<void> | undefined;
@@ -103,6 +104,7 @@ export class GroupWal implements GroupOwner {
       // Each group has a note of its own.
       notesOwner: false,
       formatVersion: GROUPS_FORMAT_VERSION,
+      besideBatch: async () => this.#parts?.table.write(this.#parts.log.takeChanges()),
     };
     this.#wal = new WalStorage(this.#options);
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
@@ -113,6 +115,11 @@ export class GroupWal implements GroupOwner {
 
   get log(): SharedLog | undefined {
     return this.#parts?.log;
+  }
+
+  /** @internal */
+  get evidence(): Evidence | undefined {
+    return this.#parts?.evidence;
   }
 
   get failure(): Error | undefined {
@@ -153,8 +160,7 @@ export class GroupWal implements GroupOwner {
     try {
       await this.#start(lock, onNotice);
     } catch (error) {
-      this.#parts = undefined;
-      await this.#wal.close();
+      await this.#closeFiles();
       if (lock !== held) lock.release();
       throw withGroupHint(error);
     }
@@ -175,7 +181,7 @@ export class GroupWal implements GroupOwner {
     if (this.#storages.get(group)?.isOpen === true) throw new Error(`the storage of group ${group} is still open`);
     this.#storages.delete(group);
     log.remove(group);
-    this.#isUrgent = true;
+    this.evidence?.removed.add(group);
     this.sync();
   }
 
@@ -195,24 +201,21 @@ export class GroupWal implements GroupOwner {
     this.#isClosing = true;
     this.#notifyWatchers();
     await Promise.all([...this.#storages.values()].map((storage) => storage.close()));
-    await Promise.allSettled([this.#scrubbing, this.#healing]);
-    // A failure has been reported.
-    await this.flush().catch(() => undefined);
-    this.#parts = undefined;
-    this.#notifyWatchers();
-    await parts.mirror.close();
-    if (this.#failure === undefined && parts.mirror.mirrored === this.#wal.written) {
-      await parts.table.finish().catch((error: unknown) => this.#failed(error));
+    await Promise.allSettled([this.#scrubbing, this.#healing, parts.evidence?.close()]);
+    try {
+      await this.flush();
+      await parts.table.copy({ isFinal: true });
+    } catch (error) {
+      this.#failed(error);
     }
     // All records are durable. Their loss must not pass for a torn write.
     this.#wal.repair.committed(Number.POSITIVE_INFINITY);
-    await this.#wal.close();
+    await this.#closeFiles();
     if (parts.lock !== this.#options.lock) parts.lock.release();
   }
 
-  wrote(storage: GroupStorage, isVote = false): void {
+  wrote(storage: GroupStorage): void {
     this.#waiting.add(storage);
-    this.#isUrgent ||= isVote;
   }
 
   sync(): void {
@@ -220,33 +223,38 @@ export class GroupWal implements GroupOwner {
     this.#syncIsDue = true;
     this.#schedule(() => {
       this.#syncIsDue = false;
-      if (this.#parts === undefined || this.#failure !== undefined) return;
-      const { log, mirror } = this.#parts;
-      mirror.capture({ ...log.takeChanges(), sequence: this.#wal.written, isUrgent: this.#isUrgent });
-      this.#isUrgent = false;
-      this.#wal.sync();
-      // An earlier sync may have taken these writes along.
-      mirror.advance(this.#wal.durable);
+      if (this.#parts !== undefined && this.#failure === undefined) this.#wal.sync();
     });
   }
 
   /** @internal */
   async flush(): Promise<void> {
+    const log = this.expectWritable();
+    const removals = log.removals.splice(0);
+    // The evidence has records that the log has not.
+    const compacted = this.evidence === undefined ? log.compacted : 0;
+    const { table, tombstones } = this.#parts as Parts;
     const { written } = this.#wal;
-    this.#isUrgent = true;
     this.sync();
-    await this.#until(() => (this.#parts?.mirror.mirrored ?? written) >= written);
+    await this.#until(() => this.#parts === undefined || this.#wal.durable >= written);
     this.expectWritable();
+    try {
+      await table.confirm();
+      await tombstones.update(removals, compacted);
+    } catch (error) {
+      this.#failed(error);
+    }
+    if (this.#failure !== undefined) this.expectWritable();
   }
 
   /**
-   * Notes on the disk where the log ends, so that the loss of its last sector is known to have taken nothing more.
+   * Brings the copies up to date that no batch waits for: the checkpoint, and the second file of the heads.
    * @internal
    */
   checkpoint(): void {
     if (!this.#isUsable) return;
     this.#wal.repair.committed(Number.POSITIVE_INFINITY);
-    this.#parts?.table.save({ sync: true }).catch((error: unknown) => this.#failed(error));
+    this.#parts?.table.copy({ isFinal: false }).catch((error: unknown) => this.#failed(error));
   }
 
   /**
@@ -286,34 +294,48 @@ export class GroupWal implements GroupOwner {
       failed: (error) => this.#failed(error),
       damaged: (error) => this.#heal(withoutHint(error), () => this.#replaceSegments()),
     };
-    const { damage, lacksGroups, next, recovered, replay } = await openLog({ wal, events, fs, directory });
+    const { compacted, damage, lacksGroups, next, recovered, replay, torn } = await openLog({
+      wal,
+      events,
+      fs,
+      directory,
+    });
     const onLoss = (group: number) => this.#storages.get(group)?.lose(log);
     const log: SharedLog = new SharedLog(wal, replay, next, {
       layout: wal.layout,
       recovered,
+      compacted,
       lacksGroups,
       onLoss,
       failure: () => this.#failure,
     });
-    const table = new HeadTable(fs, directory, lock, this.#options.segmentBytes / SLACK_PER_SEGMENT);
-    // Votes that a crash has kept from the table count from now on.
-    const { carrier, heads } = log.takeChanges();
-    table.update(carrier, heads);
-    await table.save({ sync: true });
-    const mirror = new HeadMirror({
-      table,
-      lull: fs.lull,
-      onMirrored: () => this.#acknowledge(),
-      onFailure: (error) => this.#failed(error),
+    const slackBytes = Math.ceil(this.#options.segmentBytes / SLACK_PER_SEGMENT);
+    const onRepaired = (found: string) => this.#reportRepair(found);
+    const table = new HeadTable({ fs, directory, lock, slackBytes, onRepaired }, log.takeChanges());
+    const tombstones = new Tombstones(fs, directory);
+    const parts: Parts = { log, lock, table, tombstones, evidence: undefined, onNotice };
+    this.#parts = parts;
+    if (torn !== undefined) log.restoreVotes(torn);
+    parts.evidence = await Evidence.open(fs, log, (group) => {
+      const message = `a batch of the damaged log in ${directory} was mended with copies of entries of group ${group}`;
+      onNotice({ kind: "repaired", message });
     });
-    this.#parts = { log, lock, table, mirror, onNotice };
-    if (damage.length > 0) {
-      onNotice({ kind: "damage-found", message: nameSome(damage, "; ") });
-      this.#reportRepair();
-    }
+    // The old table must be gone before the log reuses the carriers of a torn batch.
+    await table.write(log.takeChanges());
+    await this.flush();
+    if (damage.length > 0) this.#reportRepair(nameSome(damage, "; "));
     if (!replay.hasUnsealed) return;
     log.evacuate();
     this.sync();
+  }
+
+  async #closeFiles(): Promise<void> {
+    const parts = this.#parts;
+    await this.#wal.close();
+    this.#parts = undefined;
+    this.#notifyWatchers();
+    await parts?.tombstones.idle();
+    await parts?.table.close().catch((error: unknown) => this.#failed(error));
   }
 
   async #scrub(): Promise<boolean> {
@@ -321,8 +343,18 @@ export class GroupWal implements GroupOwner {
     if (!this.#isUsable || this.isDamaged || table === undefined) return true;
     if (!(await this.#wal.repair.scrub(SCRUB_BYTES))) return false;
     const damage = this.isDamaged ? undefined : await table.verify();
-    if (damage !== undefined) this.#heal(damage, () => table.save({ sync: true }));
+    if (damage !== undefined) this.#heal(damage, () => table.confirm());
+    await this.#discardEvidence();
     return true;
+  }
+
+  /** Unless a group may still need it. */
+  async #discardEvidence(): Promise<void> {
+    const parts = this.#parts;
+    if (parts?.evidence?.isNeeded !== false || !this.#isUsable) return;
+    await this.flush();
+    await parts.evidence.discard();
+    parts.evidence = undefined;
   }
 
   /** One repair runs at a time. Damage that it does not remove is found again by the next pass. */
@@ -353,8 +385,11 @@ export class GroupWal implements GroupOwner {
     await this.flush();
   }
 
-  #reportRepair(): void {
-    const { log, onNotice } = this.#parts as Parts;
+  /** @param damage unless that has been reported */
+  #reportRepair(damage?: string): void {
+    if (this.#parts === undefined) return;
+    const { log, onNotice } = this.#parts;
+    if (damage !== undefined) onNotice({ kind: "damage-found", message: damage });
     const damaged = log.groups.filter((group) => log.isDamaged(group));
     const rest =
       damaged.length === 0 ? "No group needs its peers" : `Groups that need a repair: ${nameSome(damaged, ", ")}`;
@@ -382,18 +417,24 @@ export class GroupWal implements GroupOwner {
 
   #durable(sequence: number): void {
     if (this.#failure !== undefined) return;
-    this.#parts?.mirror.advance(sequence);
-    this.#acknowledge();
-    if (this.#isUsable && this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
-  }
-
-  #acknowledge(): void {
-    const mirrored = this.#parts?.mirror.mirrored ?? 0;
+    this.#parts?.table.markDurable();
     for (const storage of [...this.#waiting]) {
-      if (this.#failure === undefined && storage.acknowledge(this.#wal.durable, mirrored))
-        this.#waiting.delete(storage);
+      if (this.#failure === undefined && storage.acknowledge(sequence)) this.#waiting.delete(storage);
     }
     this.#notifyWatchers();
+    if (!this.#isUsable) return;
+    if (this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
+    if (!this.#isConfirmationDue) this.#confirmWhenIdle().catch((error: unknown) => this.#failed(error));
+  }
+
+  /** While batches follow each other closely, the rows of each one confirm the one before it. */
+  async #confirmWhenIdle(): Promise<void> {
+    this.#isConfirmationDue = true;
+    for (let seen: number | undefined; seen !== this.#wal.durable; await this.fileSystem.lull?.()) {
+      seen = this.#wal.durable;
+    }
+    this.#isConfirmationDue = false;
+    if (this.#isUsable) await this.#parts?.table.confirm();
   }
 
   #failed(cause: unknown): void {

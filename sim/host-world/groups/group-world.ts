@@ -34,7 +34,7 @@ export class GroupWorld extends World implements GroupContext {
     replaceAny: () => undefined,
     meetDisaster: async () => undefined,
   };
-  #burst: { readonly at: number; readonly rot: RotBurst } | undefined;
+  #burst: { readonly at: number; readonly rot: RotBurst; readonly ended: readonly SimulatedGroupHost[] } | undefined;
   #operations = 0;
 
   constructor(
@@ -94,14 +94,17 @@ export class GroupWorld extends World implements GroupContext {
     const { hosts, queue, random } = this;
     this.#clearSuspicion();
     if (this.#burst === undefined && hosts.every(({ isSuspect, running }) => !isSuspect && running !== undefined)) {
-      this.#burst = { at: queue.now, rot: new RotBurst(this, hosts) };
       // Some hosts meet the damage at a start, the others while they run.
       const ended = random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
+      this.#burst = { at: queue.now, rot: new RotBurst(this, hosts), ended };
       for (const host of ended) queue.at(queue.now, EventLabel.CHAOS, host.id, () => host.end("kill"));
     }
     const what = this.#burst?.at === queue.now ? this.#burst.rot.hit(hosts[id - 1] as SimulatedGroupHost) : undefined;
     const damaged = hosts.filter(({ volume }) => volume.hasScatteredRot);
     if (what !== undefined && damaged.length === hosts.length) this.probe("rot on all hosts of groups");
+    const endless = this.#burst?.ended.filter((host) => this.#burst?.rot.endless.has(host)) ?? [];
+    if (what !== undefined && 2 * endless.length > hosts.length)
+      this.probe("log ends lost on a majority of killed hosts");
     return what;
   }
 

@@ -2,26 +2,34 @@
  * Rot in the files of group hosts. On a minority of the hosts it may hit anything. On any number of hosts at once, its only limit is the
  * promise under test: each committed entry of each group keeps one intact copy, in a log or in a snapshot.
  *
- * As for single nodes (nodes/scattered-rot.ts), rot on any number of hosts spares the end of the log, and entries that are not known to be committed.
+ * Rot spares what no host can decide: a sector that only the last batch has, until the table of heads confirms that batch, because its loss
+ * looks like a torn write. On a majority it also spares entries that are not known to be committed, and one copy of each row of the journal.
  */
 
 import { basename } from "node:path";
 import { entriesIn } from "../../../host/core/entry.js";
 import { decodeRecord } from "../../../host/groups/wal/format.js";
-import { parseHeads } from "../../../host/groups/wal/head-table.js";
+import { HEADS_NAME, JOURNAL_NAME, parseHeads } from "../../../host/groups/wal/head-files.js";
+import { PAGE_BYTES } from "../../../host/storage/fs/bad-sectors.js";
 import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
 import * as wal from "../../../host/storage/wal/format.js";
 import { segmentNumber } from "../../../host/storage/wal/segment.js";
 import { DIRECTORY } from "../disk/directory.js";
-import type { Inode, Rot } from "../disk/inode.js";
+import { type Inode, type Rot, SECTOR } from "../disk/inode.js";
 import type { Volume } from "../disk/volume.js";
 import { type GroupContext, type HostOnDisk, snapshotDirectory } from "./context.js";
 
-const TABLES = [`${DIRECTORY}/heads`, `${DIRECTORY}/heads.copy`];
-/** One in so many rots of a minority takes both tables of heads as well. */
+const HEADS = `${DIRECTORY}/${HEADS_NAME}`;
+const JOURNAL = `${DIRECTORY}/${JOURNAL_NAME}`;
+/** One in so many rots of a minority takes all copies of some rows of the table of heads as well. */
 const WITH_TABLES = 4;
 /** Rots that are drawn for one host in one burst, at most. */
 const MAX_DRAWS = 4;
+/** One in so many bursts aims at the ends of the logs, and takes up to so many sectors of each. */
+const AT_ENDS = 2;
+const MAX_END_SECTORS = 3;
+
+type Drawn = ReturnType<Volume["drawRot"]>;
 
 /** An entry of a group, at the bytes [from, to) of its segment. */
 interface StoredEntry {
@@ -40,17 +48,25 @@ interface StoredRecord {
   readonly entries: readonly StoredEntry[];
 }
 
-/** Rot without regard to other copies. It spares only the last sectors, whose loss may pass for a torn write. */
+/** Rot without regard to other copies. */
 export function rotAnywhere(volume: Volume): boolean {
   const { random } = volume.options;
-  const drawn = volume.drawRot();
-  if (drawn === undefined || (drawn.rot.bytes.length > 1 && !isBeforeEnd(volume, drawn.name, drawn.rot))) return false;
+  const drawn = random.oneIn(2 * AT_ENDS) ? drawEnd(volume) : volume.drawRot();
+  if (drawn === undefined || (drawn.rot.bytes.length > 1 && !leavesSign(volume, drawn))) return false;
+  const isAtEnd = reachesEnd(volume, drawn);
   drawn.inode.rot(drawn.rot);
-  if (!random.oneIn(WITH_TABLES)) return true;
-  const tables = TABLES.flatMap((name) => volume.names.get(name) ?? []).filter(({ durable }) => durable.length > 0);
-  const rot = tables[0]?.drawRot(random);
-  for (const inode of tables)
-    if (rot !== undefined && rot.at + rot.bytes.length <= inode.durable.length) inode.rot(rot);
+  // Without the table, a lost end may pass for a torn write.
+  if (isAtEnd || !random.oneIn(WITH_TABLES)) return true;
+  const [heads, journal] = [volume.names.get(HEADS), volume.names.get(JOURNAL)];
+  if (heads === undefined || journal === undefined || heads.durable.length === 0) return true;
+  const rot = heads.drawRot(random);
+  const twin = 2 * rot.at - (rot.at % PAGE_BYTES);
+  for (const [inode, at] of [
+    [heads, rot.at],
+    [journal, twin],
+    [journal, twin + PAGE_BYTES],
+  ] as const)
+    if (at + rot.bytes.length <= inode.durable.length) inode.rot({ ...rot, at });
   return true;
 }
 
@@ -58,29 +74,40 @@ export function rotAnywhere(volume: Volume): boolean {
 export class RotBurst {
   /** The entries that each host has lost, as "group/index". */
   readonly #lost = new Map<HostOnDisk, Set<string>>();
+  /** The hosts that have lost the end of their log, and those among them whose last batch may hold uncommitted entries. */
+  readonly endless = new Set<HostOnDisk>();
+  readonly #unsure = new Set<HostOnDisk>();
+  readonly #aimsAtEnds: boolean;
 
   constructor(
     private readonly world: GroupContext,
     private readonly hosts: readonly HostOnDisk[],
-  ) {}
+  ) {
+    this.#aimsAtEnds = world.random.oneIn(AT_ENDS);
+  }
 
   /** @returns what it did; undefined if nothing */
   hit(host: HostOnDisk): string | undefined {
+    const { volume } = host;
     const draws = 1 + this.world.random.below(MAX_DRAWS);
-    const done = Array.from({ length: draws }, () => this.#tryRot(host)).filter((what) => what !== undefined);
+    const done = Array.from({ length: draws }, (_, i) =>
+      this.#tryRot(host, i === 0 && this.#aimsAtEnds ? drawEnd(volume) : volume.drawRot()),
+    ).filter((what) => what !== undefined);
     return done.length === 0 ? undefined : done.join(" and ");
   }
 
-  #tryRot(host: HostOnDisk): string | undefined {
+  #tryRot(host: HostOnDisk, drawn: Drawn): string | undefined {
     const { volume } = host;
-    const drawn = volume.drawRot();
     // A file that is being renamed or removed is spared.
     if (drawn === undefined || volume.names.get(drawn.name) !== drawn.inode || drawn.name.endsWith(".new")) return;
     const { inode, name, rot } = drawn;
-    if (!isBeforeEnd(volume, name, rot)) return;
-    if (TABLES.includes(name) && TABLES.some((other) => other !== name && !volume.isIntact(other))) return;
+    if (!leavesSign(volume, drawn) || (name === JOURNAL && !volume.isIntact(JOURNAL))) return;
     const hit = isSegment(name) ? lostEntries(inode, rot) : [];
-    if (hit.some(({ group, index }) => index > (this.world.records[group]?.applications.last ?? 0))) return;
+    if (hit.some(({ group, index }) => index > this.#committed(group))) return;
+    const isAtEnd = reachesEnd(volume, drawn);
+    const isAhead = (group: number) => (host.running?.node(group)?.status.lastIndex ?? 0) > this.#committed(group);
+    const isUnsure = isAtEnd && this.world.records.some(({ group }) => isAhead(group));
+    if (isUnsure && 2 * new Set([...this.#unsure, host]).size >= this.hosts.length) return;
     const before = this.#lost.get(host) ?? new Set();
     this.#lost.set(host, new Set([...before, ...hit.map(({ group, index }) => `${group}/${index}`)]));
     inode.rots.push(rot);
@@ -91,14 +118,20 @@ export class RotBurst {
       return;
     }
     inode.scatter(rot);
-    return `${rot.bytes.length === 1 ? "a bit" : "a sector"} at byte ${rot.at} of ${name}`;
+    if (isAtEnd) this.endless.add(host);
+    if (isUnsure) this.#unsure.add(host);
+    return `${rot.bytes.length === 1 ? "a bit" : `${rot.bytes.length} bytes`} at byte ${rot.at} of ${name}`;
+  }
+
+  #committed(group: number): number {
+    return this.world.records[group]?.applications.last ?? 0;
   }
 
   /** Whether the newest intact snapshot and the intact entries after it reach the last entry that was applied. */
   #hasEverything(group: number): boolean {
     const intact = new Set<number>();
     let base = 0;
-    let needed = this.world.records[group]?.applications.last ?? 0;
+    let needed = this.#committed(group);
     for (const host of this.hosts) {
       const { applied = 0, durable = 0 } = host.running?.node(group)?.status ?? {};
       const newest = newestSnapshot(host.volume, group);
@@ -130,23 +163,41 @@ function newestSnapshot(volume: Volume, group: number): { readonly name: string;
   return found.reduce((a, b) => (b.index > a.index ? b : a), { name: "", index: 0 });
 }
 
-/** Whether the file is no segment, or the rot ends before the last record that both durable tables of heads cover. */
-function isBeforeEnd(volume: Volume, name: string, rot: Rot): boolean {
-  if (!isSegment(name)) return !name.endsWith(".repair");
-  const carriers = TABLES.map((table) => {
-    const inode = volume.names.get(table);
-    const isDurable = inode !== undefined && (volume.isIntact(table) || inode.rots.length > 0);
-    return isDurable ? parseHeads(beforeRot(inode), new Uint8Array(0)).carrier : 0;
-  });
-  const covered = Math.min(...carriers);
-  const isCovered = ({ carriers, firstCarrier }: StoredRecord) => firstCarrier + carriers - 1 <= covered;
+/** Zeros or garbage in the last sectors of the last segment that has records. */
+function drawEnd(volume: Volume): Drawn {
+  const { random } = volume.options;
+  const segments = [...volume.names].filter(([name, inode]) => isSegment(name) && recordsOf(inode).length > 0);
+  const [name, inode] = segments.sort(([a], [b]) => (a < b ? -1 : 1)).at(-1) ?? [];
+  if (name === undefined || inode === undefined) return undefined;
+  const at = SECTOR * Math.max(0, Math.ceil(inode.durable.length / SECTOR) - 1 - random.below(MAX_END_SECTORS));
+  const before = inode.durable.bytes.slice(at);
+  const isGarbage = random.oneIn(2);
+  return { name, inode, rot: { at, before, bytes: before.map(() => (isGarbage ? random.below(256) : 0)) } };
+}
+
+/** Whether the rot changes a file, and in a segment begins within the records that the durable table of heads confirms. */
+function leavesSign(volume: Volume, { name, rot }: NonNullable<Drawn>): boolean {
+  const changed = rot.bytes.findIndex((byte, i) => byte !== rot.before[i]);
+  if (changed < 0 || !isSegment(name)) return changed >= 0 && !name.endsWith(".repair");
+  return hasConfirmedRecord(volume, name, ({ to }) => to > rot.at + changed);
+}
+
+/** Whether the rot is in a segment, and no confirmed record follows it. */
+function reachesEnd(volume: Volume, { name, rot }: NonNullable<Drawn>): boolean {
+  return isSegment(name) && !hasConfirmedRecord(volume, name, ({ from }) => from >= rot.at + rot.bytes.length);
+}
+
+/** Whether the table confirms a record in a later segment, or such a record in this one. */
+function hasConfirmedRecord(volume: Volume, name: string, counts: (record: StoredRecord) => boolean): boolean {
+  const journal = volume.names.get(JOURNAL);
+  const isDurable = journal !== undefined && (volume.isIntact(JOURNAL) || journal.rots.length > 0);
+  const confirmed = isDurable ? parseHeads(undefined, beforeRot(journal)).carrier : 0;
+  const isConfirmed = ({ carriers, firstCarrier }: StoredRecord) => firstCarrier + carriers - 1 <= confirmed;
   return [...volume.names].some(
     ([other, inode]) =>
       isSegment(other) &&
       other >= name &&
-      recordsOf(inode).some(
-        (record) => isCovered(record) && (other > name || record.from >= rot.at + rot.bytes.length),
-      ),
+      recordsOf(inode).some((record) => isConfirmed(record) && (other > name || counts(record))),
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import { crc32c } from "../../../host/base/crc32c.js";
 import { entriesIn } from "../../../host/core/entry.js";
 import { UNBOUNDED } from "../../../host/groups/wal/head.js";
 import { GroupWal, type GroupWalNotice } from "../../../host/groups/wal/wal.js";
@@ -16,7 +17,7 @@ import { flipBit } from "./group-hosts.js";
 
 const DIRECTORY = "/groups";
 const SEGMENT = `${DIRECTORY}/wal-0000000001.log`;
-const TABLES = [`${DIRECTORY}/heads`, `${DIRECTORY}/heads.copy`];
+const TABLES = [`${DIRECTORY}/heads`, `${DIRECTORY}/heads.journal`];
 const SECTOR = 512;
 const GROUPS = [1, 2, 3];
 const clock = new Clock(0);
@@ -142,10 +143,33 @@ function changed(disk: FaultyDisk, change: (files: Map<string, Uint8Array>, segm
   return FaultyDisk.of(files, SECTOR);
 }
 
+/** Gives all records the checksums of their present bytes. */
+function reseal(segment: Buffer): void {
+  for (let at = 64, end = 0; at < segment.length; at = end) {
+    end = at + 32 + segment.readUInt32LE(at + 4);
+    segment.writeUInt32LE(crc32c(segment.subarray(at + 4, end)), at);
+  }
+}
+
 /** Fills the record with this entry with garbage, headers and all. */
 function destroy(segment: Buffer, name: string): void {
   const at = segment.indexOf(name);
   segment.fill(0xa5, at - 100, at);
+}
+
+/** Kills the process right after these writes are reported durable. */
+async function unconfirmed(disk: FaultyDisk, write: () => Promise<unknown>): Promise<void> {
+  let isDurable = false;
+  const journal = disk.names.get(TABLES[1] as string);
+  disk.hold();
+  void write().then(() => {
+    isDurable = true;
+  });
+  await clock.until(() => isDurable || void disk.releaseOne());
+  // A kill would finish the confirmation that is in flight.
+  const durable = journal?.durable.bytes.slice() ?? new Uint8Array(0);
+  disk.kill();
+  journal?.cached.write(0, durable);
 }
 
 describe("at a start", () => {
@@ -229,25 +253,145 @@ describe("at a start", () => {
     expect(await find(opened, 1)).toEqual({ isDamaged: true, hardState: { term: 1, vote: 1 }, last: 2, entries: [] });
   });
 
+  test.each([true, false])(
+    "nor do they without a table; the gap hides the successor's beginning too: %s",
+    async (isLong) => {
+      const { disk, wal, writers } = await written();
+      await writers[0].storage.close();
+      const from = disk.contents().get(SEGMENT)?.length;
+      wal.remove(1);
+      await wal.flush();
+      const removed = disk.contents().get(SEGMENT)?.length;
+      const successor = await Writer.open(wal, 1);
+      await successor.vote(1, 1);
+      await successor.append(1, 1, 2);
+      const to = isLong ? disk.contents().get(SEGMENT)?.length : removed;
+      await successor.append(1, 3);
+      await wal.close();
+      const damaged = changed(disk, (files, segment) => {
+        for (const name of TABLES) files.delete(name);
+        // An earlier release has left no tombstone.
+        if (!isLong) for (const name of files.keys()) if (name.includes("removed")) files.delete(name);
+        segment.write("1/old", segment.indexOf("1/3/1"));
+        reseal(segment);
+        segment.fill(0xa5, from, to);
+      });
+      const { entries } = await find(await openWal(damaged), 1);
+      expect(entries).toEqual(isLong ? ["1/3/1"] : ["1/1/1", "1/2/1", "1/3/1"]);
+    },
+  );
+
+  test.each([false, true])("an outdated table does not bring a removed group back; cut off: %s", async (isCut) => {
+    const { disk, wal, writers } = await written();
+    const older = disk.contents().get(TABLES[1] as string) as Uint8Array;
+    await writers[0].storage.close();
+    const from = disk.contents().get(SEGMENT)?.length;
+    wal.remove(1);
+    await wal.flush();
+    const to = disk.contents().get(SEGMENT)?.length;
+    if (isCut) wal.log?.evacuate();
+    await writers[1].append(2, 7);
+    await clock.until(() => disk.names.has(SEGMENT) !== isCut);
+    await wal.close();
+    expect([...disk.names.keys()].some((name) => name.includes("removed"))).toBe(!isCut);
+    if (isCut) flipBit(disk, "2/7/2");
+    const files = disk.contents();
+    files.get(SEGMENT)?.fill(0xa5, from, to);
+    // All copies have lost their rows from the last one before the removal on.
+    const end = Math.floor(older.subarray(0, 4096).findLastIndex(Boolean) / 64) * 64;
+    for (const name of TABLES) files.set(name, files.get(name)?.subarray(0, end) as Uint8Array);
+    expect((await openWal(FaultyDisk.of(files, SECTOR))).groups.toSorted()).toEqual([2, 3]);
+  });
+
+  test("a directory with two files of heads and no journal opens without a notice", async () => {
+    const { disk, wal } = await written();
+    await wal.close();
+    const older = changed(disk, (files) => {
+      files.set(`${DIRECTORY}/heads.copy`, files.get(TABLES[0] as string) as Uint8Array);
+      files.delete(TABLES[1] as string);
+    });
+    const notices: GroupWalNotice[] = [];
+    const opened = await openWal(older, notices);
+    for (const group of GROUPS) expect(await find(opened, group)).toEqual(whole(group));
+    expect([notices, older.names.has(`${DIRECTORY}/heads.copy`)]).toEqual([[], false]);
+  });
+
   test("zeros in place of an acknowledged last write are damage, even right after a kill", async () => {
     const { disk } = await written();
     const opened = await openWal(changed(disk, (_, segment) => segment.fill(0, segment.indexOf("3/5/2") - 120)));
-    // Nothing says where the log ended.
-    expect(await find(opened, 3)).toMatchObject({ isDamaged: true, hardState: { term: 2, vote: 3 }, last: UNBOUNDED });
+    expect([await find(opened, 1), await find(opened, 3)]).toEqual([whole(1), without(3, "3/5/2", "3/6/2")]);
   });
 
-  test("after a clean stop, a file that was cut short costs only what was cut off", async () => {
+  test("after a kill, the end of each group is known even if any sector of the table is lost too", async () => {
+    const { disk } = await written();
+    for (const name of TABLES) {
+      for (let at = 0; at < (disk.contents().get(name)?.length ?? 0); at += SECTOR) {
+        const damaged = changed(disk, (files, segment) => {
+          files.get(name)?.fill(0, at, at + SECTOR);
+          files.set(SEGMENT, segment.subarray(0, segment.indexOf("3/5/2")));
+        });
+        const opened = await openWal(damaged);
+        expect([await find(opened, 1), await find(opened, 3)]).toEqual([whole(1), without(3, "3/5/2", "3/6/2")]);
+      }
+    }
+  });
+
+  test("a last batch that was reported and is not confirmed yet counts if the end of the log is damaged", async () => {
+    const { disk, writers } = await written();
+    await unconfirmed(disk, () => writers[0].append(2, 7));
+    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0, segment.indexOf("3/6/2"))));
+    expect([await find(opened, 1), await find(opened, 2)]).toEqual([{ ...without(1), last: 7 }, whole(2)]);
+  });
+
+  test.each([false, true])(
+    "a last batch that seems torn costs no vote, and its entries need no repair; other damage: %s",
+    async (hasOtherDamage) => {
+      const { disk, wal, writers } = await written();
+      const end = disk.contents().get(SEGMENT)?.length;
+      const newcomer = await Writer.open(wal, 4);
+      await unconfirmed(disk, () => Promise.all([writers[0].vote(3, 2), writers[1].append(2, 7), newcomer.vote(1, 3)]));
+      const damaged = changed(disk, (_, segment) => {
+        segment.fill(0, end);
+        if (hasOtherDamage) destroy(segment, "2/1/1");
+      });
+      const notices: GroupWalNotice[] = [];
+      await openWal(damaged, notices);
+      expect(notices).toHaveLength(hasOtherDamage ? 2 : 0);
+      damaged.crash(drawFrom(1));
+      const opened = await openWal(damaged);
+      expect([await find(opened, 1), await find(opened, 2), await find(opened, 4)]).toEqual([
+        { ...whole(1), hardState: { term: 3, vote: 2 } },
+        whole(2),
+        { isDamaged: false, hardState: { term: 1, vote: 3 }, last: 0, entries: [] },
+      ]);
+    },
+  );
+
+  test("a lost last batch that has written a group again leaves its earlier entries", async () => {
+    const { disk, wal, writers } = await written();
+    await unconfirmed(disk, () => {
+      wal.log?.rewrite(1);
+      return writers[1].append(2, 7);
+    });
+    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0, segment.indexOf("3/6/2"))));
+    expect(await find(opened, 1)).toEqual(whole(1));
+  });
+
+  test("after a clean stop, a file that was cut short costs only what was cut off, even without the journal", async () => {
     const { disk, wal } = await written();
     await wal.close();
     const opened = await openWal(
-      changed(disk, (files, segment) => files.set(SEGMENT, segment.subarray(0, segment.indexOf("3/5/2")))),
+      changed(disk, (files, segment) => {
+        files.set(SEGMENT, segment.subarray(0, segment.indexOf("3/5/2")));
+        files.delete(TABLES[1] as string);
+      }),
     );
     expect([await find(opened, 1), await find(opened, 3)]).toEqual([whole(1), without(3, "3/5/2", "3/6/2")]);
     // The next start voids that knowledge.
     const writer = await Writer.open(await openWal(disk), 1);
-    const before = disk.contents();
     await writer.append(2, 7);
-    const files = new Map([...disk.contents(), ...[...before].filter(([name]) => TABLES.includes(name))]);
+    const files = disk.contents();
+    files.delete(TABLES[1] as string);
     files.delete(`${DIRECTORY}/wal-0000000002.log`);
     expect(await find(await openWal(FaultyDisk.of(files, SECTOR)), 1)).toMatchObject({
       isDamaged: true,
@@ -283,6 +427,16 @@ describe("at a start", () => {
       }),
     );
     expect(await find(opened, 2)).toEqual(without(2, "2/3/1", "2/4/1"));
+  });
+
+  test.each(TABLES)("zeros at the start of %s are told", async (name) => {
+    const { disk } = await written();
+    const notices: GroupWalNotice[] = [];
+    await openWal(
+      changed(disk, (files) => files.get(name)?.fill(0, 0, SECTOR)),
+      notices,
+    );
+    expect(notices).toMatchObject([{ message: expect.stringContaining(`${name} is damaged`) }, { kind: "repaired" }]);
   });
 
   test("the two tables of heads mend each other", async () => {
@@ -387,21 +541,35 @@ describe("at a start", () => {
 });
 
 describe("while the log is open", () => {
-  test("a vote is durable only with its second copy, and other groups do not wait for that", async () => {
+  test("a batch is reported only with its rows, which take one more sync, beside the log's", async () => {
     const { disk, writers } = await written();
-    const [voter, other] = writers;
+    const { storage } = writers[0];
+    const journal = disk.names.get(TABLES[1] as string);
+    const { serial } = journal ?? {};
+    const ticks = () => new Promise((resolve) => setImmediate(resolve));
     disk.hold();
-    voter.storage.writeHardState({ term: 3, vote: 2 });
-    let isAppended = false;
-    void other.append(2, 7).then(() => {
-      isAppended = true;
-    });
-    await clock.until(() => isAppended || void disk.releaseOne());
-    expect(voter.storage.durable).toBeLessThan(voter.storage.written);
-    await clock.until(() => voter.storage.durable === voter.storage.written || void disk.releaseOne());
-    disk.crash(drawFrom(1));
-    const opened = await openWal(changed(disk, (_, segment) => segment.fill(0xa5, segment.indexOf("3/6/2"))));
-    expect((await find(opened, 1)).hardState).toEqual({ term: 3, vote: 2 });
+    disk.calls.length = 0;
+    void writers[0].vote(3, 2);
+    // The log's write and sync. The journal's write has begun between them.
+    for (const which of [0, 1]) await ticks().then(() => disk.releaseOne(which));
+    await ticks();
+    expect([disk.calls, journal?.serial, storage.written - storage.durable]).toEqual([["write", "sync"], serial, 1]);
+    for (let i = 0; i < 2; i++) await ticks().then(() => disk.releaseOne());
+    await ticks();
+    expect([disk.calls, storage.written - storage.durable]).toEqual([["write", "sync", "write", "sync"], 0]);
+  });
+
+  test("a journal that takes no writes is replaced, and that is told", async () => {
+    const notices: GroupWalNotice[] = [];
+    const { disk, writers } = await written(notices);
+    let writes = 0;
+    disk.fault = (call) => (call === "write" && ++writes === 2 ? "EIO" : undefined);
+    await writers[0].append(2, 7);
+    expect(notices).toMatchObject([
+      { kind: "damage-found", message: expect.stringContaining("heads.journal takes no writes") },
+      { kind: "repaired" },
+    ]);
+    expect(writers[0].failures).toEqual([]);
   });
 
   test("a read that meets damage loses one entry, which a copy replaces", async () => {
@@ -428,7 +596,8 @@ describe("while the log is open", () => {
 
   test.each([
     ["a segment's header", SEGMENT],
-    ["a table of heads", TABLES[1] as string],
+    ["the table of heads", TABLES[0] as string],
+    ["its journal", TABLES[1] as string],
     ["the checkpoint", `${DIRECTORY}/checkpoint`],
   ])("scrubbing finds rot in %s, and no group notices", async (_, name) => {
     const notices: GroupWalNotice[] = [];
@@ -500,11 +669,18 @@ describe("a log of format 1", () => {
     }
   });
 
-  test("with other damage keeps its intact records, and trusts no vote from before the gap", async () => {
-    const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
-    flipBit(disk, "group 2 command 1");
-    flipBit(disk, "2 command 1");
-    const found = await find(await openWal(disk), 1);
-    expect(found).toEqual({ isDamaged: true, hardState: undefined, last: 5, entries: commandsOf(1).toSpliced(1, 2) });
+  test("with other damage keeps its intact records, and trusts votes only if holes explain all lost carriers", async () => {
+    const find1 = async (...hits: string[]) => {
+      const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
+      for (const hit of hits) flipBit(disk, hit);
+      return find(await openWal(disk), 1);
+    };
+    expect(await find1("group 2 command 1", "2 command 1")).toEqual({
+      isDamaged: true,
+      hardState: { term: 1, vote: 1 },
+      last: 5,
+      entries: commandsOf(1).toSpliced(1, 2),
+    });
+    expect(await find1("group 2 command 3", "2 command 3")).toMatchObject({ hardState: undefined, last: UNBOUNDED });
   });
 });

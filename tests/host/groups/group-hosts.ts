@@ -17,6 +17,7 @@ import {
   type TransportEvents,
 } from "../../../host/index.js";
 import { EVENT_LOOP, type Runtime } from "../../../host/node/runtime.js";
+import type { Inode } from "../../../sim/host-world/disk/inode.js";
 import { TickClock } from "../../support/clocks.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
 import { QUICK, Recorder, text } from "../../support/memory-cluster.js";
@@ -174,6 +175,12 @@ export class GroupCluster extends InProcessCluster<HostPart, TickClock> {
 
 export function snapshotsOf({ fileSystem }: GroupWal, group: number): DiskSnapshotStore {
   return new DiskSnapshotStore({ directory: `/snapshots/${group}`, fileSystem });
+}
+
+/** Gives a disk a durable file. */
+export function putFile({ volume }: FaultyDisk, name: string, bytes: Uint8Array): void {
+  volume.changeName({ name, inode: FaultyDisk.of(new Map([[name, bytes]])).names.get(name) as Inode });
+  volume.settle();
 }
 
 /** Flips a bit in the last copy of this text in each of the files under a path that has it. */

@@ -1,5 +1,5 @@
 /**
- * The log of many groups: under crashes each group finds a prefix of its writes with all in it that was reported durable,
+ * The log of many groups: under crashes each group finds a prefix of its writes with all in it that was reported durable, perhaps with a later vote,
  * one sync serves all, and no group keeps the log from being cut off.
  */
 
@@ -73,7 +73,11 @@ class Group {
     this.reports = new Reports();
     const recovered = await this.storage.open(this.reports);
     const found = `${describeRecovered(recovered)} after ${recovered.compacted}`;
-    const possible = this.history.slice(this.durable);
+    // The table of heads may have the term and vote of a batch that the log has lost.
+    const prefixes = this.history.slice(this.durable);
+    const possible = prefixes.flatMap((each, i) =>
+      prefixes.slice(i).map(({ term, vote }) => ({ ...each, term, vote })),
+    );
     const model = possible.findLast((each) => `${describeModel(each)} after ${each.compacted}` === found);
     if (model === undefined) expect(`group ${this.id}: ${found}`).toBe(possible.map(describeModel).join("\n or\n"));
     this.history = [model ?? EMPTY];
@@ -273,6 +277,7 @@ describe("the log of many groups", () => {
     }
     await ticks();
     const bytes = [...disk.contents().values()].reduce((sum, file) => sum + file.length, 0);
+    // The checkpoint and the journal take two pages each.
     expect(bytes).toBeLessThan(7 * 4096);
     await wal.close();
     const next = make(disk);

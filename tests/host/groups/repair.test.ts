@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CorruptError, GroupWal } from "../../../host/index.js";
 import { text } from "../../support/memory-cluster.js";
-import { flipBit, GroupCluster, MEMBERS, snapshotsOf } from "./group-hosts.js";
+import { flipBit, GroupCluster, MEMBERS, putFile, snapshotsOf } from "./group-hosts.js";
 
 const HOSTS = [1, 2, 3];
 const GROUPS = [1, 2, 3];
@@ -75,6 +75,26 @@ test("a host that has lost its segments gets all its groups back", async () => {
   for (const name of [...volume.names.keys()]) if (name.includes("wal-")) volume.changeName({ remove: name });
   await cluster.start(2);
   await expectWhole();
+});
+
+test.each([
+  ["zeros in its last sectors", (bytes: Uint8Array) => bytes.fill(0, -1024)],
+  ["garbage in its last sectors", (bytes: Uint8Array) => bytes.fill(0xa5, -1024)],
+  ["a segment that is cut short", (bytes: Uint8Array) => bytes.subarray(0, -1024)],
+  ["no segment", () => undefined],
+])("after a kill, a majority with %s heals from the third host", async (_, damage) => {
+  await begin();
+  for (const id of HOSTS) await cluster.crash(id);
+  for (const id of [1, 2]) {
+    const name = "/groups/wal-0000000001.log";
+    const bytes = damage(cluster.disk(id).contents().get(name) as Uint8Array);
+    cluster.disk(id).volume.changeName({ remove: name });
+    if (bytes !== undefined) putFile(cluster.disk(id), name, bytes);
+  }
+  await cluster.startAll();
+  await expectWhole();
+  expect(cluster.told("repaired")).toHaveLength(2);
+  expect(cluster.notices.filter(({ kind }) => kind === "entries-lost")).toEqual([]);
 });
 
 test("a power failure of two hosts needs no repair, and not the third", async () => {
@@ -172,7 +192,7 @@ test("hosts that may lack whole groups take a group for new only after their gro
   await begin();
   await cluster.stopAll();
   for (const id of HOSTS) {
-    for (const name of ["heads", "heads.copy"]) cluster.disk(id).volume.changeName({ remove: `/groups/${name}` });
+    for (const name of ["heads", "heads.journal"]) cluster.disk(id).volume.changeName({ remove: `/groups/${name}` });
     // The first record of any group.
     const segment = cluster.disk(id).names.get("/groups/wal-0000000001.log");
     segment?.scatter({ at: 112, before: Uint8Array.of(), bytes: new Uint8Array(40).fill(0xa5) });

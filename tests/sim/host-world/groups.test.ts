@@ -7,6 +7,7 @@ import { formatHostTrace, parseHostTrace } from "../../../sim/host-world/trace.j
 
 const PROBES = [
   "rot on all hosts of groups",
+  "log ends lost on a majority of killed hosts",
   "shared logs rebuilt",
   "shared logs repaired while running",
   "groups repaired at a start",

@@ -1,0 +1,114 @@
+/** The records of a damaged shared log that can be read, also from within damaged records of the underlying log. */
+
+import { entriesIn } from "../../core/entry.js";
+import type { LogSurvey, Span, SuspectRecord } from "../../traits/repair.js";
+import { type Chunk, type Run, selectRun } from "./chunk.js";
+import { foreignLog } from "./errors.js";
+import { decodeRecord, type GroupRecord, rescueRecord } from "./format.js";
+import { MAX_CARRIER } from "./head.js";
+
+/** The survey bounds the entries in damaged bytes by this size. */
+const MIN_ENTRY_BYTES = 16;
+
+export class Carriers {
+  /** No carrier had a higher index. */
+  readonly upperBound: number;
+  readonly #spans: readonly Span[];
+  /** The carriers of damaged records that a seal or a corrected bit identifies. */
+  readonly #rescued = new Map<number, GroupRecord>();
+
+  constructor(
+    private readonly survey: LogSurvey,
+    private readonly directory: string,
+  ) {
+    this.#spans = survey.spans;
+    /** The carrier after the previous suspect if all of that was rescued, and the survey's bound up to there. */
+    let previous = { next: 0, bound: 0 };
+    for (const suspect of survey.suspects) {
+      const { first, length } = suspect;
+      let next = first;
+      let bytes = 0;
+      const sealed = rescueBySeals(survey.readSuspect(first), first);
+      for (const record of sizeOf(sealed) === length ? sealed : (rescueByChecksum(suspect, sealed) ?? sealed)) {
+        if (this.#spanOf(next) !== undefined) break;
+        this.#rescued.set(next++, record);
+        bytes += record.size;
+      }
+      if (bytes < length) continue;
+      const bound = (first === previous.next ? previous.bound : first - 1) + Math.floor(length / MIN_ENTRY_BYTES);
+      previous = { next, bound };
+    }
+    // If only these suspects have raised the bound, their carriers tell where the log ends.
+    const { index, term } = survey.head;
+    this.upperBound = term === undefined && index === previous.bound && index > 0 ? previous.next - 1 : index;
+  }
+
+  /** In ascending order. */
+  *all(): Generator<[number, GroupRecord]> {
+    const rescued = [...this.#rescued.keys()].map((carrier) => ({ first: carrier, last: carrier }));
+    for (const { first, last } of [...this.#spans, ...rescued].sort((a, b) => a.first - b.first)) {
+      for (let carrier = Math.max(first, this.survey.compacted + 1); carrier <= last; ) {
+        const from = carrier;
+        for (const record of this.#from(carrier)) yield [carrier++, record];
+        if (carrier === from || carrier > MAX_CARRIER)
+          throw foreignLog(this.directory, from, "has an impossible index");
+      }
+    }
+  }
+
+  read(run: Run): Chunk[] {
+    const record = this.#from(run.carrier).next().value;
+    return selectRun(record !== undefined && "chunks" in record ? record.chunks : [], run);
+  }
+
+  /** One or more records. */
+  *#from(carrier: number): Generator<GroupRecord, undefined> {
+    const span = this.#spanOf(carrier);
+    if (span === undefined) yield this.#rescued.get(carrier) as GroupRecord;
+    for (const entry of span === undefined ? [] : entriesIn(this.survey.read(span, carrier))) {
+      const record = decodeRecord(entry);
+      if (typeof record === "string") throw foreignLog(this.directory, carrier, record);
+      yield record;
+    }
+  }
+
+  #spanOf(carrier: number): Span | undefined {
+    return this.#spans.find(({ first, last }) => first <= carrier && carrier <= last);
+  }
+}
+
+/** The carriers of a damaged record, up to the first one without a seal: a wrong length there leads into a client's data. */
+function rescueBySeals(entries: Uint8Array, first: number): GroupRecord[] {
+  const records: GroupRecord[] = [];
+  for (const entry of entriesIn(entries)) {
+    const record = rescueRecord(entry, first + records.length);
+    if (record?.size !== entry.length) break;
+    records.push(record);
+  }
+  return records;
+}
+
+/**
+ * All carriers of a damaged record, if one flipped bit explains its checksum and they are well-formed then. That identifies the groups'
+ * entries, but only a seal vouches for their contents.
+ * @param sealed its first carriers, from the bytes as they are. A wrong correction within an entry would pass the entry's checksum too
+ */
+function rescueByChecksum(suspect: SuspectRecord, sealed: readonly GroupRecord[]): GroupRecord[] | undefined {
+  const records: GroupRecord[] = [];
+  for (const entry of entriesIn(suspect.withBitCorrected() ?? new Uint8Array(0))) {
+    const record = sealed[records.length] ?? withoutContents(decodeRecord(entry));
+    if (record === undefined) return undefined;
+    records.push(record);
+  }
+  return sizeOf(records) === suspect.length ? records : undefined;
+}
+
+function withoutContents(record: GroupRecord | string): GroupRecord | undefined {
+  if (typeof record === "string") return undefined;
+  if (!("chunks" in record)) return record;
+  return { ...record, chunks: record.chunks.map((chunk) => ({ ...chunk, bytes: undefined })) };
+}
+
+function sizeOf(records: readonly GroupRecord[]): number {
+  return records.reduce((sum, { size }) => sum + size, 0);
+}
