@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { crc32c } from "../../host/base/crc32c.js";
 import { Entry } from "../../host/core/abi.js";
 import { encodeConfiguration } from "../../host/core/configuration.js";
-import { ROW_BYTES } from "../../host/groups/wal/head.js";
+import { ROW_BYTES } from "../../host/groups/heads/head.js";
 import { GroupWal } from "../../host/groups/wal/wal.js";
 import { restoredImage } from "../../host/kv/restored-image.js";
 import { NodeFileSystem } from "../../host/storage/fs/node-file-system.js";

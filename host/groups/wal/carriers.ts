@@ -2,10 +2,10 @@
 
 import { entriesIn } from "../../core/entry.js";
 import type { LogSurvey, Span, SuspectRecord } from "../../traits/repair.js";
+import { MAX_CARRIER } from "../heads/head.js";
 import { type Chunk, type Run, selectRun } from "./chunk.js";
 import { foreignLog } from "./errors.js";
 import { decodeRecord, type GroupRecord, rescueRecord } from "./format.js";
-import { MAX_CARRIER } from "./head.js";
 
 /** The survey bounds the entries in damaged bytes by this size. */
 const MIN_ENTRY_BYTES = 16;

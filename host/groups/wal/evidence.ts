@@ -14,12 +14,12 @@ import { listSegments, segmentFile } from "../../storage/wal/segment.js";
 import { survey } from "../../storage/wal/survey.js";
 import type { LogSurvey, SuspectRecord } from "../../traits/repair.js";
 import { StorageError } from "../../traits/storage.js";
+import { HEADS_NAME, JOURNAL_NAME, readHeads } from "../heads/head-files.js";
+import { readTombstones } from "../heads/tombstones.js";
 import type { Chunk } from "./chunk.js";
 import { DamagedBatch, type UnverifiedRun } from "./damaged-batch.js";
 import { type GroupSurvey, surveyGroups } from "./group-survey.js";
-import { HEADS_NAME, JOURNAL_NAME, readHeads } from "./head-files.js";
 import type { SharedLog } from "./shared-log.js";
-import { readTombstones } from "./tombstones.js";
 
 const DIRECTORY = "damaged";
 const MARKER = /^damaged-(\d+)$/;

@@ -41,8 +41,8 @@ import { Entry, EntryFrame } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import { findFlippedBit, getInteger, putInteger } from "../../storage/wal/format.js";
 import type { Span } from "../../traits/repair.js";
+import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind } from "../heads/head.js";
 import { type Chunk, type Link, linkTo, partOf, splitEntries } from "./chunk.js";
-import { decodeRow, EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind } from "./head.js";
 
 export const RecordKind = {
   hardState: 1,

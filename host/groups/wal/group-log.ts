@@ -4,9 +4,9 @@ import { entriesIn } from "../../core/entry.js";
 import { TermRuns } from "../../storage/wal/log-index.js";
 import { LogState } from "../../storage/wal/log-state.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
+import type { Head } from "../heads/head.js";
 import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import { BODY, GROUP_BYTES } from "./format.js";
-import type { Head } from "./head.js";
 import { RecordLocations } from "./record-locations.js";
 
 /** Reads the entries of a run. The chunks are valid until the next call. */

@@ -5,12 +5,12 @@
 
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { LogSurvey } from "../../traits/repair.js";
+import { EMPTY_HEAD, type Head, hasLaterVote } from "../heads/head.js";
+import { applyChanges, type StoredHeads } from "../heads/head-files.js";
+import type { Removal } from "../heads/tombstones.js";
 import { Carriers } from "./carriers.js";
 import { type GroupImage, type GroupRecord, LACKS_GROUPS } from "./format.js";
-import { EMPTY_HEAD, type Head, hasLaterVote } from "./head.js";
-import { applyChanges, type StoredHeads } from "./head-files.js";
 import { Remains } from "./remains.js";
-import type { Removal } from "./tombstones.js";
 
 /** Records that are read before other work continues. */
 const RECORDS_PER_TICK = 1024;

@@ -5,13 +5,13 @@
 
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { Salvage, SuspectRecord } from "../../traits/repair.js";
+import { MAX_CARRIER } from "../heads/head.js";
+import type { StoredHeads } from "../heads/head-files.js";
+import { readTombstones } from "../heads/tombstones.js";
 import { foreignLog } from "./errors.js";
 import { keepEvidence } from "./evidence.js";
 import { CARRIER_TERM, isCarrier, LACKS_GROUPS, RecordEncoder } from "./format.js";
 import { surveyGroups } from "./group-survey.js";
-import { MAX_CARRIER } from "./head.js";
-import type { StoredHeads } from "./head-files.js";
-import { readTombstones } from "./tombstones.js";
 
 export interface RebuildOptions {
   readonly fs: FileSystem;

@@ -4,10 +4,10 @@
  * log if they form a chain from the head back to the compaction point.
  */
 
+import { EMPTY_HEAD, type Head, UNBOUNDED } from "../heads/head.js";
 import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import type { GroupRecord } from "./format.js";
 import type { RunReader } from "./group-log.js";
-import { EMPTY_HEAD, type Head, UNBOUNDED } from "./head.js";
 
 export class Remains {
   head: Head;

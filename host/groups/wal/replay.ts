@@ -5,12 +5,12 @@
 
 import { entriesIn } from "../../core/entry.js";
 import { type EntryRun, StorageError } from "../../traits/storage.js";
+import type { Removal } from "../heads/tombstones.js";
 import type { Chunk } from "./chunk.js";
 import { foreignLog, GROUP_DAMAGE_HINT } from "./errors.js";
 import { decodeRecord, type GroupRecord } from "./format.js";
 import { GroupLog } from "./group-log.js";
 import { Remains } from "./remains.js";
-import type { Removal } from "./tombstones.js";
 
 /** A checkpoint whose copies are not complete yet. If a crash cut them off, the group's records continue from
  * the previous checkpoint, and the next one replaces this one. */

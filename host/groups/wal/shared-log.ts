@@ -8,16 +8,16 @@
 import { LogState } from "../../storage/wal/log-state.js";
 import type { LogLayout } from "../../storage/wal/wal.js";
 import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } from "../../traits/storage.js";
+import { type Head, hasLaterVote } from "../heads/head.js";
+import type { HeadChanges } from "../heads/head-files.js";
+import type { Removal } from "../heads/tombstones.js";
 import { CarrierReader, ReadFailure } from "./carrier-reader.js";
 import { type Chunk, linkTo, splitEntries } from "./chunk.js";
 import { CARRIER_TERM, type GroupImage, HAS_ALL_GROUPS, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import { type Head, hasLaterVote } from "./head.js";
-import type { HeadChanges } from "./head-files.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
 import { Remains } from "./remains.js";
 import { Replay } from "./replay.js";
-import type { Removal } from "./tombstones.js";
 
 const NO_NOTE = new Uint8Array(0);
 

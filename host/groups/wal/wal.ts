@@ -19,13 +19,13 @@ import { withoutHint } from "../../storage/wal/errors.js";
 import { GROUPS_FORMAT_VERSION } from "../../storage/wal/format.js";
 import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
+import { HeadTable } from "../heads/head-table.js";
+import { Tombstones } from "../heads/tombstones.js";
 import { withGroupHint } from "./errors.js";
 import { Evidence } from "./evidence.js";
-import { HeadTable } from "./head-table.js";
 import { openLog } from "./open.js";
 import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
-import { Tombstones } from "./tombstones.js";
 
 /** Smaller than a single node's segments, because a log of many small groups is removed in units of this. */
 export const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;

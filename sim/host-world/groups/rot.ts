@@ -8,8 +8,8 @@
 
 import { basename } from "node:path";
 import { entriesIn } from "../../../host/core/entry.js";
+import { HEADS_NAME, JOURNAL_NAME, parseHeads } from "../../../host/groups/heads/head-files.js";
 import { decodeRecord } from "../../../host/groups/wal/format.js";
-import { HEADS_NAME, JOURNAL_NAME, parseHeads } from "../../../host/groups/wal/head-files.js";
 import { PAGE_BYTES } from "../../../host/storage/fs/bad-sectors.js";
 import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
 import * as wal from "../../../host/storage/wal/format.js";

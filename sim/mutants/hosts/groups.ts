@@ -58,7 +58,7 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
   {
     name: "any-table-is-complete",
     rule: "A table of heads that has lost its last rows bounds no group.",
-    file: "host/groups/wal/head-files.ts",
+    file: "host/groups/heads/head-files.ts",
     text: "pending: undefined, isComplete: false",
     instead: "pending: undefined, isComplete: carrier > 0",
     tests: DAMAGE,
@@ -66,7 +66,7 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
   {
     name: "journal-has-one-copy",
     rule: "One bad sector takes no row of the journal.",
-    file: "host/groups/wal/head-files.ts",
+    file: "host/groups/heads/head-files.ts",
     text: "    bytes.set(page, 2 * at + PAGE_BYTES);\n",
     instead: "",
     tests: DAMAGE,

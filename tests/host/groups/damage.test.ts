@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { crc32c } from "../../../host/base/crc32c.js";
 import { entriesIn } from "../../../host/core/entry.js";
-import { UNBOUNDED } from "../../../host/groups/wal/head.js";
+import { UNBOUNDED } from "../../../host/groups/heads/head.js";
 import { GroupWal, type GroupWalNotice } from "../../../host/groups/wal/wal.js";
 import { StoppedNode } from "../../../host/node/stopped-node.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
