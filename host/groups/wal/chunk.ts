@@ -5,9 +5,6 @@ import { entrySizeAt } from "../../core/entry.js";
 import { getInteger } from "../../storage/wal/format.js";
 import type { Span } from "../../traits/repair.js";
 
-/** Entries share a chunk, and so a record, up to this size. A bad sector takes whole records. */
-const CHUNK_BYTES = 4096;
-
 export interface Chunk extends Span {
   /** Undefined if the entries are lost. */
   readonly bytes: Uint8Array | undefined;
@@ -34,26 +31,22 @@ export function partOf(span: Span, first: number, last: number): Span {
   return first === span.first ? { first, last, term, parent, followsSnapshot } : { first, last, term, parent: term };
 }
 
-/** @returns the chunks of a run that begins at index `first`; none unless it consists of whole entries with terms */
+/**
+ * A chunk for each entry of a run that begins at index `first`. So each one gets a record of its own, and a bad sector takes only the entries
+ * that it touches.
+ * @returns none unless the run consists of whole entries with terms
+ */
 export function splitEntries(first: number, bytes: Uint8Array, link: Link): Chunk[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const chunks: Chunk[] = [];
   let { followsSnapshot = false, parent } = link;
   let at = 0;
-  for (let index = first; at + EntryFrame.HEADER <= bytes.length; ) {
-    const from = at;
-    const start = index;
+  for (let index = first; at + EntryFrame.HEADER <= bytes.length; index++) {
     const term = getInteger(view, at + Entry.term);
     if (term === 0) return [];
-    do {
-      at += entrySizeAt(view, at);
-      index++;
-    } while (
-      at + EntryFrame.HEADER <= bytes.length &&
-      getInteger(view, at + Entry.term) === term &&
-      at + entrySizeAt(view, at) - from <= CHUNK_BYTES
-    );
-    chunks.push({ first: start, last: index - 1, term, parent, followsSnapshot, bytes: bytes.subarray(from, at) });
+    const end = at + entrySizeAt(view, at);
+    chunks.push({ first: index, last: index, term, parent, followsSnapshot, bytes: bytes.subarray(at, end) });
+    at = end;
     parent = term;
     followsSnapshot = false;
   }

@@ -30,6 +30,8 @@
  * with all of them: after a crash in between, the previous checkpoint still applies. A group that damage has left without a
  * whole log has remains in place of a checkpoint. Its copies, up to remainsEnd, need not be of one log.
  *
+ * Each entry is written in a record of its own. Records with several are only read.
+ *
  * The seal is checked only if the checksum of the underlying record is wrong. It tells whose entries these were, where they
  * belong in the log, and which are intact.
  *

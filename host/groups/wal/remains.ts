@@ -97,7 +97,13 @@ export class Remains {
     const { first, last, term } = span;
     const isLinked = span.parent !== undefined || span.followsSnapshot === true;
     const link = isLinked || this.#next?.index !== first ? {} : this.#next.link;
-    if (bytes !== undefined) this.#runs.push({ ...span, ...link, carrier, size });
+    if (bytes !== undefined) {
+      // A record is read once for each of its runs.
+      const previous = this.#runs.at(-1);
+      const isJoined = previous?.carrier === carrier && previous.term === term && previous.last === first - 1;
+      if (isJoined) this.#runs[this.#runs.length - 1] = { ...previous, last };
+      else this.#runs.push({ ...span, ...link, carrier, size });
+    }
     this.#continueAfter(last, term);
     const { head } = this;
     if (type === "copy" && !(this.#isCopying && last === head.last)) return;

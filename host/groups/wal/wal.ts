@@ -6,7 +6,7 @@
  * space is freed only when its new copy is durable (shared-log.ts). Damaged files are replaced without any peer, at the start
  * (rebuild.ts) or while the host runs. The nodes of the groups that have lost something then repair that (group-repair.ts).
  *
- * Memory: that of the underlying log; 12 bytes for each record of entries since its group's newest checkpoint; two
+ * Memory: that of the underlying log; 12 bytes for each entry since its group's newest checkpoint; two
  * buffers of the size of the largest record; and, after opening, up to 64 MiB of the log until every group in it has
  * written again. The table of heads takes 256 bytes for each group, and 1 MiB.
  */

@@ -4,6 +4,7 @@ import type { HostMutant } from "../mutant.js";
 
 const WAL = "host/groups/wal";
 const DAMAGE = ["tests/host/groups/damage.test.ts"];
+const WORLDS = ["tests/sim/host-world/groups.test.ts"];
 const FORMAT_1 = ["tests/host/groups/format-1.test.ts"];
 
 export const GROUP_MUTANTS: readonly HostMutant[] = [
@@ -53,7 +54,7 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     file: `${WAL}/group-survey.ts`,
     text: "table.isComplete) this.#adoptLastBatch();",
     instead: "table.isComplete && this.last < 0) this.#adoptLastBatch();",
-    tests: DAMAGE,
+    tests: WORLDS,
   },
   {
     name: "any-table-is-complete",

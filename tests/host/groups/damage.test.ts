@@ -173,7 +173,7 @@ async function unconfirmed(disk: FaultyDisk, write: () => Promise<unknown>): Pro
 }
 
 describe("at a start", () => {
-  test("a flipped bit costs at most the entries of its record, and no vote", async () => {
+  test("a flipped bit costs at most one entry, and no vote", async () => {
     const { disk, wal } = await written();
     await wal.close();
     let hits = 0;
@@ -190,7 +190,7 @@ describe("at a start", () => {
         found.map(({ isDamaged }) => isDamaged),
         `byte ${at}`,
       ).toEqual(lost.map(({ length }) => length > 0));
-      expect(lost.flat().length).toBeLessThanOrEqual(2);
+      expect(lost.flat().length).toBeLessThanOrEqual(1);
       hits += lost.flat().length;
     }
     expect(hits).toBeGreaterThan(30);
@@ -203,7 +203,7 @@ describe("at a start", () => {
       for (let at = 0; at < bytes.length; at += SECTOR) {
         const opened = await openWal(changed(disk, (files) => files.get(name)?.fill(filler, at, at + SECTOR)));
         const near =
-          name === SEGMENT ? Buffer.from(bytes).toString("latin1", Math.max(0, at - 240), at + SECTOR + 240) : "";
+          name === SEGMENT ? Buffer.from(bytes).toString("latin1", Math.max(0, at - 40), at + SECTOR + 140) : "";
         for (const group of GROUPS) {
           const { entries, hardState, isDamaged, last } = await find(opened, group);
           expect({ hardState, last }, `${name} at ${at}`).toEqual({ hardState: { term: 2, vote: group }, last: 6 });
@@ -235,7 +235,11 @@ describe("at a start", () => {
     const opened = await openWal(
       changed(disk, (_, segment) => segment.fill(0xa5, segment.indexOf("2/5/2") - 260, segment.indexOf("2/5/2"))),
     );
-    expect(await find(opened, 2)).toMatchObject({ isDamaged: true, last: 6, entries: ["2/3/1", "2/4/1", "2/5/1"] });
+    expect(await find(opened, 2)).toMatchObject({
+      isDamaged: true,
+      last: 6,
+      entries: ["2/3/1", "2/4/1", "2/5/1", "2/6/2"],
+    });
   });
 
   test("the entries of a removed group do not stand in for those of its successor", async () => {
@@ -422,11 +426,11 @@ describe("at a start", () => {
     const opened = await openWal(
       changed(disk, (_, segment) => {
         const at = segment.indexOf("2/3/1");
-        // Before the entry's payload are its header, the seal of three entries, two headers, and the record's index.
-        segment.writeUInt32LE(1000, at - 16 - 56 - 32 - 8);
+        // Before the entry's payload are its header, its seal, two headers, and the record's index.
+        segment.writeUInt32LE(1000, at - 16 - 40 - 32 - 8);
       }),
     );
-    expect(await find(opened, 2)).toEqual(without(2, "2/3/1", "2/4/1"));
+    expect(await find(opened, 2)).toEqual(without(2, "2/3/1"));
   });
 
   test.each(TABLES)("zeros at the start of %s are told", async (name) => {
@@ -456,7 +460,7 @@ describe("at a start", () => {
     await wal.close();
     const damaged = changed(disk, (files, segment) => {
       for (const name of TABLES) files.delete(name);
-      destroy(segment, "2/5/2");
+      destroy(segment, "2/6/2");
     });
     await (await openWal(damaged)).close();
     // The log is intact by now, and still knows.

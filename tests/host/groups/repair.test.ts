@@ -97,6 +97,29 @@ test.each([
   expect(cluster.notices.filter(({ kind }) => kind === "entries-lost")).toEqual([]);
 });
 
+test("three hosts that each have lost another sector of one batch heal", async () => {
+  await begin();
+  const more = Array.from({ length: 40 }, (_, i) => `<${i}>`.padEnd(64, "."));
+  await Promise.all(more.map((command) => cluster.leader(1)?.propose(text(command))));
+  await cluster.allQuiescent();
+  await cluster.stopAll();
+  // Its beginning, its middle, and its end with the next header.
+  for (const [i, command] of [more[0], more[20], more[39]].entries()) {
+    const name = "/groups/wal-0000000001.log";
+    const bytes = Buffer.from(
+      cluster
+        .disk(i + 1)
+        .contents()
+        .get(name) as Uint8Array,
+    );
+    const at = Math.min(bytes.length - 512, bytes.indexOf(command as string) - (i === 0 ? 480 : 0));
+    putFile(cluster.disk(i + 1), name, bytes.fill(0xa5, at, at + 512));
+  }
+  await cluster.startAll();
+  await cluster.until(() => cluster.applied(1).every(({ length }) => length === 44));
+  expect(cluster.applied(1)).toEqual(HOSTS.map(() => [...commandsOf(1), ...more]));
+});
+
 test("a power failure of two hosts needs no repair, and not the third", async () => {
   await begin();
   for (const id of HOSTS) cluster.disk(id).hold();
