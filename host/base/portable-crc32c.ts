@@ -19,16 +19,20 @@ function makeTables(): Int32Array {
 
 /** @param initial the checksum of the bytes before these */
 export function portableCrc32c(bytes: Uint8Array, initial = 0): number {
+  return crc32cInView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length, initial);
+}
+
+/** The same for the bytes [from, to). It allocates nothing, so for a few bytes it is faster than a native call. */
+export function crc32cInView(view: DataView, from: number, to: number, initial = 0): number {
   tables ??= makeTables();
   const entries = tables;
   const entry = (table: number, byte: number) => entries[table * 256 + (byte & 0xff)] ?? 0;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let crc = ~initial;
-  let at = 0;
-  for (; at + 4 <= bytes.length; at += 4) {
+  let at = from;
+  for (; at + 4 <= to; at += 4) {
     crc ^= view.getInt32(at, true);
     crc = entry(3, crc) ^ entry(2, crc >>> 8) ^ entry(1, crc >>> 16) ^ entry(0, crc >>> 24);
   }
-  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ entry(0, crc ^ view.getUint8(at));
+  for (; at < to; at++) crc = (crc >>> 8) ^ entry(0, crc ^ view.getUint8(at));
   return ~crc >>> 0;
 }

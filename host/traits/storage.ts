@@ -4,8 +4,8 @@
  *
  * The core writes during `flush`, in the order of the durability contract: hard state, truncation, append. An
  * implementation must make the writes durable in that order: after a crash, the storage must hold the effect of a
- * prefix of the writes. Every write has a sequence number. `sync` asks for all writes so far to become durable, and the
- * implementation reports progress as "durable up to sequence s".
+ * prefix of the writes, and perhaps the first entries of the next append. Every write has a sequence number. `sync` asks
+ * for all writes so far to become durable, and the implementation reports progress as "durable up to sequence s".
  *
  * Errors from outside (a full disk, a damaged file) are {@link StorageError}s: they reject `open` or go to
  * `StorageEvents.failed`. A call that only a caller's mistake can cause (an append that leaves a gap, bytes that are

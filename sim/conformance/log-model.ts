@@ -68,6 +68,15 @@ export function after(model: LogModel, write: Write): LogModel {
   }
 }
 
+/** The logs that a crash may leave, given the log after each write from the last durable one on: an append may end after any entry. */
+export function afterCrash(history: readonly LogModel[]): LogModel[] {
+  return history.flatMap((model, i) => {
+    const before = history[i - 1]?.entries.length ?? model.entries.length;
+    const cuts = model.entries.slice(before + 1).map((_, more) => model.entries.slice(0, before + 1 + more));
+    return [...cuts.map((entries) => ({ ...model, entries })), model];
+  });
+}
+
 /** Does the write to the storage, whose log equals `model`. */
 export function perform(storage: Storage, model: LogModel, write: Write): void {
   if (write.kind === "hardState") storage.writeHardState({ term: write.term, vote: write.vote });

@@ -377,8 +377,6 @@ export class SharedLog {
     const carrier = this.#next;
     // No entry may come before a hard state.
     if (carrier === 1 && this.#storage.written === 0) this.#writeCarrierTerm();
-    // With a checksum of its own, damage to it leaves the other groups' records intact.
-    this.#options.layout?.endRecord();
     this.#storage.append(carrier, record);
     this.#next = carrier + 1;
     this.#position += record.length;

@@ -10,7 +10,6 @@ import { Entry, EntryFrame } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import {
   beginRecord,
-  extendRecord,
   getInteger,
   HARD_STATE_BYTES,
   putInteger,
@@ -27,11 +26,6 @@ const RETAINED_BYTES = 8 * 1024 * 1024;
 /** No batch is larger, because segments are addressed with 32 bits. This is far above any window, so reaching it is a
  * bug. */
 export const MAX_BATCH_BYTES = 1024 * 1024 * 1024;
-/** Consecutive runs of entries share a record until it has this size. That saves headers and checksums, while a read of
- * one entry, which checks its whole record, stays cheap. */
-export const SHARED_RECORD_BYTES = 64 * 1024;
-
-const NONE = -1;
 
 export class Batch {
   bytes = new Uint8Array(INITIAL_BYTES);
@@ -44,11 +38,6 @@ export class Batch {
   highest = 0;
   /** The term of the entry that was added last. */
   lastTerm = 0;
-  /** Position of the record that the next run of entries may join; NONE if the newest record is of another kind. */
-  private shared = NONE;
-
-  /** @param sharedBytes the size up to which runs of entries share a record */
-  constructor(private readonly sharedBytes = SHARED_RECORD_BYTES) {}
 
   addHardState(term: number, vote: number): void {
     const body = this.add(RecordKind.hardState, HARD_STATE_BYTES, 0);
@@ -66,30 +55,23 @@ export class Batch {
   }
 
   /**
-   * Adds a run of entries. Throws and changes nothing if it does not consist of whole entries.
+   * Adds a run of entries. Each gets a record, so that damage to it costs no other. Throws and changes nothing if the run does not consist
+   * of whole entries.
    * @returns the number of entries in it.
    */
   addEntries(first: number, entries: Uint8Array): number {
-    this.reserve(RECORD_HEADER_BYTES + entries.length);
-    const joins = this.shared !== NONE && this.end - this.shared + entries.length <= this.sharedBytes;
-    const body = joins ? this.end : this.end + RECORD_HEADER_BYTES;
-    this.bytes.set(entries, body);
-    const count = this.countEntries(body, body + entries.length);
-    if (joins) {
-      extendRecord(this.view, this.shared, entries.length);
-    } else {
-      beginRecord(this.view, this.end, RecordKind.entries, entries.length, first);
-      this.index.push(first, this.end);
-      this.shared = this.end;
+    const view = new DataView(entries.buffer, entries.byteOffset, entries.byteLength);
+    const count = countEntries(view);
+    this.reserve(count * RECORD_HEADER_BYTES + entries.length);
+    for (let at = 0, index = first; at < entries.length; index++) {
+      const size = entrySizeAt(view, at);
+      this.index.push(index, this.end);
+      this.bytes.set(entries.subarray(at, at + size), this.add(RecordKind.entries, size, index));
+      this.lastTerm = getInteger(view, at + Entry.term);
+      at += size;
     }
-    this.end = body + entries.length;
     this.highest = Math.max(this.highest, first + count - 1);
     return count;
-  }
-
-  /** The next run of entries begins a record. */
-  endRecord(): void {
-    this.shared = NONE;
   }
 
   /** Fills in the position of each record: the batch is written at `offset` of the segment with this salt, which is
@@ -106,7 +88,6 @@ export class Batch {
     this.end = 0;
     this.index.clear();
     this.highest = 0;
-    this.shared = NONE;
   }
 
   /**
@@ -118,24 +99,7 @@ export class Batch {
     const at = this.end;
     beginRecord(this.view, at, kind, length, index);
     this.end = at + recordSize(this.view, at);
-    this.shared = NONE;
     return at + RECORD_HEADER_BYTES;
-  }
-
-  private countEntries(from: number, stop: number): number {
-    let count = 0;
-    let at = from;
-    let last = from;
-    while (at + EntryFrame.HEADER <= stop) {
-      last = at;
-      at += entrySizeAt(this.view, at);
-      count++;
-    }
-    if (at !== stop || count === 0) {
-      throw new Error(`append of ${stop - from} bytes that are not a run of whole entries`);
-    }
-    this.lastTerm = getInteger(this.view, last + Entry.term);
-    return count;
   }
 
   private reserve(more: number): void {
@@ -153,4 +117,12 @@ export class Batch {
     this.bytes = new Uint8Array(size);
     this.view = new DataView(this.bytes.buffer);
   }
+}
+
+function countEntries(run: DataView): number {
+  let count = 0;
+  let at = 0;
+  for (; at + EntryFrame.HEADER <= run.byteLength; count++) at += entrySizeAt(run, at);
+  if (at === run.byteLength && count > 0) return count;
+  throw new Error(`append of ${run.byteLength} bytes that are not a run of whole entries`);
 }

@@ -17,7 +17,8 @@
  *     40  u32 vote     | the state of the log
  *     44  u32 zero     | before the first record    body
  *     48  u64 compacted|                             hard state: u64 term, u32 vote, u32 zero
- *     56  u64 last    /                              entries: the encoded entries from `index` on, as handed in
+ *     56  u64 last    /                              entries: the encoded entry of `index`, as handed in; from
+ *                                                             earlier releases, also the entries after it
  *                                                    truncate, compact, mark: nothing
  *
  * The salt is a random number. It distinguishes a segment's own records from bytes that an earlier file, or a value
@@ -25,6 +26,7 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
+import { crc32cInView } from "../../base/portable-crc32c.js";
 import { StorageError } from "../../traits/storage.js";
 import { damage } from "./errors.js";
 import { LogState } from "./log-state.js";
@@ -165,9 +167,17 @@ export function sealRecord(bytes: Uint8Array, view: DataView, at: number, locati
   view.setUint32(at + RECORD_SALT, location.salt, true);
   view.setUint32(at + RECORD_OFFSET, location.offset, true);
   view.setUint32(at + RECORD_DURABLE, location.durable, true);
+  view.setUint32(at + RECORD_CRC, recordChecksum(bytes, view, at), true);
+  return recordSize(view, at);
+}
+
+/** Above this size, the native checksum is worth its call. */
+const SHORT_RECORD_BYTES = 192;
+
+function recordChecksum(bytes: Uint8Array, view: DataView, at: number): number {
   const size = recordSize(view, at);
-  view.setUint32(at + RECORD_CRC, crc32c(bytes.subarray(at + RECORD_LENGTH, at + size)), true);
-  return size;
+  if (size <= SHORT_RECORD_BYTES) return crc32cInView(view, at + RECORD_LENGTH, at + size);
+  return crc32c(bytes.subarray(at + RECORD_LENGTH, at + size));
 }
 
 /** Makes a mark for byte `offset` of a segment in which everything before that byte is durable. */
@@ -177,11 +187,6 @@ export function encodeMark(salt: number, offset: number): Uint8Array {
   beginRecord(view, 0, RecordKind.mark, 0, 0);
   sealRecord(bytes, view, 0, { salt, offset, durable: offset });
   return bytes;
-}
-
-/** Extends the record at `at` by `more` bytes of body. */
-export function extendRecord(view: DataView, at: number, more: number): void {
-  view.setUint32(at + RECORD_LENGTH, view.getUint32(at + RECORD_LENGTH, true) + more, true);
 }
 
 /** Size in bytes of the record at `at`, header included. */
@@ -214,8 +219,7 @@ export function isRecordHeader(view: DataView, at: number, salt: number, offset:
 
 /** Whether the checksum of the record at `at`, which is completely in `bytes`, is right. */
 export function isRecordSound(bytes: Uint8Array, view: DataView, at: number): boolean {
-  const size = recordSize(view, at);
-  return view.getUint32(at + RECORD_CRC, true) === crc32c(bytes.subarray(at + RECORD_LENGTH, at + size));
+  return view.getUint32(at + RECORD_CRC, true) === recordChecksum(bytes, view, at);
 }
 
 /** The salt in the header at `at`, which may be no header at all. */

@@ -96,7 +96,7 @@ export class LogIndex {
   /** The record with the entry at `index`, which is in the log; `last` is the log's last index. */
   find(index: number, last: number): RecordLocation {
     let end = last;
-    for (const source of this.newestFirst()) {
+    for (let age = 0, source = this.source(0); source !== undefined; source = this.source(++age)) {
       const slot = source.index.find(index);
       if (slot >= 0) {
         const next = slot + 1;
@@ -113,11 +113,12 @@ export class LogIndex {
   }
 
   private *newestFirst(): Generator<Segment | Batch> {
-    yield this.collecting;
-    yield this.committing;
-    for (let i = this.segments.length - 1; i >= 0; i--) {
-      const segment = this.segments[i];
-      if (segment !== undefined) yield segment;
-    }
+    for (let age = 0, source = this.source(0); source !== undefined; source = this.source(++age)) yield source;
+  }
+
+  /** @param age 0 for the newest */
+  private source(age: number): Segment | Batch | undefined {
+    if (age < 2) return age === 0 ? this.collecting : this.committing;
+    return this.segments.at(1 - age);
   }
 }

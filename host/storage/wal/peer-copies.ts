@@ -3,14 +3,12 @@
  * that accepts loss reads it. It has the format of a segment, with entries alone, whose indexes ascend with gaps.
  */
 
-import { entriesIn } from "../../core/entry.js";
 import type { EntryRun } from "../../traits/storage.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import { Batch } from "./batch.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
 import { LogState } from "./log-state.js";
-import { RECORD_BYTES } from "./rewrite.js";
 
 export const PEER_COPIES_NAME = "peer-copies";
 
@@ -23,11 +21,10 @@ export function writePeerCopies(
 ): Promise<void> {
   return replaceFileWith(fs, `${directory}/${PEER_COPIES_NAME}`, async (file) => {
     await file.write(encodeSegmentHeader({ number: 0, salt, previousLength: 0, state: new LogState() }), 0);
-    const batch = new Batch(RECORD_BYTES);
+    const batch = new Batch();
     let offset = SEGMENT_HEADER_BYTES;
     for await (const { bytes, first } of runs) {
-      let index = first;
-      for (const entry of entriesIn(bytes)) batch.addEntries(index++, entry);
+      batch.addEntries(first, bytes);
       batch.seal(salt, offset, offset);
       await file.write(batch.bytes.subarray(0, batch.end), offset);
       offset += batch.end;

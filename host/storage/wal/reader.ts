@@ -8,7 +8,7 @@ import { DamageError, type EntryRun, StorageError } from "../../traits/storage.j
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { both, type Prefetcher } from "../fs/prefetcher.js";
-import { Batch, SHARED_RECORD_BYTES } from "./batch.js";
+import { Batch } from "./batch.js";
 import { damage } from "./errors.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { RECORD_HEADER_BYTES } from "./format.js";
@@ -17,6 +17,9 @@ import type { RecordLocation } from "./log-index.js";
 import type { Segment } from "./segment.js";
 import { readLocation } from "./suspect.js";
 import { locateRecord } from "./tail.js";
+
+/** Earlier releases let entries share a record up to this size. */
+const SHARED_RECORD_BYTES = 64 * 1024;
 
 /** Entries in memory: `count` of them from index `first` on, in bytes[from, to). */
 interface Entries {

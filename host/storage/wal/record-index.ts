@@ -63,6 +63,10 @@ export class RecordIndex {
 
   /** The slot of the last record that begins at or before `index`; -1 if there is none. */
   find(index: number): number {
+    // Right unless entries share records.
+    const own = index - this.base;
+    if (own < 0) return -1;
+    if (own < this.size && this.starts[own] === own) return own;
     return this.search((slot) => this.first(slot) <= index) - 1;
   }
 

@@ -5,18 +5,15 @@
  * last. Until then it has a suffix, and recovery ignores every segment after it. The result is an ordinary log.
  */
 
-import { entriesIn } from "../../core/entry.js";
 import type { LogBase } from "../../traits/repair.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
-import { encodeMark, encodeSegmentHeader, GROUPS_FORMAT_VERSION, SEGMENT_HEADER_BYTES } from "./format.js";
+import { encodeMark, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
 import { LogState } from "./log-state.js";
 import { createSegment, listSegments, PENDING_BASE, Segment, segmentFile } from "./segment.js";
 
 /** Bytes written at a time. */
 const WRITE_BYTES = 256 * 1024;
-/** Entries share a record only up to this size: the disk has lost data once, and damage takes whole records. */
-export const RECORD_BYTES = 512;
 
 export interface RewriteOptions {
   readonly fs: FileSystem;
@@ -46,13 +43,12 @@ export class Rewrite {
     const state = this.#state;
     state.setHardState(base.term, base.vote);
     state.compact(base.compacted);
-    // A group's seal is found only at the start of a record, or after another seal.
-    const batch = new Batch(this.#options.version === GROUPS_FORMAT_VERSION ? 0 : RECORD_BYTES);
+    const batch = new Batch();
     let last = state.last;
     try {
       await this.#begin();
       for await (const run of entries) {
-        for (const entry of entriesIn(run)) last += batch.addEntries(last + 1, entry);
+        last += batch.addEntries(last + 1, run);
         if (batch.end >= Math.min(WRITE_BYTES, this.#options.segmentBytes / 2)) await this.#append(batch, last);
       }
       if (batch.end > 0) await this.#append(batch, last);

@@ -79,8 +79,6 @@ export interface WalOptions extends DirectoryOption {
 
 /** Control of records and segments, for a log whose entries carry the logs of many groups. */
 export interface LogLayout {
-  /** The next append gets a record, and so a checksum, of its own. */
-  endRecord(): void;
   /** The next batch begins a segment, so that a compaction can remove all present ones. */
   endSegment(): void;
   /** Up to `length` bytes from the entry at `index` on, although its record is damaged. */
@@ -109,7 +107,6 @@ export class WalStorage implements Storage {
   readonly owner: OwnerNote | undefined;
   /** @internal */
   readonly layout: LogLayout = {
-    endRecord: () => this.writable().index.collecting.endRecord(),
     endSegment: () => {
       this.openParts().writer.isRollDue = true;
     },

@@ -8,8 +8,8 @@ import { entrySizeAt } from "../../../host/core/entry.js";
 import { LogState } from "../../../host/storage/wal/log-state.js";
 import type { Recovered } from "../../../host/traits/storage.js";
 
-/** A write, as a change to a log. */
-type LogWrite = (log: LogImage) => void;
+/** A write, as a change to a log. An append is made up to the index `last`, because a crash may keep only its first entries. */
+type LogWrite = (log: LogImage, last?: number) => void;
 
 /** How a log that was found compares with the record. */
 export interface Finding {
@@ -54,8 +54,9 @@ class LogImage {
     this.state.setHardState(term, vote);
   }
 
-  append(first: number, bytes: Uint8Array): void {
+  append(first: number, bytes: Uint8Array, last = Number.POSITIVE_INFINITY): void {
     this.state.last = this.put(first, bytes);
+    if (last >= first && last < this.state.last) this.truncate(last + 1);
   }
 
   truncate(from: number): void {
@@ -134,7 +135,7 @@ export class LogRecord {
 
   append(first: number, entries: Uint8Array): void {
     const copy = entries.slice();
-    this.write((log) => log.append(first, copy));
+    this.write((log, last) => log.append(first, copy, last));
   }
 
   truncate(from: number): void {
@@ -161,7 +162,12 @@ export class LogRecord {
     let reached = log.equals(found) ? 0 : -1;
     let promised = log.describe();
     for (const [i, write] of this.#writes.entries()) {
+      const part = log.state.last < found.state.last && reached < i ? log.clone() : undefined;
       write(log);
+      if (part !== undefined && found.state.last < log.state.last) {
+        write(part, found.state.last);
+        if (part.equals(found)) reached = i;
+      }
       if (log.equals(found)) reached = i + 1;
       if (i + 1 === this.#durable) promised = log.describe();
     }

@@ -69,8 +69,8 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     name: "wal-ignores-the-checksum",
     rule: "A record whose checksum is wrong is not believed.",
     file: FORMAT,
-    text: "return view.getUint32(at + RECORD_CRC, true) === crc32c(bytes.subarray(at + RECORD_LENGTH, at + size));",
-    instead: "return size > 0 && bytes.length > 0;",
+    text: "return view.getUint32(at + RECORD_CRC, true) === recordChecksum(bytes, view, at);",
+    instead: "return recordSize(view, at) > 0 && bytes.length > 0;",
     tests: WAL,
   },
   {

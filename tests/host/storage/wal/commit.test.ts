@@ -57,8 +57,8 @@ describe("group commit", () => {
     await turns();
     expect(storage.stats.syncs - syncs).toBe(1);
     expect(disk.calls.slice(calls)).toEqual([...BATCH, "write"]);
-    // The entries share a record, so there is one header for all of them; another one is the mark after it.
-    expect(storage.stats.bytes - bytes).toBe(32 + size + 32);
+    // Each entry has a header; another one is the mark after them.
+    expect(storage.stats.bytes - bytes).toBe(100 * 32 + size + 32);
     expect(reports.sequences).toEqual([1, 101]);
     await storage.close();
   });
@@ -117,21 +117,6 @@ describe("group commit", () => {
     await turns();
     expect(disk.calls.slice(calls + 2 * BATCH.length + 1)).toEqual([...BATCH, "write", "close", "close"]);
     expect((await makeWal(disk).open(new Reports())).lastIndex).toBe(3);
-  });
-
-  test("runs of entries share a record only up to a moderate size", async () => {
-    const { storage, reports } = await opened();
-    await turns();
-    const { bytes } = storage.stats;
-    const run = entry(1, 1000, 1);
-    const runs = 200;
-    for (let index = 1; index <= runs; index++) storage.append(index, run);
-    storage.sync();
-    await reports.settled(storage);
-    await turns();
-    const headers = (storage.stats.bytes - bytes - runs * run.length) / 32 - 1;
-    expect(headers).toBe(Math.ceil(runs / Math.floor((65536 - 32) / run.length)));
-    await storage.close();
   });
 
   test("what is written while a sync is in flight stays where it is until it is asked for", async () => {

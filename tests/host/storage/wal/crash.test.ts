@@ -8,6 +8,7 @@ import { describe, expect, test } from "vitest";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import {
   after,
+  afterCrash,
   concat,
   describeModel,
   describeRecovered,
@@ -204,7 +205,7 @@ class World {
     this.reports = new Reports();
     const found = describeRecovered(await this.storage.open(this.reports));
     const last = this.lastIndex();
-    const possible = this.history.slice(this.durable);
+    const possible = afterCrash(this.history.slice(this.durable));
     const model = possible.find((each) => describeModel(each) === found && lastOf(each) === last);
     if (model === undefined) expect(`${found}\nends at ${last}`).toBe(possible.map(describeModel).join("\n or\n"));
     this.history = [model ?? EMPTY];

@@ -20,6 +20,7 @@ import { type TornTail, WalStorage } from "../../../../host/storage/wal/wal.js";
 import { StorageError } from "../../../../host/traits/storage.js";
 import {
   after,
+  afterCrash,
   concat,
   describeModel,
   describeRecovered,
@@ -33,7 +34,7 @@ import {
 import { FaultyDisk } from "../faulty-disk.js";
 
 const DIRECTORY = "/log";
-const SEGMENT_BYTES = 600;
+const SEGMENT_BYTES = 660;
 /** A fixed salt, other than zero, so that the files of a test are always the same. */
 const SALT = 0x5a17;
 
@@ -210,7 +211,7 @@ describe("a log that was closed", () => {
 
   test("is found up to some write when the last segment is cut short after its header", async () => {
     const { closed, history } = await build();
-    const possible = history.map(describeModel);
+    const possible = afterCrash(history).map(describeModel);
     let furthest = 0;
     for (let length = 0; length <= lengthOf(closed, file(3)); length++) {
       const { found, error } = await open(changed(closed, file(3), (bytes) => bytes.subarray(0, length)));
@@ -222,7 +223,7 @@ describe("a log that was closed", () => {
         furthest = sequence;
       }
     }
-    expect(furthest).toBe(history.length - 1);
+    expect(furthest).toBe(possible.length - 1);
   });
 
   test("names the file, the offset and the hint", async () => {

@@ -5,6 +5,7 @@ import { WalStorage } from "../../../../host/storage/wal/wal.js";
 import { READ_FAILED, StorageError } from "../../../../host/traits/storage.js";
 import {
   after,
+  afterCrash,
   describeModel,
   describeRecovered,
   EMPTY,
@@ -107,7 +108,7 @@ describe.each(["EIO", "ENOSPC"])("%s", (code) => {
       disk.crash(drawFrom(failing + 1));
       const storage = makeWal(disk);
       const found = describeRecovered(await storage.open(new Reports()));
-      expect(history.slice(durable).map(describeModel), call).toContain(found);
+      expect(afterCrash(history.slice(durable)).map(describeModel), call).toContain(found);
       await storage.close();
     }
   });

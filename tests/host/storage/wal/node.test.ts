@@ -175,10 +175,10 @@ test("other work continues while a long log is opened, and the log can be read f
   const storage = new WalStorage({ directory, fileSystem: new CountingFileSystem() });
   const { entries, entriesFrom } = await storage.open(new Reports());
   expect(pauses).toBeGreaterThan(4);
-  const all = Buffer.concat([...entries].map(({ bytes }) => Buffer.from(bytes)));
+  const all = Buffer.concat(Array.from(entries, ({ bytes }) => Buffer.from(bytes)));
   let offset = 0;
   for (const [at, size] of sizes.entries()) {
-    const runs = [...(entriesFrom?.(at + 1) ?? [])].map(({ bytes, first }) => ({ first, bytes: Buffer.from(bytes) }));
+    const runs = Array.from(entriesFrom?.(at + 1) ?? [], ({ bytes, first }) => ({ first, bytes: Buffer.from(bytes) }));
     expect(runs[0]?.first).toBe(at + 1);
     expect(Buffer.concat(runs.map(({ bytes }) => bytes)).equals(all.subarray(offset))).toBe(true);
     offset += entry(1, size, 0).length;
