@@ -76,6 +76,8 @@ export interface LogSurvey {
   readonly termStarts?: readonly TermStart[];
   /** The configuration entries among them, in the order of writing; `bytes` is the payload. */
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
+  /** The configuration entry that was written last, from a record apart from the entries; index 0 if there was none. Undefined if it is unknown. */
+  readonly lastConfiguration?: EntryPosition | undefined;
   readonly suspects: readonly SuspectRecord[];
   /** See {@link Salvage.keepCopies}. */
   readonly copies?: PeerCopies | undefined;

@@ -21,6 +21,8 @@ export interface Inventory {
   readonly snapshots: readonly SnapshotInfo[];
   /** The newest one that it knows, which is in effect from `index` on. */
   readonly configuration: { readonly index: number; readonly members: readonly MemberInfo[] };
+  /** Whether damage may hide a later one. */
+  readonly mayHideConfiguration?: boolean;
 }
 
 /** Orders positions as an election does: negative if `one` is less up to date. */

@@ -67,7 +67,7 @@ export function planRepair(situation: Situation): Verdict {
   if (!isEveryoneHeard) return { kind: "wait", silent };
   const best = logs.firstComplete(logs.ends());
   if (best !== undefined && isNothingCommittedAfter(best.head, inventories, quorums)) return repair(best);
-  // Once they run, they may show that nothing later was committed.
+  // Once they run, their bounds are exact, and may show that nothing later was committed.
   const repairing = [...inventories.keys()].filter((peer) => peer !== id && isRepairable(peer, inventories));
   if (repairing.length > 0) return { kind: "wait", silent, repairing };
   return { kind: "lost", entries: logs.missing(best?.head.index ?? 0, bound.index) };
@@ -97,20 +97,43 @@ function lowestBound({ endsAtSnapshot, id, inventories }: Omit<Situation, "vote"
   return bounds.reduce((a, b) => (compare(a, b) <= 0 ? a : b));
 }
 
-/** A later entry would be on a quorum if it were committed. So it is not, if every quorum has an intact node with nothing later. */
+/** A later entry is committed only if a quorum has later entries of one term. So none is, if for each term every quorum has a node without. */
 function isNothingCommittedAfter(
   head: EntryPosition,
   inventories: Situation["inventories"],
   quorums: readonly (readonly NodeId[])[],
 ): boolean {
-  const isLater = ({ bound }: Inventory) => compare(bound, head) > 0;
+  const all = [...inventories.values()];
   // A leader could still commit it, and count this node's old acknowledgement.
-  if ([...inventories.values()].some((peer) => peer.isLeader && isLater(peer))) return false;
-  const lacks = (voter: NodeId) => {
-    const inventory = inventories.get(voter);
-    return inventory?.isRunning === true && !isLater(inventory);
-  };
-  return quorums.every((voters) => 2 * voters.filter(lacks).length >= voters.length);
+  if (all.some((peer) => peer.isLeader && compare(peer.bound, head) > 0)) return false;
+  const terms = new Set([head, ...all.flatMap(termEnds)].map(({ term }) => term).filter((term) => term >= head.term));
+  return [...terms].every((term) =>
+    quorums.every((voters) => {
+      const holders = voters
+        .map((voter) => inventories.get(voter) as Inventory)
+        .filter((one) => mayHold(one, term, head));
+      // Half of the voters are a quorum after an entry that removes one.
+      const needed = voters.length + Number(!holders.some(({ mayHideConfiguration }) => mayHideConfiguration));
+      return 2 * holders.length < needed;
+    }),
+  );
+}
+
+/** Whether a node may have acknowledged an entry of this term that is later than `head`. */
+function mayHold(inventory: Inventory, term: number, head: EntryPosition): boolean {
+  const ends = termEnds(inventory);
+  const isOfTerm = (end: EntryPosition) => end.term === term || (end.term > term && end === ends.at(-1));
+  return ends.some((end) => isOfTerm(end) && compare(end, head) > 0);
+}
+
+/** The last position of each term in a node's log, from its bound back as far as it knows their starts. Any terms may come before those. */
+function termEnds({ bound, spans }: Inventory): EntryPosition[] {
+  const ends = [bound];
+  const startOf = (wanted: number) => spans.find(({ parent = wanted, term }) => term === wanted && parent < term);
+  for (let start = startOf(bound.term); start?.parent !== undefined; start = startOf(start.parent)) {
+    ends.push({ index: start.first - 1, term: start.parent });
+  }
+  return ends;
 }
 
 /** The term before a node's nth span, if that is certain although damage may hide a truncation there. */

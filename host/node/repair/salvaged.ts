@@ -39,6 +39,8 @@ export class Salvaged implements Holdings {
     const [latest] = [...log.configurations, ...(log.copies?.configurations ?? []), ...fromSnapshots].sort((a, b) =>
       compare(b, a),
     );
+    const { lastConfiguration: last } = log;
+    const isLast = last !== undefined && latest !== undefined && compare(last, latest) === 0;
     this.own = {
       term: Math.max(log.term, newest(headers).term),
       isLeader: false,
@@ -58,6 +60,7 @@ export class Salvaged implements Holdings {
         latest === undefined
           ? { index: 0, members: initialMembers }
           : { index: latest.index, members: decodeConfiguration(latest.bytes).members },
+      mayHideConfiguration: !isLast && (last === undefined || last.index > newest(intact).index),
     };
   }
 

@@ -6,8 +6,9 @@
  * core holds every entry that is not durable in its window, so a batch is at most a few windows large.
  */
 
-import { Entry, EntryFrame } from "../../core/abi.js";
+import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
+import type { EntryPosition } from "../../traits/machine.js";
 import {
   beginRecord,
   getInteger,
@@ -38,6 +39,8 @@ export class Batch {
   highest = 0;
   /** The term of the entry that was added last. */
   lastTerm = 0;
+  /** The configuration entry that was added last. */
+  configuration: EntryPosition | undefined;
 
   addHardState(term: number, vote: number): void {
     const body = this.add(RecordKind.hardState, HARD_STATE_BYTES, 0);
@@ -68,6 +71,7 @@ export class Batch {
       this.index.push(index, this.end);
       this.bytes.set(entries.subarray(at, at + size), this.add(RecordKind.entries, size, index));
       this.lastTerm = getInteger(view, at + Entry.term);
+      if (entries[at + Entry.kind] === EntryKind.CONFIGURATION) this.configuration = { index, term: this.lastTerm };
       at += size;
     }
     this.highest = Math.max(this.highest, first + count - 1);
@@ -88,6 +92,7 @@ export class Batch {
     this.end = 0;
     this.index.clear();
     this.highest = 0;
+    this.configuration = undefined;
   }
 
   /**

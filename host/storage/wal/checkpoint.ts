@@ -81,7 +81,7 @@ export function newestFirst(one: Checkpoint, other: Checkpoint): number {
 }
 
 /** Whether the bytes before `crc` have the checksum that stands there. */
-function isSound(bytes: Uint8Array, crc: number): boolean {
+export function isSound(bytes: Uint8Array, crc: number): boolean {
   if (bytes.length < crc + 4) return false;
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(crc, true) === crc32c(bytes.subarray(0, crc));
 }

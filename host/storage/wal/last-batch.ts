@@ -4,32 +4,50 @@
  *
  *     0  a checkpoint's slot for the end of the previous batch, which is durable
  *    80  a slot for the end of this batch, which a crash may have torn
+ *   160  u64 index and u64 term of the last configuration entry
+ *   176  u32 CRC32C of bytes 0..176
  *  4096  the same
  *
  * A crash may also tear this file, and leave a copy of zeros or an older one. That lacks only a batch that was never reported.
  */
 
+import { crc32c } from "../../base/crc32c.js";
+import type { EntryPosition } from "../../traits/machine.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
-import { type Checkpoint, decodeSlot, encodeSlot, newestFirst, readCheckpoint, SLOT_BYTES } from "./checkpoint.js";
+import {
+  type Checkpoint,
+  decodeSlot,
+  encodeSlot,
+  isSound,
+  newestFirst,
+  readCheckpoint,
+  SLOT_BYTES,
+} from "./checkpoint.js";
+import { getInteger, putInteger } from "./format.js";
 
 export const LAST_BATCH_NAME = "last-batch";
 /** In different pages. */
 const COPIES = [0, PAGE_BYTES] as const;
+const CONFIGURATION = 2 * SLOT_BYTES;
+const CRC = CONFIGURATION + 16;
+const COPY_BYTES = CRC + 4;
 
 export interface LastBatch {
   readonly before: Checkpoint;
   readonly after: Checkpoint;
+  /** See `LogIndex`. */
+  readonly configuration: EntryPosition;
 }
 
 /** What the files beside the segments say about the end of the log. */
 export interface LogEnd {
   /** The latest point that is known to have been durable. */
   readonly checkpoint: Checkpoint | undefined;
-  /** A point in the same segment after which nothing was reported durable. */
-  readonly bound: Checkpoint | undefined;
+  /** Undefined unless it is in the same segment. Nothing after it was reported durable. */
+  readonly lastBatch: LastBatch | undefined;
   readonly termStarts: readonly TermStart[];
 }
 
@@ -39,7 +57,7 @@ export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
   const [batch] = copies.sort((a, b) => newestFirst(a.after, b.after));
   const [checkpoint] = [saved, batch?.before].filter((point) => point !== undefined).sort(newestFirst);
   const isCurrent = batch?.after.number === checkpoint?.number && batch?.after.salt === checkpoint?.salt;
-  return { checkpoint, bound: isCurrent ? batch?.after : undefined, termStarts };
+  return { checkpoint, lastBatch: isCurrent ? batch : undefined, termStarts };
 }
 
 function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {
@@ -48,10 +66,12 @@ function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" |
   const stored = readStored(fs, name);
   if (stored === undefined) return ["bad"];
   return COPIES.map((at) => {
-    const bytes = stored.subarray(at, at + 2 * SLOT_BYTES);
+    const bytes = stored.subarray(at, at + COPY_BYTES);
     const [before, after] = [0, SLOT_BYTES].map((slot) => decodeSlot(bytes.subarray(slot), name));
-    if (before !== undefined && after !== undefined) return { before, after };
-    return bytes.every((byte) => byte === 0) ? "missing" : "bad";
+    if (!isSound(bytes, CRC) || before === undefined || after === undefined)
+      return bytes.every((byte) => byte === 0) ? "missing" : "bad";
+    const view = new DataView(bytes.buffer, bytes.byteOffset + CONFIGURATION);
+    return { before, after, configuration: { index: getInteger(view, 0), term: getInteger(view, 8) } };
   });
 }
 
@@ -83,11 +103,15 @@ export class LastBatchFile {
   }
 
   /** Overwrites the open file durably, or else replaces whatever has its name. */
-  async write({ after, before }: LastBatch): Promise<void> {
+  async write({ after, before, configuration }: LastBatch): Promise<void> {
     const bytes = this.#bytes;
     bytes.set(encodeSlot(before));
     bytes.set(encodeSlot(after), SLOT_BYTES);
-    bytes.copyWithin(PAGE_BYTES, 0, 2 * SLOT_BYTES);
+    const view = new DataView(bytes.buffer);
+    putInteger(view, CONFIGURATION, configuration.index);
+    putInteger(view, CONFIGURATION + 8, configuration.term);
+    view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
+    bytes.copyWithin(PAGE_BYTES, 0, COPY_BYTES);
     this.#isWriting = true;
     try {
       if (this.#file === undefined) {

@@ -3,6 +3,7 @@
  * that is being collected. The records in all of these, in this order, contain the log without a gap.
  */
 
+import type { EntryPosition } from "../../traits/machine.js";
 import type { Span } from "../../traits/repair.js";
 import { Batch } from "./batch.js";
 import type { Segment } from "./segment.js";
@@ -56,6 +57,8 @@ export class TermRuns {
 export class LogIndex {
   readonly terms = new TermRuns();
   readonly segments: Segment[] = [];
+  /** The last configuration entry up to the committing batch, even if it is gone since; index 0 if the segments had none. */
+  configuration: EntryPosition = { index: 0, term: 0 };
   /** The batch that is being written; empty if there is none. */
   committing = new Batch();
   /** The batch that collects new writes. */
@@ -66,6 +69,7 @@ export class LogIndex {
     const batch = this.collecting;
     this.collecting = this.committing;
     this.committing = batch;
+    this.configuration = batch.configuration ?? this.configuration;
     return batch;
   }
 

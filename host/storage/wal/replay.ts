@@ -3,7 +3,7 @@
  * does not fit is damage too.
  */
 
-import { EntryFrame } from "../../core/abi.js";
+import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import { damage } from "./errors.js";
 import type { FileWindow } from "./file-window.js";
@@ -11,9 +11,6 @@ import { getInteger, RECORD_HEADER_BYTES, RecordKind, recordIndex, recordKind, r
 import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
 import type { Segment } from "./segment.js";
-
-/** Offset of the u64 term in an entry. */
-const ENTRY_TERM_OFFSET = 0;
 
 export class Replay {
   readonly index = new LogIndex();
@@ -82,9 +79,10 @@ export class Replay {
     let index = first;
     let entry = at + RECORD_HEADER_BYTES;
     while (entry + EntryFrame.HEADER <= stop) {
-      const term = getInteger(window.view, entry + ENTRY_TERM_OFFSET);
+      const term = getInteger(window.view, entry + Entry.term);
       if (term < this.terms.last) return `entry ${index} has term ${term}, after an entry of term ${this.terms.last}`;
       this.terms.push(index, term);
+      if (window.bytes[entry + Entry.kind] === EntryKind.CONFIGURATION) this.index.configuration = { index, term };
       entry += entrySizeAt(window.view, entry);
       index++;
     }

@@ -31,7 +31,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
 } from "./format.js";
-import { readLogEnd } from "./last-batch.js";
+import { type LastBatch, readLogEnd } from "./last-batch.js";
 import type { LogState } from "./log-state.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
@@ -49,7 +49,7 @@ interface SurveyedSpan extends Span {
 }
 
 export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
-  const { bound, checkpoint, termStarts } = readLogEnd(fs, directory);
+  const { checkpoint, lastBatch, termStarts } = readLogEnd(fs, directory);
   const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
   const headers = new Map<number, SegmentHeader | DamageError>();
@@ -70,12 +70,12 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
       length: next instanceof DamageError ? undefined : next?.previousLength,
       isLast: number === newest,
       checkpoint: checkpoint?.number === number && number === newest ? checkpoint : undefined,
-      bound,
+      lastBatch,
     });
   }
   if (checkpoint !== undefined && newest >= expected) {
     result.missing(`${segmentFile(directory, newest)} is missing`);
-    result.ended(checkpoint, bound);
+    result.ended(checkpoint, lastBatch);
   }
   if (fs.list(directory).includes(PEER_COPIES_NAME))
     result.copies = await surveyCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
@@ -100,6 +100,7 @@ class Survey implements LogSurvey {
   readonly configurations: LogSurvey["configurations"][number][] = [];
   readonly suspects: Suspect[] = [];
   termStarts: readonly TermStart[] = [];
+  lastConfiguration: LogSurvey["lastConfiguration"];
   copies: PeerCopies | undefined;
   term = 0;
   vote = 0;
@@ -160,9 +161,11 @@ class Survey implements LogSurvey {
   }
 
   /** All is read of the segment that the checkpoint names. */
-  ended(checkpoint: Checkpoint, bound: Checkpoint | undefined): void {
+  ended(checkpoint: Checkpoint, lastBatch: LastBatch | undefined): void {
     this.adoptVote(checkpoint.state);
-    if (bound === undefined) return;
+    if (lastBatch === undefined) return;
+    const bound = lastBatch.after;
+    this.lastConfiguration = lastBatch.configuration;
     this.adoptVote(bound.state);
     // If the gap has no room for the last batch, that was torn.
     if (this.head.term === undefined && bound.state.last <= this.head.index) this.reached(bound.state, bound.lastTerm);
@@ -299,7 +302,7 @@ interface SegmentFacts {
   /** The checkpoint, if this is the last segment and has its number. */
   readonly checkpoint: Checkpoint | undefined;
   /** See `LogEnd`. */
-  readonly bound?: Checkpoint | undefined;
+  readonly lastBatch?: LastBatch | undefined;
 }
 
 /** Divides one file into sound records, suspect records and gaps. */
@@ -320,7 +323,7 @@ class SegmentSurvey {
       file = openStored(this.fs, this.file);
     } catch (error) {
       this.survey.missing(asDamage(error).message);
-      if (facts.checkpoint !== undefined) this.survey.ended(facts.checkpoint, facts.bound);
+      if (facts.checkpoint !== undefined) this.survey.ended(facts.checkpoint, facts.lastBatch);
       return;
     }
     try {
@@ -332,7 +335,7 @@ class SegmentSurvey {
     }
   }
 
-  async #scan({ bound, header, isLast, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
+  async #scan({ header, isLast, lastBatch, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
     const { file, fs, survey } = this;
     const window = this.#window;
     const limit = Math.min(size, length ?? size);
@@ -374,7 +377,7 @@ class SegmentSurvey {
       survey.damage.push(describeDamage(file, size, "it ends too early"));
       survey.gap(Number.POSITIVE_INFINITY);
     }
-    if (checkpoint !== undefined) survey.ended(checkpoint, bound);
+    if (checkpoint !== undefined) survey.ended(checkpoint, lastBatch);
   }
 
   /** @returns whether it is a gap */

@@ -19,7 +19,7 @@ import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
-import type { LastBatch, LastBatchFile } from "./last-batch.js";
+import type { LastBatchFile } from "./last-batch.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
 import { LogReader } from "./reader.js";
@@ -257,7 +257,7 @@ export class Writer {
     const after = { ...before, offset: this.active.end + batch.end, state: this.state, lastTerm };
     await Promise.all([
       this.append(batch).catch(failed),
-      this.writeLastBatch({ before, after }).catch((error: unknown) => this.fail(error)),
+      this.writeLastBatch(before, after).catch((error: unknown) => this.fail(error)),
     ]);
     if (this.failure === undefined) await this.confirm();
   }
@@ -271,7 +271,8 @@ export class Writer {
     await file.sync();
   }
 
-  private async writeLastBatch(batch: LastBatch): Promise<void> {
+  private async writeLastBatch(before: Checkpoint, after: Checkpoint): Promise<void> {
+    const batch = { before, after, configuration: this.log.index.configuration };
     const { besideBatch, lastBatch } = this.options;
     if (besideBatch !== undefined) return;
     try {
@@ -350,7 +351,7 @@ export class Writer {
     const { reached } = this;
     await this.save(reached);
     this.options.lastBatch.close();
-    await this.writeLastBatch({ before: reached, after: reached });
+    await this.writeLastBatch(reached, reached);
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {

@@ -1,7 +1,8 @@
-/** A majority is killed and loses the end of its logs. The member with an intact copy is enough. */
+/** Nodes that are killed and lose the end of their logs. */
 
 import { expect, test } from "vitest";
-import { DIRECTORY, DiskCluster, LOG } from "./disk-cluster.js";
+import { text } from "../../../support/memory-cluster.js";
+import { command, DIRECTORY, DiskCluster, LOG } from "./disk-cluster.js";
 
 const COMMANDS = 20;
 const LAST_BATCH = `${DIRECTORY}/last-batch`;
@@ -81,4 +82,57 @@ test.each<[string, Damage]>([
   for (const id of [1, 2]) unreadable(cluster, id);
   await cluster.start(1, 2, 3);
   await cluster.converged();
+});
+
+test("two former leaders lose the entries that only they had", async () => {
+  const cluster = await DiskCluster.with(5);
+  const isolated: number[] = [];
+  for (const number of [5, 6]) {
+    const [leader, ...others] = await cluster.roles();
+    await cluster.converged();
+    const running = others.filter((id) => cluster.running.has(id));
+    await cluster.kill(...running);
+    cluster
+      .member(leader)
+      .node.propose(text(command(number)))
+      .catch(() => undefined);
+    await cluster.sleep(20);
+    await cluster.kill(leader);
+    cluster.flip(leader, cluster.find(leader, number));
+    isolated.push(leader);
+    if (isolated.length === 1) await cluster.start(...others);
+  }
+  await cluster.start(1, 2, 3);
+  await cluster.converged();
+  expect(cluster.ids.flatMap((id) => cluster.said(id, "entries-lost"))).toEqual([]);
+});
+
+test("one of two members drops a lost entry that the other never had", async () => {
+  const cluster = await DiskCluster.with(5, { size: 2 });
+  const [leader, follower] = await cluster.roles();
+  await cluster.kill(follower);
+  cluster
+    .member(leader)
+    .node.propose(text(command(5)))
+    .catch(() => undefined);
+  await cluster.sleep(20);
+  await cluster.kill(leader);
+  cluster.flip(leader, cluster.find(leader, 5));
+  await cluster.start(1, 2);
+  await cluster.converged();
+});
+
+test("one of two members keeps its entries if it has lost the removal of the other", async () => {
+  const cluster = await DiskCluster.with(5, { size: 2 });
+  const [leader, follower] = await cluster.roles();
+  await cluster.kill(follower);
+  await cluster.settle(cluster.member(leader).node.reconfigure([{ id: leader }]));
+  await cluster.write(3);
+  await cluster.kill(leader);
+  // Before the command are its two headers and a mark.
+  const { at, file } = cluster.find(leader, 5);
+  cluster.flip(leader, { file, at: at - 88 });
+  await cluster.start(1, 2);
+  await cluster.until(() => cluster.said(leader, "entries-lost").length > 0);
+  expect(cluster.said(leader, "entries-lost")[0]).toContain("entry 7,");
 });

@@ -76,6 +76,22 @@ test("of an even number of voters, half show that an entry was not committed", (
   const [damaged, intact] = [log("111?", of(4)), log("111", of(4))];
   expect(plan([damaged, damaged, intact, intact])).toBe("1-3/1@1, term 1 vote 2");
   expect(plan([damaged, damaged, damaged, intact])).toMatchObject({ kind: "lost" });
+  // The entry may have removed one of the others.
+  expect(plan([{ ...damaged, mayHideConfiguration: true }, damaged, intact, intact])).toMatchObject({ kind: "lost" });
+});
+
+test("lost entries of different terms were not on a quorum", () => {
+  /** Its entries from `first` on are of term 2, and lost. */
+  const successor = (terms: string, first: number) => {
+    const own = log(terms, { term: 2 });
+    return { ...own, spans: [...own.spans, { first, last: first, term: 2, parent: 1, isLost: true }] };
+  };
+  expect(plan([log("111?"), successor("111?", 4), log("111")])).toBe("1-3/1@1, term 1 vote 2");
+  expect(plan([successor("111?", 4), log("111?"), log("111")])).toBe("1-3/1@1, term 2 vote 2");
+  // Both had entry 4 of term 1.
+  expect(plan([log("111?"), successor("111??", 5), log("111")])).toMatchObject({ kind: "lost" });
+  // Nothing says where term 2 begins.
+  expect(plan([log("111?"), log("111?", { term: 2 }), log("111")])).toMatchObject({ kind: "lost" });
 });
 
 test("a later log does, and brings its term", () => {
@@ -144,7 +160,8 @@ test("a voter whose damage hides that it has peers takes no stale entry", () => 
 });
 
 test("nothing counts as lost before the peers that can be repaired are", () => {
-  expect(plan([log("111?"), log("1?1"), log("?11")])).toEqual({ kind: "wait", silent: [], repairing: [2, 3] });
-  expect(plan([log("111?"), log("111"), log("?11")])).toEqual({ kind: "wait", silent: [], repairing: [3] });
+  expect(plan([log("111?"), log("1?1"), log("?11")])).toBe("1-3/1@1, term 1 vote 2");
+  const withoutVote = log("?11", { bound: { index: 3, term: Number.MAX_SAFE_INTEGER } });
+  expect(plan([log("111?"), log("111"), withoutVote])).toEqual({ kind: "wait", silent: [], repairing: [3] });
   expect(plan([log("1?1?"), log("1?1"), log("1?1")])).toMatchObject({ kind: "lost" });
 });
