@@ -4,6 +4,7 @@ import { expect, it, vi } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 
 vi.mock("../../../host/base/crc32c.js", () => ({ crc32c: () => 7 }));
+vi.mock("../../../host/base/portable-crc32c.js", () => ({ crc32cInView: () => 7 }));
 
 const MAX_SEEDS = 20;
 /** What bytes that are believed come to: a log that was never written, or one that cannot be replayed. */

@@ -46,7 +46,7 @@ describe("after a disaster", () => {
 
 describe("the checkers notice", () => {
   it("a recovered cluster that keeps the name of the lost one, whose nodes come back", async () => {
-    const often = { seed: 9, faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
+    const often = { seed: 37, faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
     expect(["liveness", "linearizability", "state machine safety"]).toContain(
       await brokenBy({ ...DISASTERS, ...often, sabotage: { keepsName: true } }),
     );

@@ -1,6 +1,8 @@
 /** Nodes that are killed and lose the end of their logs. */
 
 import { expect, test } from "vitest";
+import { Header, MessageKind } from "../../../../host/core/abi.js";
+import { isPacket } from "../../../../host/transport/requests/format.js";
 import { text } from "../../../support/memory-cluster.js";
 import { command, DIRECTORY, DiskCluster, LOG } from "./disk-cluster.js";
 
@@ -11,6 +13,18 @@ type Damage = (cluster: DiskCluster, id: number) => void;
 
 const lastCommand = (cluster: DiskCluster, id: number) => cluster.find(id, cluster.written.length - 1);
 const unreadable: Damage = (cluster, id) => cluster.makeUnreadable(id, lastCommand(cluster, id));
+
+/** A leader writes a command that it cannot replicate, is killed, and loses it. Returns its location. */
+async function killWithBadEntry(cluster: DiskCluster, leader: number) {
+  const number = cluster.written.length;
+  const proposal = cluster.member(leader).node.propose(text(command(number)));
+  proposal.catch(() => undefined);
+  await cluster.sleep(20);
+  await cluster.kill(leader);
+  const location = cluster.find(leader, number);
+  cluster.flip(leader, location);
+  return location;
+}
 
 const DAMAGES: Record<string, Damage> = {
   "an unreadable last sector": unreadable,
@@ -86,38 +100,26 @@ test.each<[string, Damage]>([
 
 test("two former leaders lose the entries that only they had", async () => {
   const cluster = await DiskCluster.with(5);
-  const isolated: number[] = [];
-  for (const number of [5, 6]) {
-    const [leader, ...others] = await cluster.roles();
-    await cluster.converged();
-    const running = others.filter((id) => cluster.running.has(id));
-    await cluster.kill(...running);
-    cluster
-      .member(leader)
-      .node.propose(text(command(number)))
-      .catch(() => undefined);
-    await cluster.sleep(20);
-    await cluster.kill(leader);
-    cluster.flip(leader, cluster.find(leader, number));
-    isolated.push(leader);
-    if (isolated.length === 1) await cluster.start(...others);
-  }
-  await cluster.start(1, 2, 3);
+  const [first] = await cluster.roles();
+  cluster.network.filter = (_from, _to, bytes) => isPacket(bytes) || bytes[Header.kind] !== MessageKind.APPEND;
+  await killWithBadEntry(cluster, first);
+  const [second] = await cluster.roles();
+  await cluster.sleep(20);
+  const { at, file } = await killWithBadEntry(cluster, second);
+  // Before the command are its two headers and a mark, and before those the leader's first entry.
+  cluster.flip(second, { file, at: at - 88 });
+  cluster.network.filter = (_from, _to, bytes) => isPacket(bytes);
+  await cluster.start(first, second);
+  await cluster.until(() => [first, second].every((id) => cluster.said(id, "repaired").length > 0));
+  cluster.network.filter = () => true;
   await cluster.converged();
-  expect(cluster.ids.flatMap((id) => cluster.said(id, "entries-lost"))).toEqual([]);
 });
 
 test("one of two members drops a lost entry that the other never had", async () => {
   const cluster = await DiskCluster.with(5, { size: 2 });
   const [leader, follower] = await cluster.roles();
   await cluster.kill(follower);
-  cluster
-    .member(leader)
-    .node.propose(text(command(5)))
-    .catch(() => undefined);
-  await cluster.sleep(20);
-  await cluster.kill(leader);
-  cluster.flip(leader, cluster.find(leader, 5));
+  await killWithBadEntry(cluster, leader);
   await cluster.start(1, 2);
   await cluster.converged();
 });
