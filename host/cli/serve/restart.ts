@@ -1,8 +1,6 @@
 /** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
 import { hasLog, type NodeIdentity, type NodeStart } from "../../server/lifecycle/data-dir.js";
-import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { readCheckpoint } from "../../storage/wal/checkpoint.js";
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
@@ -111,19 +109,6 @@ function goOnWith(initialMembers: readonly MemberFlag[], given: readonly MemberF
     initialMembers.length === now.size && initialMembers.every(({ id, witness }) => now.get(id)?.witness === witness);
   const members = initialMembers.map((one) => ({ ...one, ...now.get(one.id), witness: one.witness }));
   return { members, isOverruled: !isSame };
-}
-
-/** Whether the log begins at index 1. That of a recovered or restored node does not: such a node may be started with its former flags. */
-export function hasWholeLog(directory: string): boolean {
-  return readCheckpoint(new NodeFileSystem(), directory).checkpoint?.state.compacted === 0;
-}
-
-/** For a node that was tried alone, and is now to be one of several first members. The others would found a second cluster without it. */
-export function aloneError(id: number, directory: string): UsageError {
-  return new UsageError(
-    `${directory} holds a cluster whose only member is node ${id}, and --member cannot add others to it. To keep its data, start it ` +
-      "with --data alone, start the others with --join, and use metalraft add. For a new cluster, give every node an empty folder",
-  );
 }
 
 /** They may have the addresses of others by now, that have left. */

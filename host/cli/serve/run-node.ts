@@ -116,7 +116,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
 export async function serveUntilStopped(
   { describe, log, stopRequested }: ProcessContext,
   options: ServedOptions,
-  accompany?: (node: Server) => Companion | undefined,
+  accompany?: (node: Server) => Companion,
 ): Promise<Server | undefined> {
   const cancel = new AbortController();
   const onLeader = (leader: number, term: number) => report({ kind: "leader", leader, term });

@@ -22,7 +22,7 @@ import { checkTracingFlags } from "../flags/tracing-flags.js";
 import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
 import { sayJson, UsageError } from "../process/output.js";
 import { checkPorts } from "../process/ports.js";
-import { aloneError, hasWholeLog, identify, planStart } from "./restart.js";
+import { identify, planStart } from "./restart.js";
 import { addTransportFlags, planBoards, type TransportFlags } from "./serve-boards.js";
 import type { ServeAddressFlags } from "./serve-plan.js";
 
@@ -144,21 +144,13 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
   // Loaded last, so that help and errors in the flags come at once.
   const { liveAsProcess, serveUntilStopped } = await import("./run-node.js");
   await liveAsProcess(flags.logLevel, { node: flags.id, cluster: formatCluster(flags.cluster) }, async (context) => {
-    const isIgnored = isOverruled && plan.moved.length === 0;
-    // Only the log says whether the others have been added since.
-    const mayBeAlone = isIgnored && plan.members.length === 1 && hasWholeLog(flags.data);
-    if (isIgnored) {
+    if (isOverruled && plan.moved.length === 0) {
       context.log.warn(
         "the flags name other first members than the first start did, and that changes nothing: use metalraft add and remove, or, " +
           "if this cluster never had a leader, start all nodes with empty folders",
       );
     }
-    let isAlone = false;
-    const node = await serveUntilStopped(context, { ...flags, ...plan, boards }, (server) => {
-      isAlone = mayBeAlone && server.node.members().length === 1;
-      return isAlone ? { failed: Promise.resolve(), beforeStop: async () => undefined } : undefined;
-    });
-    if (isAlone) throw aloneError(flags.id, flags.data);
+    const node = await serveUntilStopped(context, { ...flags, ...plan, boards });
     if (flags.json === true && node !== undefined) sayJson(node.status);
   });
 }

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
-import { eventually, runCli, runProcess, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
+import { eventually, runCli, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, type Reply } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -112,18 +112,6 @@ describe("one node", () => {
       await cluster.leader();
     },
   );
-
-  test("a node that has run alone refuses to be one of three first members, and keeps its data", async () => {
-    const cluster = node();
-    expect((await ask(cluster, 1, "PUT", "/v1/kv/kept", "1")).status).toBe(200);
-    await cluster.end(1, "SIGTERM");
-    const others = [2, 3].flatMap((id) => ["--member", `${id}=${HOST}:${id},http=${HOST}:${10 + id}`]);
-    const { code, stderr } = await runProcess([...cluster.arguments(1), ...others]);
-    expect({ code, stderr }).toMatchObject({ code: 1, stderr: expect.stringMatching(/only member is node 1.*--join/) });
-    cluster.startNode(1);
-    await cluster.leader();
-    expect((await ask(cluster, 1, "GET", "/v1/kv/kept")).text).toBe("1");
-  });
 
   test("a data directory has one node", async () => {
     const cluster = node();
