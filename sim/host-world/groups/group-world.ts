@@ -94,9 +94,10 @@ export class GroupWorld extends World implements GroupContext {
     const { hosts, queue, random } = this;
     this.#clearSuspicion();
     if (this.#burst === undefined && hosts.every(({ isSuspect, running }) => !isSuspect && running !== undefined)) {
+      const rot = new RotBurst(this, hosts);
       // Some hosts meet the damage at a start, the others while they run.
-      const ended = random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
-      this.#burst = { at: queue.now, rot: new RotBurst(this, hosts), ended };
+      const ended = rot.aimsAtEnds || random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
+      this.#burst = { at: queue.now, rot, ended };
       for (const host of ended) queue.at(queue.now, EventLabel.CHAOS, host.id, () => host.end("kill"));
     }
     const what = this.#burst?.at === queue.now ? this.#burst.rot.hit(hosts[id - 1] as SimulatedGroupHost) : undefined;

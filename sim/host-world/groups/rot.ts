@@ -77,13 +77,13 @@ export class RotBurst {
   /** The hosts that have lost the end of their log, and those among them whose last batch may hold uncommitted entries. */
   readonly endless = new Set<HostOnDisk>();
   readonly #unsure = new Set<HostOnDisk>();
-  readonly #aimsAtEnds: boolean;
+  readonly aimsAtEnds: boolean;
 
   constructor(
     private readonly world: GroupContext,
     private readonly hosts: readonly HostOnDisk[],
   ) {
-    this.#aimsAtEnds = world.random.oneIn(AT_ENDS);
+    this.aimsAtEnds = world.random.oneIn(AT_ENDS);
   }
 
   /** @returns what it did; undefined if nothing */
@@ -91,7 +91,7 @@ export class RotBurst {
     const { volume } = host;
     const draws = 1 + this.world.random.below(MAX_DRAWS);
     const done = Array.from({ length: draws }, (_, i) =>
-      this.#tryRot(host, i === 0 && this.#aimsAtEnds ? drawEnd(volume) : volume.drawRot()),
+      this.#tryRot(host, i === 0 && this.aimsAtEnds ? drawEnd(volume) : volume.drawRot()),
     ).filter((what) => what !== undefined);
     return done.length === 0 ? undefined : done.join(" and ");
   }

@@ -278,10 +278,11 @@ describe("at a start", () => {
         if (!isLong) for (const name of files.keys()) if (name.includes("removed")) files.delete(name);
         segment.write("1/old", segment.indexOf("1/3/1"));
         reseal(segment);
+        segment.fill(0xa5, segment.lastIndexOf("1/2/1") - 100, segment.lastIndexOf("1/2/1"));
         segment.fill(0xa5, from, to);
       });
       const { entries } = await find(await openWal(damaged), 1);
-      expect(entries).toEqual(isLong ? ["1/3/1"] : ["1/1/1", "1/2/1", "1/3/1"]);
+      expect(entries).toEqual(isLong ? ["1/3/1"] : ["1/1/1", "1/3/1"]);
     },
   );
 

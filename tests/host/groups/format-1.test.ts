@@ -87,10 +87,18 @@ const flip = (segment: Buffer, offset: number) => segment.writeUInt8(segment.rea
 const wipe = (segment: Buffer, offset: number) =>
   segment.fill(0, offset - (offset % 512), offset - (offset % 512) + 512);
 
+/** Waits for a condition, for at most 20 seconds of the hosts' own time. */
+async function soon(condition: () => boolean): Promise<void> {
+  const { clock } = cluster.member(1);
+  const end = clock.now() + 20_000;
+  await cluster.until(() => condition() || clock.now() > end);
+  expect(condition(), cluster.notices.map(({ message }) => message).join("\n")).toBe(true);
+}
+
 /** @param lasts the index of each group's last command */
 async function expectWhole(...lasts: number[]): Promise<void> {
   const wanted = lasts.map((last, i) => HOSTS.map(() => range(2, last).map((index) => command(i + 1, index))));
-  await cluster.until(() => wanted.every((all, i) => cluster.applied(i + 1).flat().length >= all.flat().length));
+  await soon(() => wanted.every((all, i) => cluster.applied(i + 1).flat().length >= all.flat().length));
   expect(lasts.map((_, i) => cluster.applied(i + 1))).toEqual(wanted);
 }
 
@@ -120,7 +128,7 @@ test("wrong bytes in different entries of one batch heal, also after a restart, 
   await cluster.startAll();
   await expectWhole(9, 9, 2);
   expect(HOSTS.map((id) => cluster.member(id).host.health.mayLackGroups)).toEqual([false, false, false]);
-  await cluster.until(() => HOSTS.every((id) => ![...cluster.disk(id).names.keys()].join().includes("damaged")));
+  await soon(() => HOSTS.every((id) => ![...cluster.disk(id).names.keys()].join().includes("damaged")));
 });
 
 test("two hosts with the same wrong bytes do not outvote the third one's entry", async () => {
@@ -128,7 +136,7 @@ test("two hosts with the same wrong bytes do not outvote the third one's entry",
     segment.write("wrong", at(segment, 1, id === 3 ? 8 : 4) + 20);
   });
   for (const id of [1, 2]) await cluster.start(id);
-  await cluster.until(() => cluster.told("repair-waits", 1).length >= 2);
+  await soon(() => cluster.told("repair-waits", 1).length >= 2);
   await cluster.start(3);
   await expectWhole(10, 10, 3);
 });
@@ -152,7 +160,7 @@ test("an entry that the same sector has cut short on all hosts is lost, not conf
   const later = [commands(1, 61), commands(2, 61), commands(3, 3)];
   await write([INTERLEAVED, later], (segment) => void segment.fill(0, at(segment, 1, 30) + 32, at(segment, 2, 30)));
   await cluster.startAll();
-  await cluster.until(() => /copy of entry 30,/.test(cluster.told("entries-lost", 1).at(-1) ?? ""));
+  await soon(() => /copy of entry 30,/.test(cluster.told("entries-lost", 1).at(-1) ?? ""));
 });
 
 test("a lost record that one group's hole explains hides nothing of the others", async () => {
@@ -170,5 +178,5 @@ test("records that a majority has lost and nothing explains may hold a commit of
   });
   await cluster.startAll();
   await expectWhole(4);
-  await cluster.until(() => /entries from 3 on/.test(cluster.told("entries-lost", 3).join()));
+  await soon(() => /entries from 3 on/.test(cluster.told("entries-lost", 3).join()));
 });

@@ -7,7 +7,6 @@ import { formatHostTrace, parseHostTrace } from "../../../sim/host-world/trace.j
 
 const PROBES = [
   "rot on all hosts of groups",
-  "log ends lost on a majority of killed hosts",
   "shared logs rebuilt",
   "shared logs repaired while running",
   "groups repaired at a start",
@@ -34,6 +33,17 @@ test("hosts and groups are repaired, at a start and while they run", async () =>
     for (const probe of Object.keys(probes)) missing.delete(probe);
   }
   expect([...missing]).toEqual([]);
+});
+
+test("hosts heal after a majority was killed and has lost the ends of its logs", async () => {
+  let count = 0;
+  for (let seed = 1; seed <= MAX_SEEDS && count < 8; seed++) {
+    const faults = parseHostFaults("scattered-rot:20");
+    const { detail, probes, rule } = await runHostWorld({ ...WORLD, thinking: 60, faults, seed });
+    expect([rule, detail], `seed ${seed}`).toEqual([null, null]);
+    count += probes["log ends lost on a majority of killed hosts"] ?? 0;
+  }
+  expect(count).toBeGreaterThanOrEqual(8);
 });
 
 test("a trace repeats a run", async () => {
