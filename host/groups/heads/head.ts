@@ -2,13 +2,14 @@
  * A group's head: the state of its log without the entries. It is stored as a row of 64 bytes, little-endian.
  *
  *      0  u32 CRC32C of bytes 4..64      16  u64 term            40  u64 term of the last entry
- *      4  u32 flags                      24  u64 compacted       48  u64 origin
+ *      4  u8 flags, u24 configuration    24  u64 compacted       48  u64 origin
  *      8  u32 group                      32  u64 last index      56  u64 generation of the file (head-files.ts)
  *     12  u32 vote
  */
 
 import { crc32c } from "../../base/crc32c.js";
 import { getInteger, putInteger } from "../../storage/wal/format.js";
+import type { EntryPosition } from "../../traits/machine.js";
 
 export const ROW_BYTES = 64;
 /** The last index of a log whose end is lost. */
@@ -31,6 +32,17 @@ export interface Head {
   readonly lastTerm: number;
   /** The index of the carrier with the group's newest checkpoint. */
   readonly origin: number;
+  /** Tells the log's last configuration entry from others: its {@link configurationTag}, or a {@link ConfigurationTag}. */
+  readonly configuration: number;
+}
+
+export const ConfigurationTag = { unknown: 0, none: 1 } as const;
+const FLAG_BITS = 8;
+const TAGS = 2 ** (32 - FLAG_BITS) - 2;
+
+/** Entries differ in their tags if their terms are less than 256 apart, and their indexes less than 65,535. */
+export function configurationTag({ index, term }: EntryPosition): number {
+  return 2 + (((index % TAGS) * 256 + (term % 256)) % TAGS);
 }
 
 export const EMPTY_HEAD: Head = {
@@ -43,6 +55,7 @@ export const EMPTY_HEAD: Head = {
   last: 0,
   lastTerm: 0,
   origin: 0,
+  configuration: ConfigurationTag.unknown,
 };
 
 export const RowKind = { head: 0, removed: 1, commit: 2, final: 3, pending: 16 } as const;
@@ -59,7 +72,8 @@ export interface Row {
 /** @param row {@link ROW_BYTES} bytes */
 export function encodeRow(row: Uint8Array, { generation, head, kind }: Row): void {
   const view = new DataView(row.buffer, row.byteOffset, ROW_BYTES);
-  view.setUint32(4, kind | (head.known ? KNOWN : 0) | (head.isVoteKnown ? VOTE_KNOWN : 0), true);
+  const flags = kind | (head.known ? KNOWN : 0) | (head.isVoteKnown ? VOTE_KNOWN : 0);
+  view.setUint32(4, flags | (head.configuration << FLAG_BITS), true);
   view.setUint32(8, head.group, true);
   view.setUint32(12, head.vote, true);
   putInteger(view, 16, head.term);
@@ -97,6 +111,7 @@ export function decodeRow(row: Uint8Array): Row | undefined {
     last: getInteger(view, 32),
     lastTerm: getInteger(view, 40),
     origin: getInteger(view, 48),
+    configuration: flags >>> FLAG_BITS,
   };
   const isPossible = head.compacted <= head.last && head.last <= UNBOUNDED && head.origin <= MAX_CARRIER;
   return isPossible ? { kind: flags & KIND_MASK, head, generation: getInteger(view, 56) } : undefined;

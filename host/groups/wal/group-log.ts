@@ -1,10 +1,12 @@
 /** One group's log in memory: its state, and the terms and locations of its entries in the shared log. */
 
+import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import { TermRuns } from "../../storage/wal/log-index.js";
 import { LogState } from "../../storage/wal/log-state.js";
+import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
-import type { Head } from "../heads/head.js";
+import { ConfigurationTag, configurationTag, type Head } from "../heads/head.js";
 import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import { BODY, GROUP_BYTES } from "./format.js";
 import { RecordLocations } from "./record-locations.js";
@@ -21,6 +23,8 @@ export class GroupLog {
   #holes: IndexRange[] = [];
   /** Copies of lost entries from peers, by index, until the group is written again. */
   #patches: Map<number, Uint8Array> | undefined;
+  /** The intact configuration entries. */
+  #configurations: EntryPosition[] = [];
   #liveBytes: number;
 
   constructor(
@@ -43,7 +47,19 @@ export class GroupLog {
   get head(): Head {
     const { compacted, known, last, term, vote } = this.state;
     const { group, origin } = this;
-    return { group, known, term, vote, isVoteKnown: true, compacted, last, lastTerm: this.#lastTerm, origin };
+    const configuration = this.#configurationTag;
+    return {
+      group,
+      known,
+      term,
+      vote,
+      isVoteKnown: true,
+      compacted,
+      last,
+      lastTerm: this.#lastTerm,
+      origin,
+      configuration,
+    };
   }
 
   /** The link of the next entry. */
@@ -63,7 +79,7 @@ export class GroupLog {
     this.#shrink();
   }
 
-  /** Entries were written in a carrier of this size. The caller has checked that they follow the last one. */
+  /** Entries were written in a carrier of this size, and each intact one has its own chunk. The caller has checked that they follow the last one. */
   append(chunks: readonly Chunk[], carrier: number, size: number): void {
     this.locations.push(this.state.last + 1, carrier, size - BODY);
     for (const { bytes, first, last, term } of chunks) {
@@ -71,7 +87,7 @@ export class GroupLog {
       if (bytes === undefined) {
         const adjacent = this.#holes.at(-1)?.last === first - 1 ? this.#holes.pop() : undefined;
         this.#holes.push({ first: adjacent?.first ?? first, last });
-      }
+      } else if (bytes[Entry.kind] === EntryKind.CONFIGURATION) this.#configurations.push({ index: first, term });
       this.state.last = last;
     }
     this.#liveBytes += size;
@@ -139,8 +155,15 @@ export class GroupLog {
     return this.state.lastIndex === 0 ? 0 : this.#terms.last;
   }
 
+  get #configurationTag(): number {
+    const newest = this.#configurations.at(-1);
+    if ((this.#holes.at(-1)?.last ?? 0) > (newest?.index ?? 0)) return ConfigurationTag.unknown;
+    return newest === undefined ? ConfigurationTag.none : configurationTag(newest);
+  }
+
   #shrink(): void {
     const { compacted, last: end } = this.state;
+    this.#configurations = this.#configurations.filter(({ index }) => compacted < index && index <= end);
     this.#holes = this.#holes
       .map(({ first, last }) => ({ first: Math.max(first, compacted + 1), last: Math.min(last, end) }))
       .filter(({ first, last }) => first <= last);

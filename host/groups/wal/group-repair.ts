@@ -6,6 +6,7 @@ import { entriesIn } from "../../core/entry.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { LogRepair, LogSurvey, PeerCopies, Salvage, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
+import { ConfigurationTag, configurationTag } from "../heads/head.js";
 import { type Chunk, sliceEntries, splitEntries } from "./chunk.js";
 import type { Evidence } from "./evidence.js";
 import type { GroupImage } from "./format.js";
@@ -135,8 +136,9 @@ function surveyImage(
   { chunks, head }: GroupImage,
   confirmed: readonly Chunk[],
 ): Omit<LogSurvey, "damage" | "suspects" | "readSuspect"> {
-  const { compacted, isVoteKnown, last, lastTerm, term, vote } = head;
+  const { compacted, configuration: tag, isVoteKnown, last, lastTerm, term, vote } = head;
   const { configurations, read, spans } = collect(chunks, confirmed);
+  const tagged = configurations.findLast((entry) => entry.index <= last && configurationTag(entry) === tag);
   return {
     term,
     vote,
@@ -145,6 +147,8 @@ function surveyImage(
     head: { index: last, term: last === 0 ? 0 : lastTerm || undefined },
     spans,
     configurations: configurations.filter(({ index }) => index <= last),
+    // Without one in the log, it is in a snapshot that covers the compaction point.
+    lastConfiguration: tag === ConfigurationTag.none ? { index: compacted, term: 0 } : tagged,
     read,
   };
 }

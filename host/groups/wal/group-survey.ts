@@ -85,6 +85,7 @@ export class GroupSurvey {
     this.#skipTo(upperBound < table.carrier ? Number.POSITIVE_INFINITY : upperBound + 1);
     if (this.gaps.length > 0 && table.isComplete) this.#adoptLastBatch();
     else if (this.gaps.length > 0) this.lacksGroups = true;
+    else if (this.last === table.pending?.carrier) this.#adoptLastBatch();
     else if (this.last < (table.pending?.carrier ?? 0)) this.#restoreVotes();
     return this;
   }
@@ -139,7 +140,7 @@ export class GroupSurvey {
     if (this.#hasPassedTable) this.gaps.push({ first, carriers: carrier - first, owners: [] });
   }
 
-  /** The log's end is damaged, so its last batch may have been reported durable. No later one was. */
+  /** The log's last batch is whole, or its end is damaged. So that batch may have been reported durable. No later one was. */
   #adoptLastBatch(): void {
     const { heads, pending } = this.#options.table;
     const latest = new Map(heads);

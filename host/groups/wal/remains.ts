@@ -4,7 +4,7 @@
  * log if they form a chain from the head back to the compaction point.
  */
 
-import { EMPTY_HEAD, type Head, UNBOUNDED } from "../heads/head.js";
+import { ConfigurationTag, EMPTY_HEAD, type Head, UNBOUNDED } from "../heads/head.js";
 import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import type { GroupRecord } from "./format.js";
 import type { RunReader } from "./group-log.js";
@@ -55,6 +55,7 @@ export class Remains {
 
   /** Takes the group's next record. */
   take(record: GroupRecord, carrier: number): void {
+    if (record.type === "append" || record.type === "truncate") this.#forgetConfiguration();
     const { head } = this;
     this.liveBytes += record.size;
     if (record.type === "append" || record.type === "copy") {
@@ -77,6 +78,7 @@ export class Remains {
 
   /** Records of any group are lost here. */
   gap({ hidesVotes }: { readonly hidesVotes: boolean }): void {
+    this.#forgetConfiguration();
     this.adopt({ ...this.head, isVoteKnown: this.head.isVoteKnown && !hidesVotes, last: UNBOUNDED, lastTerm: 0 });
   }
 
@@ -90,6 +92,11 @@ export class Remains {
   /** Runs before this carrier may be those of a removed group with the same number. */
   forgetBefore(origin: number): void {
     this.#runs = this.#runs.filter(({ carrier }) => carrier >= origin);
+  }
+
+  /** Only the table of heads knows it. */
+  #forgetConfiguration(): void {
+    this.head = { ...this.head, configuration: ConfigurationTag.unknown };
   }
 
   #takeChunk(chunk: Chunk, { size, type }: GroupRecord, carrier: number): void {

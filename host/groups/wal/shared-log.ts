@@ -8,7 +8,7 @@
 import { LogState } from "../../storage/wal/log-state.js";
 import type { LogLayout } from "../../storage/wal/wal.js";
 import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } from "../../traits/storage.js";
-import { type Head, hasLaterVote } from "../heads/head.js";
+import { EMPTY_HEAD, type Head, hasLaterVote } from "../heads/head.js";
 import type { HeadChanges } from "../heads/head-files.js";
 import type { Removal } from "../heads/tombstones.js";
 import { CarrierReader, ReadFailure } from "./carrier-reader.js";
@@ -272,7 +272,7 @@ export class SharedLog {
       for (const chunk of splitEntries(last + 1, run, linkTo(last + 1, term))) chunks.push(chunk);
     }
     const { last = base.compacted, term: lastTerm = 0 } = chunks.at(-1) ?? {};
-    const head = { ...base, known: true, isVoteKnown: true, last, lastTerm, origin: this.#next };
+    const head = { ...EMPTY_HEAD, ...base, known: true, last, lastTerm, origin: this.#next };
     this.restore({ head, note: this.note(base.group), isExact: true, chunks });
   }
 

@@ -65,6 +65,14 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     tests: DAMAGE,
   },
   {
+    name: "any-configuration-is-the-last",
+    rule: "An intact configuration entry is a group's last one only if the table of heads says so.",
+    file: `${WAL}/group-repair.ts`,
+    text: "configurationTag(entry) === tag",
+    instead: "configurationTag(entry) > 0",
+    tests: DAMAGE,
+  },
+  {
     name: "journal-has-one-copy",
     rule: "One bad sector takes no row of the journal.",
     file: "host/groups/heads/head-files.ts",

@@ -444,6 +444,32 @@ describe("at a start", () => {
     expect(notices).toMatchObject([{ message: expect.stringContaining(`${name} is damaged`) }, { kind: "repaired" }]);
   });
 
+  test("a group knows its last configuration entry, unless that is among the lost ones", async () => {
+    const { disk, wal, writers } = await written();
+    const configuration = (group: number, index: number, term: number) => entryOf(group, index, term).fill(2, 12, 13);
+    for (const writer of writers.slice(1)) {
+      writer.storage.append(7, configuration(writer.group, 7, 2));
+      await writer.append(2, 8);
+    }
+    // In group 3, another one replaces it.
+    await writers[2].vote(3, 1);
+    writers[2].storage.truncate(7);
+    writers[2].storage.append(7, configuration(3, 7, 3));
+    await wal.close();
+    const damaged = changed(disk, (_, segment) => {
+      for (const name of ["1/6/2", "2/8/2"]) destroy(segment, name);
+      segment.fill(0xa5, segment.indexOf("3/7/3") - 200, segment.indexOf("3/7/3"));
+    });
+    await (await openWal(damaged)).close();
+    const opened = await openWal(damaged);
+    const surveys = GROUPS.map(async (group) => (await opened.storage(group).repair?.salvage())?.survey(0));
+    expect(await Promise.all(surveys)).toMatchObject([
+      { lastConfiguration: { index: 2 } },
+      { lastConfiguration: { index: 7, term: 2 } },
+      { lastConfiguration: undefined, configurations: [{ index: 7, term: 2 }] },
+    ]);
+  });
+
   test("the two tables of heads mend each other", async () => {
     const { disk, wal } = await written();
     await wal.close();
