@@ -104,6 +104,7 @@ function isNothingCommittedAfter(
   quorums: readonly (readonly NodeId[])[],
 ): boolean {
   const all = [...inventories.values()];
+  if (all.some(({ commit }) => commit > head.index)) return false;
   // A leader could still commit it, and count this node's old acknowledgement.
   if (all.some((peer) => peer.isLeader && compare(peer.bound, head) > 0)) return false;
   const terms = new Set([head, ...all.flatMap(termEnds)].map(({ term }) => term).filter((term) => term >= head.term));

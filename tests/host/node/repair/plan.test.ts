@@ -165,3 +165,10 @@ test("nothing counts as lost before the peers that can be repaired are", () => {
   expect(plan([log("111?"), log("111"), withoutVote])).toEqual({ kind: "wait", silent: [], repairing: [3] });
   expect(plan([log("1?1?"), log("1?1"), log("1?1")])).toMatchObject({ kind: "lost" });
 });
+
+test("an entry that is known to be committed is never dropped", () => {
+  // The lost snapshot had the removal of node 2, which still runs.
+  const configuration = { index: 0, members: [{ id: 1 }, { id: 2 }] };
+  const own = log("?????", { term: 1, commit: 5, configuration });
+  expect(plan([own, log("11", { configuration })])).toEqual({ kind: "lost", entries: [{ first: 3, last: 5 }] });
+});
