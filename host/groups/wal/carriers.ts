@@ -35,7 +35,8 @@ export class Carriers {
         bytes += record.size;
       }
       if (bytes < length) continue;
-      const bound = (first === previous.next ? previous.bound : first - 1) + Math.floor(length / MIN_ENTRY_BYTES);
+      const room = (first === previous.next ? previous.bound : first - 1) + Math.floor(length / MIN_ENTRY_BYTES);
+      const bound = suspect.withBitCorrected() === undefined ? room : next - 1;
       previous = { next, bound };
     }
     // If only these suspects have raised the bound, their carriers tell where the log ends.

@@ -12,8 +12,8 @@ import type { FileSystem } from "../../storage/fs/file-system.js";
 import { type MirroredText, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import { readCheckpoint } from "../../storage/wal/checkpoint.js";
 import { DAMAGE_HINT } from "../../storage/wal/errors.js";
+import { hasLogTrace } from "../../storage/wal/last-batch.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 const FILE = "node.json";
@@ -192,8 +192,8 @@ function isMissing(error: unknown): boolean {
 export function expectLog(directory: string, fileSystem = SYSTEM_FILES): void {
   const found = readIdentity(directory, fileSystem);
   if (found === undefined || hasLog(directory, fileSystem)) return;
-  // The checkpoint has the vote, and peers have the entries.
-  if (readCheckpoint(fileSystem, directory).checkpoint !== undefined) return;
+  // The log reports that as damage, and the node repairs it from its peers.
+  if (hasLogTrace(fileSystem, directory)) return;
   throw new UsageError(`${directory} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 

@@ -7,7 +7,7 @@ import type { FileSystem } from "./file-system.js";
 import { readMirrored, writeMirrored } from "./mirrored-file.js";
 import { replaceFile } from "./replace-file.js";
 
-const NAME = "owner.json";
+export const OWNER_NAME = "owner.json";
 
 export class OwnerFile implements OwnerNote {
   readonly #file: string;
@@ -15,7 +15,7 @@ export class OwnerFile implements OwnerNote {
   constructor(
     private readonly directory: string,
     private readonly fileSystem: FileSystem,
-    private readonly name = NAME,
+    private readonly name = OWNER_NAME,
   ) {
     this.#file = `${directory}/${name}`;
   }
@@ -26,7 +26,7 @@ export class OwnerFile implements OwnerNote {
 
   /** Other notes have a checksum of their own. */
   write(text: string): Promise<void> {
-    return (this.name === NAME ? writeMirrored : replaceFile)(this.#file, text, this.fileSystem);
+    return (this.name === OWNER_NAME ? writeMirrored : replaceFile)(this.#file, text, this.fileSystem);
   }
 
   async repair(): Promise<boolean> {

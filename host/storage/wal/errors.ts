@@ -17,6 +17,10 @@ export function describeDamage(file: string, offset: number, what: string): stri
   return `${file} is damaged at byte ${offset}: ${what}`;
 }
 
+export function describeMissingLog(directory: string): string {
+  return `${directory} has had a log, but all its segments (wal-*.log) are missing`;
+}
+
 /** The data on disk cannot be trusted. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${describeDamage(file, offset, what)}. ${DAMAGE_HINT}.`, file, offset);

@@ -7,10 +7,10 @@
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
-import { DAMAGE_HINT, damage, describeDamage } from "./errors.js";
+import { DAMAGE_HINT, damage, describeDamage, describeMissingLog } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
-import { readLogEnd } from "./last-batch.js";
+import { hasLogTrace, readLogEnd } from "./last-batch.js";
 import { Replay } from "./replay.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
 import { checkTail, locateRecord, type Tail } from "./tail.js";
@@ -41,7 +41,7 @@ export interface RecoveredLog {
 
 /** @returns the log in the directory; undefined if there is no segment in it. */
 export async function recover(fs: FileSystem, directory: string): Promise<RecoveredLog | undefined> {
-  const { checkpoint } = readLogEnd(fs, directory);
+  const { checkpoint, lastBatch } = readLogEnd(fs, directory);
   const headers = await readHeaders(fs, directory, checkpoint?.number ?? 0);
   const replay = new Replay();
   const window = new FileWindow(fs.sectorBytes);
@@ -62,8 +62,9 @@ export async function recover(fs: FileSystem, directory: string): Promise<Recove
         checkWhole(window, segment, limit);
       } else {
         const { number, salt } = header;
-        const durable = checkpoint?.number === number && checkpoint.salt === salt ? checkpoint.offset : 0;
-        const torn = tornTail({ window, size: limit, salt, durable, sectorBytes: fs.sectorBytes }, segment);
+        const isNamed = checkpoint?.number === number && checkpoint.salt === salt;
+        const [durable, bound] = isNamed ? [checkpoint.offset, lastBatch?.after.offset ?? 0] : [0, 0];
+        const torn = tornTail({ window, size: limit, salt, durable, bound, sectorBytes: fs.sectorBytes }, segment);
         recovered = { replay, last: segment, lastHeader: header, batch, torn };
       }
     } finally {
@@ -115,6 +116,8 @@ async function readHeaders(fs: FileSystem, directory: string, known: number): Pr
     return new DamageError(`${file} is missing, although ${sign}. ${DAMAGE_HINT}.`, file);
   };
   if (numbers.length === 0 && known > 0) throw missing();
+  if (numbers.length === 0 && hasLogTrace(fs, directory))
+    throw new DamageError(`${describeMissingLog(directory)}. ${DAMAGE_HINT}.`, directory);
   for (const number of numbers.toReversed()) {
     if (number !== expected) throw missing();
     const header = await readHeader(fs, directory, expected--);

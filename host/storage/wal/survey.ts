@@ -12,7 +12,7 @@ import { DamageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import type { Checkpoint } from "./checkpoint.js";
-import { damage, describeDamage } from "./errors.js";
+import { damage, describeDamage, describeMissingLog } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import {
   claimedSalt,
@@ -76,7 +76,7 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
   if (checkpoint !== undefined && newest >= expected) {
     result.missing(`${segmentFile(directory, newest)} is missing`);
     result.ended(checkpoint, lastBatch);
-  }
+  } else if (numbers.length === 0) result.missing(describeMissingLog(directory));
   if (fs.list(directory).includes(PEER_COPIES_NAME))
     result.copies = await surveyCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
   return result;
@@ -167,8 +167,10 @@ class Survey implements LogSurvey {
     const bound = lastBatch.after;
     this.lastConfiguration = lastBatch.configuration;
     this.adoptVote(bound.state);
-    // If the gap has no room for the last batch, that was torn.
-    if (this.head.term === undefined && bound.state.last <= this.head.index) this.reached(bound.state, bound.lastTerm);
+    const { compacted, last } = bound.state;
+    // If the gap has no room for the last batch, that was torn. A leader's snapshot takes no room there, and its file may be gone.
+    const hasRoom = last <= this.head.index || compacted > lastBatch.before.state.last;
+    if (this.head.term === undefined && hasRoom) this.reached(bound.state, bound.lastTerm);
   }
 
   /** A log with an entry of the node's present term ends with one: only that term's leader has written to it since. */
@@ -204,7 +206,7 @@ class Survey implements LogSurvey {
     this.suspects.push(suspect);
     this.#interrupt();
     const index = Math.max(this.head.index, suspect.first - 1) + Math.floor(suspect.length / EntryFrame.HEADER);
-    this.head = { index: Math.min(UNBOUNDED, index), term: undefined };
+    this.head = suspect.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
   }
 
   /** So many bytes of unknown records. */
@@ -348,8 +350,9 @@ class SegmentSurvey {
     if (isHeaderBad && survey.term === 0) survey.gap(Number.POSITIVE_INFINITY);
     const checkpoint = named?.salt === salt ? named : undefined;
     const durable = checkpoint?.offset ?? 0;
-    const tail = { window, size, salt, durable, sectorBytes: fs.sectorBytes };
-    let isInGap = false;
+    const bound = checkpoint === undefined ? 0 : (lastBatch?.after.offset ?? 0);
+    const tail = { window, size, salt, durable, bound, sectorBytes: fs.sectorBytes };
+    let isInGap = isHeaderBad;
     for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
       if (offset === durable && checkpoint !== undefined) survey.reached(checkpoint.state, checkpoint.lastTerm);
       if (offset >= limit) break;
@@ -369,8 +372,9 @@ class SegmentSurvey {
       const reason: string | undefined = isLast && !isInGap ? checkTail(tail, offset) : "a bad record";
       if (reason === undefined) break;
       if (!isInGap) survey.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
-      const end = nextRecord(window, offset, offset < durable ? Math.min(durable, limit) : limit, salt);
-      isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit);
+      const next = nextRecord(window, offset, limit, salt);
+      const end = offset < durable ? Math.min(durable, next) : next;
+      isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit, end < next);
       offset = end;
     }
     if (size < Math.max(SEGMENT_HEADER_BYTES, length ?? durable)) {
@@ -380,8 +384,11 @@ class SegmentSurvey {
     if (checkpoint !== undefined) survey.ended(checkpoint, lastBatch);
   }
 
-  /** @returns whether it is a gap */
-  #badRecord(location: RecordLocation, salt: number, limit: number): boolean {
+  /**
+   * @param spills whether the damage goes on after the record. Once that was mended, the rest would pass for a torn write
+   * @returns whether it is a gap
+   */
+  #badRecord(location: RecordLocation, salt: number, limit: number, spills: boolean): boolean {
     const { fs, survey } = this;
     const header = viewOf(this.#window.copy(location.offset, RECORD_HEADER_BYTES, limit));
     if (location.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, location.offset)) {
@@ -392,7 +399,7 @@ class SegmentSurvey {
       }
       const isPlausible = isRecordHeader(header, 0, salt, location.offset) && recordSize(header, 0) === location.size;
       const first = recordIndex(header, 0);
-      if (isPlausible && recordKind(header, 0) === RecordKind.entries && first > 0 && first <= UNBOUNDED) {
+      if (isPlausible && !spills && recordKind(header, 0) === RecordKind.entries && first > 0 && first <= UNBOUNDED) {
         survey.suspect(new Suspect(fs, location, first));
         return false;
       }

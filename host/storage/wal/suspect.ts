@@ -4,11 +4,13 @@
  */
 
 import { concat } from "../../base/bytes.js";
+import { Entry } from "../../core/abi.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
+import type { EntryPosition } from "../../traits/machine.js";
 import type { SuspectRecord } from "../../traits/repair.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
-import { findFlippedBit, isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
+import { findFlippedBit, getInteger, isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
 
 /** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */
 const MAX_COMBINATIONS = 64;
@@ -60,6 +62,16 @@ export class Suspect implements SuspectRecord {
     if (bit === undefined) return undefined;
     record[bit >>> 3] = (record[bit >>> 3] ?? 0) ^ (1 << (bit & 7));
     return record.subarray(RECORD_HEADER_BYTES);
+  }
+
+  /** Its last entry, if one flipped bit explains the checksum. Other damage that passes for one would also have to leave well-formed entries. */
+  findEnd(): EntryPosition | undefined {
+    const entries = [...entriesIn(this.withBitCorrected() ?? new Uint8Array(0))];
+    const terms = entries.map((entry) => getInteger(new DataView(entry.buffer, entry.byteOffset), Entry.term));
+    const isFilled = entries.reduce((sum, { length }) => sum + length, 0) === this.length;
+    const isOrdered = terms.every((term, i) => term >= (terms[i - 1] ?? 1));
+    const term = terms.at(-1);
+    return isFilled && isOrdered && term !== undefined ? { index: this.first + terms.length - 1, term } : undefined;
   }
 
   async mend(copies: readonly Uint8Array[]): Promise<boolean> {

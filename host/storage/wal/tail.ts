@@ -33,6 +33,8 @@ export interface Tail {
   readonly salt: number;
   /** The checkpoint's offset; 0 if it names another segment. */
   readonly durable: number;
+  /** The end of the last batch, if `last-batch` names this segment; otherwise 0. */
+  readonly bound: number;
   readonly sectorBytes?: number | undefined;
 }
 
@@ -75,7 +77,7 @@ function proofOfDurability({ salt, size, window }: Tail, bad: number): number | 
   return undefined;
 }
 
-function isTorn({ salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: number): boolean {
+function isTorn({ bound, salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: number): boolean {
   // No vote and no entry fits.
   if (size - bad <= RECORD_HEADER_BYTES) return true;
   const isZero = (from: number, to: number) => window.copy(from, to - from, size).every((byte) => byte === 0);
@@ -94,12 +96,12 @@ function isTorn({ salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: n
     if (hasDamagedField(bytes, salt, bad)) return false;
   }
   if (!isOwn) {
-    // Rot takes whole sectors. Foreign bytes that begin exactly where the record does are what the disk held before the write.
+    // Rot takes whole sectors. Foreign bytes that begin exactly where the record does are what the disk held before the write,
+    // unless the batch is known to have been written there.
     const toSector = (sectorBytes - (bad % sectorBytes)) % sectorBytes;
-    const isGarbled = claimedSalt(header, 0) === salt ? toSector === SALT_END : toSector < SALT_END;
-    return (
-      !isGarbled || isInZeroSector(bad) || isInZeroSector(bad + toSector) || isZero(bad, bad + RECORD_HEADER_BYTES)
-    );
+    const isGarbled = claimedSalt(header, 0) === salt ? toSector === SALT_END : toSector < SALT_END || bad < bound;
+    const isHeaderTorn = isInZeroSector(bad) || (toSector < RECORD_HEADER_BYTES && isInZeroSector(bad + toSector));
+    return !isGarbled || isHeaderTorn || isZero(bad, bad + RECORD_HEADER_BYTES);
   }
   if (end > size || isZero(end - RECORD_HEADER_BYTES, size)) return true;
   for (let at = bad; at < end; at += sectorBytes - (at % sectorBytes)) if (isInZeroSector(at)) return true;

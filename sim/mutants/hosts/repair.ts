@@ -113,8 +113,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "bound-ignored",
     rule: "A node that has lost the end of its log knows from `last-batch` how much it may have acknowledged.",
     file: SURVEY,
-    text: "bound.state.last <= this.head.index",
-    instead: "bound.state.last < 0",
+    text: "this.head.term === undefined && hasRoom",
+    instead: "hasRoom && last < 0",
     tests: LOG_ENDS,
   },
   {

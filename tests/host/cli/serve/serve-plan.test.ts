@@ -128,6 +128,16 @@ describe("a directory", () => {
     expectLog(data);
   });
 
+  test.each(["checkpoint", "last-batch"])(
+    "without segments is left to the repair if it has the file %s",
+    async (name) => {
+      const data = directory();
+      await writeIdentity(data, own);
+      writeFileSync(join(data, name), "");
+      expect(() => expectLog(data)).not.toThrow();
+    },
+  );
+
   test("with a file that cannot be read is refused, with a hint", () => {
     const data = directory();
     writeFileSync(join(data, "node.json"), "{");

@@ -55,6 +55,26 @@ test.each(Object.entries(DAMAGES))("%s", async (_name, damage) => {
   expect(cluster.ids.flatMap((id) => cluster.said(id, "entries-lost"))).toEqual([]);
 });
 
+test.each<[string, Damage]>([
+  ["a bad checkpoint", (cluster, id) => cluster.remove(id, /\.log$|last-batch$|owner/)],
+  ["a bad file last-batch", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|owner/)],
+  ["the note of its owner", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|last-batch$/)],
+])("a node of whose log only %s is left does not start as a new one", async (_name, damage) => {
+  const cluster = await DiskCluster.with(5);
+  const [leader, damaged, behind] = await cluster.roles();
+  await cluster.stop(behind);
+  await cluster.write(3);
+  await cluster.kill(leader, damaged);
+  for (const file of cluster.files(damaged, /checkpoint$|last-batch$/)) cluster.fill(damaged, { file, at: 0 }, 0xa5);
+  damage(cluster, damaged);
+  await cluster.start(damaged, behind);
+  await cluster.sleep(3000);
+  expect(cluster.leaderNow).toBeUndefined();
+  expect(cluster.said(damaged, "damage-found")[0]).toContain("all its segments (wal-*.log) are missing");
+  await cluster.start(leader);
+  await cluster.converged();
+});
+
 test("the bound follows a snapshot and a rewrite", async () => {
   const cluster = await DiskCluster.with(COMMANDS);
   await cluster.snapshot(1, 2, 3);
@@ -67,6 +87,18 @@ test("the bound follows a snapshot and a rewrite", async () => {
   await cluster.start(1, 2, 3);
   await cluster.converged();
   expect(cluster.ids.flatMap((id) => cluster.said(id, "entries-lost"))).toEqual([]);
+});
+
+test("logs without last-batch need no copy of a last entry with a flipped bit that a snapshot covers", async () => {
+  const cluster = await DiskCluster.with(COMMANDS, { segmentBytes: 8192 });
+  await cluster.snapshot(1, 2, 3);
+  await cluster.stop(1, 2, 3);
+  for (const id of cluster.ids) {
+    cluster.remove(id, /checkpoint$|last-batch$/);
+    cluster.flip(id, lastCommand(cluster, id));
+  }
+  await cluster.start(1, 2, 3);
+  await cluster.converged();
 });
 
 test("entries that only the lost ends had are named exactly", async () => {

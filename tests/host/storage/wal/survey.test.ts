@@ -31,6 +31,71 @@ test.each([
   salvage.release();
 });
 
+describe("the last batch of a killed node", () => {
+  /**
+   * Writes two batches, damages the newest segment, and surveys the log.
+   * @param damage receives the segment, and the offset of the second batch
+   */
+  async function surveyAfter(
+    damage: (bytes: Uint8Array, batch: number) => void,
+    { restarts = false, snapshot = 0 } = {},
+  ) {
+    const disk = new FaultyDisk(512);
+    const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
+    let reports = new Reports();
+    await storage.open(reports);
+    storage.writeHardState({ term: 1, vote: 2 });
+    storage.append(1, entry(1, 500, 1));
+    storage.sync();
+    await reports.settled(storage);
+    if (restarts) {
+      await storage.close();
+      reports = new Reports();
+      await storage.open(reports);
+    }
+    const segment = `${DIRECTORY}/wal-000000000${restarts ? 2 : 1}.log`;
+    const batch = disk.contents().get(segment)?.length ?? 0;
+    if (snapshot > 0) storage.compact(snapshot);
+    storage.append(Math.max(1, snapshot) + 1, entry(1, 100, 1));
+    storage.sync();
+    await reports.settled(storage);
+    const files = disk.contents();
+    await storage.close();
+    damage(files.get(segment) as Uint8Array, batch);
+    const killed = new WalStorage({ directory: DIRECTORY, fileSystem: FaultyDisk.of(files, 512).mount() });
+    return (await killed.repair.salvage()).survey(0);
+  }
+
+  test.each([0, 0xa5])(
+    "is not torn if its sector of bytes %i also has the end of the batch before it",
+    async (byte) => {
+      const { head, suspects } = await surveyAfter((bytes) => bytes.fill(byte, 512));
+      expect(head).toEqual({ index: 2, term: 1 });
+      // Mending the earlier record would leave what looks like a torn tail.
+      expect(suspects).toEqual([]);
+    },
+  );
+
+  test.each([0, 0xa5])("is not torn if its sector of bytes %i also has the segment header", async (byte) => {
+    const { head } = await surveyAfter((bytes) => bytes.fill(byte), { restarts: true });
+    expect(head).toEqual({ index: 2, term: 1 });
+  });
+
+  test("is not torn if it alone is garbage", async () => {
+    expect((await surveyAfter((bytes, batch) => bytes.fill(0xa5, batch))).head).toEqual({ index: 2, term: 1 });
+  });
+
+  test("is torn if it alone is zeros", async () => {
+    const found = await surveyAfter((bytes, batch) => bytes.fill(0, batch));
+    expect(found).toMatchObject({ head: { index: 1, term: 1 }, damage: [] });
+  });
+
+  test("may have entries after a leader's snapshot whose file is gone", async () => {
+    const { head } = await surveyAfter((bytes) => bytes.fill(0xa5, 512), { snapshot: 500 });
+    expect(head).toEqual({ index: 501, term: 1 });
+  });
+});
+
 describe("the starts of terms", () => {
   const opened = async () => {
     const disk = new FaultyDisk(512);
