@@ -56,6 +56,7 @@ import { checkKey, checkPut, checkTxn, MAX_TTL, MAX_TXN_OPERATIONS } from "./wri
 import { type Applied, PendingRequests } from "./write/pending-requests.js";
 import { RequestWriter } from "./write/request-writer.js";
 import { Submitter } from "./write/submitter.js";
+import { TxnQueue } from "./write/txn-queue.js";
 
 /** The default time limit for a call, in ms. */
 const DEFAULT_TIMEOUT_MS = 5000;
@@ -156,7 +157,15 @@ export class StoreService {
       stamp: () => backend.stamp(),
     });
     this.submitter = submitter;
-    this.#writer = new RequestWriter({ machine, backend, submitter, pending: this.#pending, slicer: this.#slicer });
+    const queue = new TxnQueue(backend, runtime);
+    this.#writer = new RequestWriter({
+      machine,
+      backend,
+      submitter,
+      queue,
+      pending: this.#pending,
+      slicer: this.#slicer,
+    });
     this.users = new Users({
       ...authentication,
       access: this.access,

@@ -12,12 +12,14 @@ import type { CallLimits, StoreBackend } from "../backend.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
 import { checkCost } from "./txn-cost.js";
+import type { TxnQueue } from "./txn-queue.js";
 
 export interface RequestWriterOptions {
   readonly machine: Pick<KvMachine, "space">;
   readonly backend: StoreBackend;
   readonly submitter: Submitter;
   readonly pending: PendingRequests;
+  readonly queue: TxnQueue;
   readonly slicer: TimeSlicer;
 }
 
@@ -25,7 +27,7 @@ export class RequestWriter {
   constructor(private readonly options: RequestWriterOptions) {}
 
   write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Applied> {
-    const { machine, submitter, slicer } = this.options;
+    const { machine, queue, submitter, slicer } = this.options;
     const write: Write<Applied> = {
       version: versionOf(request),
       grows: grows(request),
@@ -34,9 +36,12 @@ export class RequestWriter {
       attempt: async (authorize) => {
         const permit = authorize();
         const { revision } = permit instanceof Promise ? await permit : permit;
+        if (request.kind !== "txn") return this.#ask(request, revision, limits);
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        if (request.kind === "txn") await slicer.finish(checkCost(request.request, machine.space.whole()));
-        return this.#ask(request, revision, limits);
+        return queue.run(request.request, limits, async () => {
+          await slicer.finish(checkCost(request.request, machine.space.whole()));
+          return this.#ask(request, revision, limits);
+        });
       },
     };
     return submitter.submit(write, limits);

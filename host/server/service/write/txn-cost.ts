@@ -32,13 +32,23 @@ export function* checkCost(txn: TxnRequest, space: KeySpace, allowedVisits = MAX
   yield* checkResultBytes(txn, space);
 }
 
+/** At most how many ranges a transaction visits. */
+export function countRanges(txn: TxnRequest): number {
+  return costOf(txn, () => 1);
+}
+
+/** At most how many keys a transaction puts. */
+export function countPuts(txn: TxnRequest): number {
+  return dearer(txn, ({ kind }) => Number(kind === "put"));
+}
+
 function* checkVisits(txn: TxnRequest, history: KeyHistory, allowedVisits: number): Generator<undefined, void> {
-  const ranges = costOf(txn, () => 1);
+  const ranges = countRanges(txn);
   if (ranges === 0) return;
   const maxVisits = allowedVisits + 2 * history.size;
   const maxResults = MAX_RESULTS + history.size;
   // Each range may also cover all keys that the transaction puts.
-  const puts = dearer(txn, ({ kind }) => Number(kind === "put"));
+  const puts = countPuts(txn);
   const keysIn = (range: KeyRange) => history.count(range.key, endOf(range)) + puts;
   const visits = costOf(txn, keysIn);
   if (visits > maxVisits) throw tooCostly(`visit more than ${maxVisits} keys`);

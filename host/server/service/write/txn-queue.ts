@@ -1,0 +1,73 @@
+/**
+ * The order of this node's large transactions. The cost of a transaction is estimated from the applied keys (txn-cost.ts), so the keys of
+ * writes in flight would escape it, multiplied by its ranges. Therefore:
+ *
+ *   | a transaction with | waits for the earlier ones with | and then                |
+ *   | many ranges        | many ranges, or many puts       | catches up with the log |
+ *   | many puts          | many ranges                     |                         |
+ *
+ * All others pass.
+ */
+
+import { StoreError } from "../../../kv/errors.js";
+import type { TxnRequest } from "../../../kv/types.js";
+import type { ServerRuntime } from "../../environment/runtime.js";
+import type { CallLimits, StoreBackend } from "../backend.js";
+import { countPuts, countRanges } from "./txn-cost.js";
+
+/** The most ranges, and puts, of a transaction that never waits. */
+const MAX_UNQUEUED = 16;
+
+export class TxnQueue {
+  /** Resolves when the last transaction with many ranges, and all before it, have ended. */
+  #barrier: Promise<unknown> = Promise.resolve();
+  /** The ends of the transactions with many puts after it. */
+  readonly #writes = new Set<Promise<unknown>>();
+
+  constructor(
+    private readonly backend: Pick<StoreBackend, "read">,
+    private readonly runtime: Pick<ServerRuntime, "after" | "now">,
+  ) {}
+
+  /**
+   * @param write estimates the transaction, proposes it, and resolves when it is applied
+   * @throws {StoreError} if the deadline passes in the queue
+   */
+  run<Result>(txn: TxnRequest, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
+    if (countRanges(txn) > MAX_UNQUEUED) return this.#runAlone(limits, write);
+    if (countPuts(txn) <= MAX_UNQUEUED) return write();
+    const result = this.#waitFor(this.#barrier, limits).then(write);
+    const ended: Promise<void> = endOf(result).then(() => void this.#writes.delete(ended));
+    this.#writes.add(ended);
+    return result;
+  }
+
+  #runAlone<Result>(limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
+    const earlier = endOf(Promise.all([this.#barrier, ...this.#writes]));
+    const result = this.#waitFor(earlier, limits)
+      .then(() => this.backend.read("linearizable", limits))
+      .then(write);
+    this.#writes.clear();
+    this.#barrier = earlier.then(() => endOf(result));
+    return result;
+  }
+
+  #waitFor(earlier: Promise<unknown>, { deadline }: CallLimits): Promise<void> {
+    const { runtime } = this;
+    return new Promise((resolve, reject) => {
+      const cancel = runtime.after(Math.max(0, deadline - runtime.now()), () =>
+        reject(new StoreError("ErrTooManyRequests", "earlier large transactions are not done yet: try again later")),
+      );
+      void earlier.then(() => {
+        cancel();
+        resolve();
+      });
+    });
+  }
+}
+
+/** Resolves when a promise settles, and keeps no result in memory. */
+function endOf(promise: Promise<unknown>): Promise<void> {
+  const ignore = () => undefined;
+  return promise.then(ignore, ignore);
+}
