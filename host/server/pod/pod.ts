@@ -57,6 +57,12 @@ export interface PodNode extends Pick<ServerConfig, "id" | "origin" | "members" 
   readonly join: readonly SocketAddress[];
 }
 
+/** The pods that have not said that they know no cluster, and those of them that refuse to say. */
+interface Unanswered {
+  readonly silent: readonly string[];
+  readonly refusing: readonly string[];
+}
+
 export class Pod {
   readonly #discovery: Discovery;
 
@@ -126,13 +132,8 @@ export class Pod {
       const others = set.others(wanted);
       const plan = set.ordinal > 0 || former !== undefined ? { join: others } : await this.#planOfFirstPod(others);
       if ("silent" in plan) {
-        if (waitingFor !== plan.silent.join()) {
-          log.info(
-            { pods: plan.silent },
-            "waiting to create the cluster until these pods answer that they know of none",
-          );
-        }
-        waitingFor = plan.silent.join();
+        if (waitingFor !== JSON.stringify(plan)) logWait(log, plan);
+        waitingFor = JSON.stringify(plan);
         continue;
       }
       const obstacle = "found" in plan ? await this.#checkBootstrap(stated) : undefined;
@@ -185,7 +186,7 @@ export class Pod {
   /** Pods that are being scaled away may hold the only data, so all possible pods are asked. Only the wanted ones must respond, but none may refuse. */
   async #planOfFirstPod(
     wanted: readonly SocketAddress[],
-  ): Promise<{ readonly join: readonly SocketAddress[] } | { readonly silent: string[] } | { readonly found: true }> {
+  ): Promise<{ readonly join: readonly SocketAddress[] } | Unanswered | { readonly found: true }> {
     const { refusing, statuses } = await this.#discovery.census(this.options.set.others(SERVER_CAPACITY.nodes));
     const members = statuses.filter((status) => status.members.length > 0 || status.identity !== NO_IDENTITY);
     const names = wanted.map(nameOf);
@@ -194,7 +195,7 @@ export class Pod {
     const silent = [...new Set([...names, ...refusing.map(nameOf)])].filter(
       (name) => !statuses.some(({ address, running }) => running && nameOf(address) === name),
     );
-    return silent.length > 0 ? { silent } : { found: true };
+    return silent.length > 0 ? { silent, refusing: refusing.map(nameOf) } : { found: true };
   }
 
   #node({ data, id, identity, origin }: Omit<StoredNode, "others">, join: readonly SocketAddress[]): PodNode {
@@ -202,6 +203,16 @@ export class Pod {
     const hostName = parseAddress(own.http).host;
     return { id, data, origin, identity, join, hostName, members: origin === "first" ? [own] : [] };
   }
+}
+
+function logWait(log: Logger, { refusing, silent }: Unanswered): void {
+  log.info({ pods: silent }, "waiting to create the cluster until these pods answer that they know of none");
+  if (refusing.length === 0) return;
+  log.warn(
+    { pods: refusing },
+    "these pods refuse their status, so they may have a cluster's data: it has no majority, or this pod cannot log in. " +
+      "If most volumes are lost, restore a backup, or run metalraft recover on a volume that is left",
+  );
 }
 
 /** @throws {UsageError} if the volume may hold the data of a cluster, which a new one would hide */

@@ -49,7 +49,12 @@ test.each([
 
 test("a pod bootstraps no cluster while a surplus pod keeps its status to itself", async () => {
   const stop = new AbortController();
-  const log = pino({}, { write: (line) => stop.abort(line) });
+  const lines: string[] = [];
+  const write = (line: string) => {
+    lines.push(line);
+    stop.abort();
+  };
+  const log = pino({}, { write });
   const body = Buffer.from(JSON.stringify({ error: "no leader", message: "it has restarted", definite: true }));
   const client: PodOptions["client"] = {
     request: async ({ host }) =>
@@ -59,7 +64,8 @@ test("a pod bootstraps no cluster while a surplus pod keeps its status to itself
     close: () => undefined,
   };
   expect(await chooseNode({}, { client, log }, stop)).toBeUndefined();
-  expect(stop.signal.reason).toMatch(/m-2:8101.*waiting to create the cluster/);
+  expect(lines[0]).toMatch(/m-2:8101.*waiting to create the cluster/);
+  expect(lines[1]).toMatch(/m-2:8101.*refuse their status.*metalraft recover/);
 });
 
 test("a pod that ended during its first start bootstraps the cluster anew", async () => {
