@@ -18,6 +18,9 @@ import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
+/** The files that a node creates, also while it replaces one. */
+const NODE_FILE =
+  /^((node|owner)\.json(\.copy)?|users|checkpoint|last-batch|peer-copies|corrupt|wal-\d{10}\.log(\.repair)?|snapshot-\d{16}\.(snap|\d+)|lock\.\d+\..+)(\.new)?$/;
 const MAX_ID = 0xffffffff;
 const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 
@@ -115,6 +118,11 @@ function readCopies(file: string, fileSystem: FileSystem): MirroredText {
     const bytes = readIfThere(name, fileSystem);
     return bytes && new TextDecoder().decode(bytes);
   });
+}
+
+/** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
+export function isNodeFile(name: string): boolean {
+  return NODE_FILE.test(name);
 }
 
 /** A command was interrupted while it filled the directory. */

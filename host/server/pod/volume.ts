@@ -4,7 +4,8 @@
  *   3141592653/   node.json, log and snapshots of the present node
  *   2718281828/   a former node; its file `removed` names the cluster that removed it
  *
- * A former node's directory is deleted only once a voter of that very cluster runs on this volume. Everything else stays.
+ * A former node's directory is deleted only once a voter of that very cluster runs on this volume. Everything else stays, also an
+ * operator's files in that directory.
  */
 
 import { join } from "node:path";
@@ -15,6 +16,7 @@ import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js"
 import {
   hasLog,
   isIdentityLost,
+  isNodeFile,
   type NodeIdentity,
   readIdentity,
   readIfThere,
@@ -103,9 +105,10 @@ export class PodVolume {
   async #delete(id: number, proof: string): Promise<void> {
     const { deleteTree, fileSystem } = this.options;
     const directory = this.#directory(id);
-    for (const name of fileSystem.list(directory)) if (name !== proof) await deleteTree(join(directory, name));
+    const names = fileSystem.list(directory).filter((name) => name !== proof);
+    for (const name of names.filter(isNodeFile)) await deleteTree(join(directory, name));
     await fileSystem.syncFolder(directory);
-    await deleteTree(directory);
+    await deleteTree(names.every(isNodeFile) ? directory : join(directory, proof));
   }
 
   /** @returns "unfinished" where a restore was interrupted, and undefined for a directory that is no node's */

@@ -53,3 +53,20 @@ test("only a node that this very cluster has removed is deleted", async () => {
   expect((await volume.deleteObsolete(own, 7n)).deleted).toEqual([removed]);
   expect(readdirSync(path).sort()).toEqual([foreign, unidentified, unmarked, own, 20240101, 42].map(String).sort());
 });
+
+test("an operator's files in the directory of a removed node stay, and pass for no node", async () => {
+  const { addNode, path, volume } = newVolume();
+  const [removed, own] = [await addNode(), await addNode()];
+  const directory = join(path, String(removed));
+  const snapshot = "snapshot-0000000000000005";
+  const created = ["wal-0000000001.log", "checkpoint.new", "users", `${snapshot}.snap`, `${snapshot}.2.new`];
+  const added = ["monday.backup", "node.json.orig", `${snapshot}.snap.saved`];
+  for (const name of [...created, ...added]) writeFileSync(join(directory, name), "");
+  await volume.markRemoved(removed, 7n);
+
+  expect(await volume.deleteObsolete(own, 7n)).toEqual({ deleted: [removed], kept: [] });
+  expect(readdirSync(directory).sort()).toEqual(added);
+  expect(await volume.deleteObsolete(own, 7n)).toEqual({ deleted: [], kept: [] });
+  expect(await volume.present()).toMatchObject({ id: own });
+  expect(volume.damagedDirectory()).toBeUndefined();
+});
