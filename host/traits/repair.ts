@@ -86,7 +86,7 @@ export interface LogSurvey {
    * @throws {DamageError} if they are damaged by now
    */
   read(span: Span, index: number): Uint8Array;
-  /** Entries of a suspect record from `index` on, unverified. Empty if there are none. */
+  /** Entries of damaged records from `index` on, unverified. One of term 0 stands for a missing one. Empty if there are none. */
   readSuspect(index: number): Uint8Array;
 }
 

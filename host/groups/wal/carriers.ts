@@ -28,7 +28,7 @@ export class Carriers {
       const { first, length } = suspect;
       let next = first;
       let bytes = 0;
-      const sealed = rescueBySeals(survey.readSuspect(first), first);
+      const sealed = rescueBySeals(suspect.readAll(), first);
       for (const record of sizeOf(sealed) === length ? sealed : (rescueByChecksum(suspect, sealed) ?? sealed)) {
         if (this.#spanOf(next) !== undefined) break;
         this.#rescued.set(next++, record);

@@ -28,7 +28,7 @@ export async function rebuild({ directory, fs, salvage, table }: RebuildOptions)
   const survey = await salvage.survey(0);
   const tombstones = readTombstones(fs, directory);
   const found = await surveyGroups({ fs, directory, survey, table, tombstones });
-  const isForeign = ({ first }: SuspectRecord) => !isCarrier(survey.readSuspect(first));
+  const isForeign = (suspect: SuspectRecord) => !isCarrier(suspect.readAll());
   const isEmpty = found.last === survey.compacted && table.carrier === 0;
   if (isEmpty && (survey.term > CARRIER_TERM || survey.suspects.some(isForeign))) {
     throw foreignLog(directory, survey.compacted + 1, "is not a record of a group");

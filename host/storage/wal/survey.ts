@@ -36,7 +36,7 @@ import type { LogState } from "./log-state.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
 import { listSegments, segmentFile } from "./segment.js";
-import { type RecordLocation, readLocation, Suspect } from "./suspect.js";
+import { Fragments, type RecordLocation, readLocation, Suspect } from "./suspect.js";
 import { checkTail, locateRecord, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
@@ -99,6 +99,7 @@ class Survey implements LogSurvey {
   readonly damage: string[] = [];
   readonly configurations: LogSurvey["configurations"][number][] = [];
   readonly suspects: Suspect[] = [];
+  readonly fragments: Fragments;
   termStarts: readonly TermStart[] = [];
   lastConfiguration: LogSurvey["lastConfiguration"];
   copies: PeerCopies | undefined;
@@ -118,7 +119,9 @@ class Survey implements LogSurvey {
   constructor(
     private readonly fs: FileSystem,
     private readonly snapshotIndex: number,
-  ) {}
+  ) {
+    this.fragments = new Fragments(fs);
+  }
 
   get spans(): readonly Span[] {
     return this.#spans.filter(({ first, last }) => first <= last);
@@ -142,8 +145,7 @@ class Survey implements LogSurvey {
   }
 
   readSuspect(index: number): Uint8Array {
-    const runs = this.suspects.map((suspect) => suspect.read(index));
-    return runs.findLast((run) => run.length > 0) ?? new Uint8Array(0);
+    return this.fragments.read(index);
   }
 
   /** A segment header or the checkpoint says what the log was at this point. */
@@ -240,6 +242,7 @@ class Survey implements LogSurvey {
   }
 
   #append(first: number, entries: Uint8Array, location: RecordLocation): void {
+    this.fragments.continueAt(first);
     if (first !== this.head.index + 1) this.#interrupt();
     let index = first;
     for (const entry of entriesIn(entries)) {
@@ -397,12 +400,14 @@ class SegmentSurvey {
         survey.record(record, location);
         return false;
       }
-      const isPlausible = isRecordHeader(header, 0, salt, location.offset) && recordSize(header, 0) === location.size;
-      const first = recordIndex(header, 0);
-      if (isPlausible && !spills && recordKind(header, 0) === RecordKind.entries && first > 0 && first <= UNBOUNDED) {
-        survey.suspect(new Suspect(fs, location, first));
-        return false;
-      }
+    }
+    const isOwn = header.byteLength > 0 && isRecordHeader(header, 0, salt, location.offset);
+    const index = isOwn && recordKind(header, 0) === RecordKind.entries ? recordIndex(header, 0) : 0;
+    const first = index > 0 && index <= UNBOUNDED ? index : undefined;
+    survey.fragments.add(location, first);
+    if (first !== undefined && !spills && recordSize(header, 0) === location.size) {
+      survey.suspect(new Suspect(fs, location, first));
+      return false;
     }
     survey.gap(location.size);
     return true;

@@ -4,18 +4,22 @@
  */
 
 import { concat } from "../../base/bytes.js";
-import { Entry } from "../../core/abi.js";
+import { Entry, EntryKindName } from "../../core/abi.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { SuspectRecord } from "../../traits/repair.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
-import { findFlippedBit, getInteger, isRecordSound, RECORD_HEADER_BYTES } from "./format.js";
+import { findFlippedBit, getInteger, isRecordSound, RECORD_ALIGNMENT, RECORD_HEADER_BYTES } from "./format.js";
 
 /** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */
 const MAX_COMBINATIONS = 64;
 /** Entries that are placed in all attempts together. */
 const MAX_PLACEMENTS = 1 << 20;
+/** Stands in for an entry that was not found. No real one has term 0. */
+const PLACEHOLDER = new Uint8Array(Entry.size);
+/** The usual size of a run of fragments. */
+const RUN_BYTES = 256 * 1024;
 
 export interface RecordLocation {
   readonly file: string;
@@ -46,12 +50,6 @@ export class Suspect implements SuspectRecord {
     return this.location.size - RECORD_HEADER_BYTES;
   }
 
-  /** The entries from `index` on, as far as their lengths fit. */
-  read(index: number): Uint8Array {
-    if (index < this.first || index - this.first >= this.length) return new Uint8Array(0);
-    return concat([...entriesIn(this.readAll())].slice(index - this.first));
-  }
-
   readAll(): Uint8Array {
     return readLocation(this.fs, this.location).subarray(RECORD_HEADER_BYTES);
   }
@@ -67,7 +65,7 @@ export class Suspect implements SuspectRecord {
   /** Its last entry, if one flipped bit explains the checksum. Other damage that passes for one would also have to leave well-formed entries. */
   findEnd(): EntryPosition | undefined {
     const entries = [...entriesIn(this.withBitCorrected() ?? new Uint8Array(0))];
-    const terms = entries.map((entry) => getInteger(new DataView(entry.buffer, entry.byteOffset), Entry.term));
+    const terms = entries.map(termOf);
     const isFilled = entries.reduce((sum, { length }) => sum + length, 0) === this.length;
     const isOrdered = terms.every((term, i) => term >= (terms[i - 1] ?? 1));
     const term = terms.at(-1);
@@ -98,6 +96,11 @@ export class Suspect implements SuspectRecord {
   }
 }
 
+/** 0 for a placeholder, or in a sector of zeros. */
+function termOf(entry: Uint8Array): number {
+  return getInteger(new DataView(entry.buffer, entry.byteOffset), Entry.term);
+}
+
 /**
  * A depth-first search over the versions of each entry.
  * @returns a record whose checksum is right
@@ -107,7 +110,9 @@ function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]
   const view = new DataView(record.buffer);
   const versions = (at: number, nth: number) => {
     const [own] = entriesIn(damaged.subarray(at));
-    const all = [...copies.map((entries) => entries[nth]), own].filter((entry) => entry !== undefined);
+    const all = [...copies.map((entries) => entries[nth]), own].filter(
+      (entry): entry is Uint8Array => entry !== undefined && termOf(entry) > 0,
+    );
     const count = (entry: Uint8Array) => all.filter((other) => Buffer.compare(entry, other) === 0).length;
     const distinct = all.filter((entry, i) => all.findIndex((other) => Buffer.compare(entry, other) === 0) === i);
     // The stack takes the most common version first.
@@ -127,4 +132,85 @@ function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]
     else tried++;
   }
   return undefined;
+}
+
+interface Region {
+  readonly location: RecordLocation;
+  /** The index in the header at its start. */
+  readonly first: number | undefined;
+  /** The index in the next header of entries. */
+  next?: number;
+  /** The bounds of its entries, by index. */
+  entries?: Map<number, readonly [from: number, to: number]>;
+}
+
+/**
+ * The unverified entries in the damaged regions of a log, for the peers' suspect records. A wrong guess here only fails their checksum.
+ *
+ *     header | entries, counted from its index | bad sectors | entries, counted back from the next index | next record
+ */
+export class Fragments {
+  readonly #regions: Region[] = [];
+
+  constructor(private readonly fs: FileSystem) {}
+
+  /** Takes the next damaged region. */
+  add(location: RecordLocation, first: number | undefined): void {
+    if (first !== undefined) this.continueAt(first);
+    this.#regions.push({ location, first });
+  }
+
+  /** Takes the index of the next record of entries. */
+  continueAt(index: number): void {
+    const region = this.#regions.at(-1);
+    if (region !== undefined) region.next ??= index;
+  }
+
+  /** Entries and placeholders from `index` on. Empty if no region may have it. */
+  read(index: number): Uint8Array {
+    const region =
+      this.#regions.findLast(({ first = Infinity, next = Infinity }) => first <= index && index < next) ??
+      this.#regions.find(({ next = 0 }) => index < next);
+    if (region === undefined) return new Uint8Array(0);
+    const bytes = readLocation(this.fs, region.location);
+    region.entries ??= findEntries(bytes, region);
+    const run: Uint8Array[] = [];
+    for (let i = index, size = 0; size < RUN_BYTES; i++) {
+      const bounds = region.entries.get(i);
+      if (bounds === undefined && i >= (region.next ?? 0)) break;
+      const entry = bounds === undefined ? PLACEHOLDER : bytes.subarray(...bounds);
+      run.push(entry);
+      size += entry.length;
+    }
+    return concat(run);
+  }
+}
+
+function findEntries(bytes: Uint8Array, { first, next }: Region): NonNullable<Region["entries"]> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  /** The end of the entry that seems to begin here. */
+  const endOf = (at: number) => {
+    if (at + Entry.size > bytes.length) return undefined;
+    const term = getInteger(view, at + Entry.term);
+    const isHeader = term > 0 && Number.isSafeInteger(term) && view.getUint32(at + Entry.kind, true) in EntryKindName;
+    const end = at + entrySizeAt(view, at);
+    return isHeader && end <= bytes.length ? end : undefined;
+  };
+  const entries: NonNullable<Region["entries"]> = new Map();
+  const walk = (from: number, index: number) => {
+    for (let i = index, at = from, end = endOf(at); end !== undefined; i++, at = end, end = endOf(at))
+      entries.set(i, [at, end]);
+  };
+  // The number of entries from an offset to the end of the region.
+  const counts = new Map([[bytes.length, 0]]);
+  let longest = { at: bytes.length, count: 0 };
+  for (let at = bytes.length - Entry.size; at >= RECORD_HEADER_BYTES; at -= RECORD_ALIGNMENT) {
+    const count = counts.get(endOf(at) ?? -1);
+    if (count === undefined) continue;
+    counts.set(at, count + 1);
+    if (count >= longest.count) longest = { at, count: count + 1 };
+  }
+  if (next !== undefined) walk(longest.at, next - longest.count);
+  if (first !== undefined) walk(RECORD_HEADER_BYTES, first);
+  return entries;
 }
