@@ -50,7 +50,8 @@ export function planRepair(situation: Situation): Verdict {
   const own = inventories.get(id) as Inventory;
   const all = [...inventories.values()];
   const quorums = voterSets(all);
-  const silent = [...new Set(quorums.flat())].filter((voter) => !inventories.has(voter));
+  const voters = [...new Set(quorums.flat())];
+  const silent = voters.filter((voter) => !inventories.has(voter));
   const isEveryoneHeard = quorums.length > 0 && silent.length === 0;
   // A vote goes to a candidate, and an acknowledgement to a leader, whose term is durable. So some voter knows the lost term.
   if (vote === undefined && !isEveryoneHeard) return { kind: "wait", silent };
@@ -68,7 +69,7 @@ export function planRepair(situation: Situation): Verdict {
   const best = logs.firstComplete(logs.ends());
   if (best !== undefined && isNothingCommittedAfter(best.head, inventories, quorums)) return repair(best);
   // Once they run, their bounds are exact, and may show that nothing later was committed.
-  const repairing = [...inventories.keys()].filter((peer) => peer !== id && isRepairable(peer, inventories));
+  const repairing = voters.filter((peer) => peer !== id && isRepairable(peer, inventories));
   if (repairing.length > 0) return { kind: "wait", silent, repairing };
   return { kind: "lost", entries: logs.missing(best?.head.index ?? 0, bound.index) };
 }

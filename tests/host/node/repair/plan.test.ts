@@ -172,3 +172,9 @@ test("an entry that is known to be committed is never dropped", () => {
   const own = log("?????", { term: 1, commit: 5, configuration });
   expect(plan([own, log("11", { configuration })])).toEqual({ kind: "lost", entries: [{ first: 3, last: 5 }] });
 });
+
+test("nobody waits for the repair of a removed node, which gets no entries", () => {
+  const configuration = { index: 2, members: [{ id: 1 }, { id: 2 }] };
+  const own = log("111?", { configuration, mayHideConfiguration: true });
+  expect(plan([own, log("111", { configuration, commit: 3 }), log("?11")])).toMatchObject({ kind: "lost" });
+});
