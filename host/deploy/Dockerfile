@@ -2,18 +2,20 @@
 # For other processors: docker buildx build --platform linux/amd64,linux/arm64 ... Only the last stage is theirs, and it runs nothing.
 ARG BASE=node:22-bookworm-slim
 
-FROM --platform=$BUILDPLATFORM ${BASE} AS build
+# Docker's legacy builder, which runs where buildx is not installed, sets neither BUILDPLATFORM nor TARGETARCH.
+FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS build
 WORKDIR /metalraft
 COPY . .
 # In a checkout, an install also builds.
 RUN npm ci --no-audit --no-fund
 
-FROM --platform=$BUILDPLATFORM ${BASE} AS install
-ARG TARGETARCH=amd64
+FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS install
+# A default here would replace the builder's value.
+ARG TARGETARCH
 WORKDIR /metalraft
 COPY package.json package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --os=linux --libc=glibc \
-      --cpu="$(echo "$TARGETARCH" | sed 's/amd64/x64/')" \
+      --cpu="$(echo "${TARGETARCH:-$(node -p process.arch)}" | sed 's/amd64/x64/')" \
   && mkdir /data
 COPY --from=build /metalraft/build/metalraft.wasm build/
 COPY --from=build /metalraft/build/explorer build/explorer

@@ -51,3 +51,12 @@ test("manifests name the image by the version of the package, as the manual does
   for (const job of ["campaign", "worlds"])
     expect(read(`host/deploy/${job}.yaml`)).toContain(`image: metalraft:${version}\n`);
 });
+
+test("the Dockerfile takes the platform from BuildKit, and needs none from the legacy builder", () => {
+  const instructions = read("host/deploy/Dockerfile").replace(/^#.*/gm, "");
+  // A default of the ARG would hide BuildKit's value: an image for arm64 would get the native checksums of x64.
+  expect(instructions.match(/^ARG (BUILD|TARGET).*/gm)).toEqual(["ARG TARGETARCH"]);
+  const uses = instructions.match(/\$\{?(BUILD|TARGET)[A-Z]+(:-)?/g) ?? [];
+  expect(uses.length).toBeGreaterThan(0);
+  expect(uses.filter((use) => !use.endsWith(":-"))).toEqual([]);
+});
