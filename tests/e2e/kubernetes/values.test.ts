@@ -100,6 +100,8 @@ test("an API server takes the chart with every set of values, and Helm refuses v
   for (const [set, file = ""] of [...files, ["on EKS", join(CHART, "../eks/values.yaml")]]) {
     await plane.helm("lint", "--strict", CHART, "--values", file);
     const { stdout } = await plane.helm("template", "demo", CHART, "--values", file);
+    // Without a policy, Kubernetes pulls the tag `latest` even if the image was loaded into the cluster.
+    expect(stdout, set).not.toMatch(/image: ".*metalraft:.*"\n(?! +imagePullPolicy:)/);
     const rendered = write("rendered.yaml", stdout);
     const applied = await plane.kubectl("create", "--dry-run=server", "--validate=strict", "-f", rendered);
     expect(applied.stdout, set).toContain("statefulset.apps/demo-metalraft created (server dry run)");

@@ -14,6 +14,7 @@ spec:
   containers:
     - name: client
       image: {{ include "metalraft.image" . | quote }}
+      imagePullPolicy: {{ .Values.image.pullPolicy }}
       securityContext: {{ include "metalraft.confined" . }}
       command: [sh, -c]
       args:
