@@ -14,7 +14,7 @@ import { type AdminFlags, addAdminFlags, nodesOf } from "../admin/flags.js";
 import { clientCredentials } from "../flags/tls-flags.js";
 import { readLogin } from "../flags/user-flags.js";
 import { say, sayJson, sentence, tell, UsageError } from "../process/output.js";
-import { ask, describeError, type ImportServer } from "./import-servers.js";
+import { ask, askOnceServing, describeError, type ImportServer } from "./import-servers.js";
 
 const EXAMPLES = `
 Examples:
@@ -81,7 +81,7 @@ async function runImport(url: string, flags: ImportFlags): Promise<void> {
     needed: `your user has to be allowed to read and write ${keys}`,
   };
   try {
-    const there = await ask(own, () => countKeys(to, range.key, range.rangeEnd));
+    const there = await askOnceServing(own, flags.timeout * 1000, () => countKeys(to, range.key, range.rangeEnd));
     if (there > 0 && flags.overwrite !== true) {
       throw new UsageError(
         `the cluster has ${there} keys there already: give --overwrite to replace those of the same name`,

@@ -5,8 +5,9 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
-import { describeError } from "../../../../host/cli/import/import-servers.js";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { askOnceServing, describeError } from "../../../../host/cli/import/import-servers.js";
+import { ELSEWHERE } from "../../../../host/server/api/etcd/errors.js";
 import { Code, RpcError } from "../../../../host/server/net/grpc/status.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { ServedUsers } from "../../server/auth/served-users.js";
@@ -30,6 +31,18 @@ test("names the permission that a user lacks, and the flag for a client that did
     /permission denied \(key "a".*\): your user has to be allowed to read and write all keys that begin with "a"/,
   );
   expect(await importing("--prefix", "a", "--from-user", "ann")).toContain("give --from-password-file");
+});
+
+test("waits for a node that has no leader yet, and says what it lacks when the time is over", async () => {
+  const told = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => told.mockRestore());
+  const node = { url: "http://a:1", ca: "", cert: "", user: "", needed: "" };
+  const count = vi.fn<() => Promise<number>>().mockRejectedValueOnce(ELSEWHERE).mockRejectedValueOnce(ELSEWHERE);
+  expect(await askOnceServing(node, 60_000, count.mockResolvedValueOnce(7))).toBe(7);
+  expect(told.mock.calls).toEqual([[expect.stringContaining("waiting for http://a:1: it has no leader")]]);
+  await expect(askOnceServing(node, 0, count.mockRejectedValue(ELSEWHERE))).rejects.toThrow(
+    /leader.* Start a majority/,
+  );
 });
 
 test("names the flags that TLS lacks", async () => {
