@@ -6,6 +6,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { CliProcess, QUICK } from "../../support/processes/harness.js";
+import type { Ending } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
 import { type Container, type Directories, placed, runScript } from "./container.js";
 import type { ControlPlane, KubeObject } from "./control-plane.js";
@@ -45,6 +46,8 @@ export class Kubelet {
   readonly #claims = new Set<string>();
   readonly #clients = new Set<string>();
   readonly #suspended = new Set<number>();
+  /** The ends of the pods' processes. They come after the loop's, which would start a killed one again. */
+  readonly #endings: Ending[] = [];
   #ended: Promise<void> = Promise.resolve();
   #isStopping = false;
 
@@ -62,9 +65,13 @@ export class Kubelet {
     return kubelet;
   }
 
-  async stop(): Promise<void> {
+  async stop(hasFailed: boolean): Promise<void> {
     this.#isStopping = true;
-    await this.#ended;
+    try {
+      await this.#ended;
+    } finally {
+      for (const ending of this.#endings) await ending(hasFailed);
+    }
   }
 
   /** Where a pod serves HTTP. */
@@ -135,7 +142,8 @@ export class Kubelet {
     const args = [...asked, ...place, ...network, ...ports, ...QUICK];
     const literals = (container?.env ?? []).flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]]));
     const env = Object.fromEntries(literals);
-    const started = new CliProcess(args, { env, log: join(this.plane.directory, `${name}.log`) });
+    const log = join(this.plane.directory, `${name}.log`);
+    const started = new CliProcess(args, { env, log, lifetime: (ending) => this.#endings.push(ending) });
     const running: Running = { process: started, ordinal, isReady: false, isEnding: false, hasEnded: false };
     void started.ended.then(() => {
       running.hasEnded = true;

@@ -1,8 +1,8 @@
 /** The chart, installed by Helm into a Kubernetes whose machines the test plays. */
 
 import { fileURLToPath } from "node:url";
-import { onTestFinished } from "vitest";
 import { eventually, jsonOf, runCli } from "../../support/processes/harness.js";
+import { untilTestEnds } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
 import { ControlPlane, type KubeObject } from "./control-plane.js";
 import { Kubelet } from "./kubelet.js";
@@ -28,7 +28,7 @@ export class Release {
     const plane = await ControlPlane.start();
     const asPods = await plane.proxy(await freePort(), NAME);
     const pods = await Kubelet.start(plane, asPods);
-    onTestFinished(() => pods.stop());
+    untilTestEnds((hasFailed) => pods.stop(hasFailed));
     const release = new Release(plane, pods);
     await release.set("install", ...flags);
     return release;

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, onTestFinished } from "vitest";
 
 /** @param hasFailed whether a test that used it has failed */
-type Ending = (hasFailed: boolean) => unknown;
+export type Ending = (hasFailed: boolean) => unknown;
 
 /** Takes what is to be done at the end; what was taken last is done first. */
 export type Lifetime = (ending: Ending) => void;
