@@ -33,7 +33,9 @@ describe("as-pect's summary", () => {
 describe("vitest's report", () => {
   const file = (status: string, ...tests: string[]) => ({
     status,
-    assertionResults: tests.map((test) => ({ status: test })),
+    name: "/tests/a.test.ts",
+    message: "cannot load",
+    assertionResults: tests.map((test) => ({ status: test, fullName: "adds", failureMessages: ["1 is not 2\n  at"] })),
   });
   const report = (passed: number, failed: number, files: object[]) =>
     JSON.stringify({
@@ -46,14 +48,19 @@ describe("vitest's report", () => {
 
   it("is counted", () => {
     const whole = report(2, 0, [file("passed", "passed", "passed")]);
-    expect(readVitest(whole, 0)).toEqual({ passed: 2, failed: 0, skipped: 2 });
+    expect(readVitest(whole, 0)).toEqual({ passed: 2, failed: 0, skipped: 2, failures: [] });
     const part = report(1, 1, [file("failed", "passed", "failed")]);
-    expect(readVitest(part, 1)).toEqual({ passed: 1, failed: 1, skipped: 2 });
+    const failures = ["a.test.ts > adds: 1 is not 2"];
+    expect(readVitest(part, 1)).toEqual({ passed: 1, failed: 1, skipped: 2, failures });
   });
 
   it("fails for a file that cannot be loaded, beside those with failing tests", () => {
     const files = [file("failed"), file("failed", "failed"), file("passed", "passed")];
-    expect(readVitest(report(1, 1, files), 1)).toMatchObject({ passed: 1, failed: 2 });
+    expect(readVitest(report(1, 1, files), 1)).toMatchObject({
+      passed: 1,
+      failed: 2,
+      failures: ["a.test.ts: cannot load", "a.test.ts > adds: 1 is not 2"],
+    });
   });
 
   it("fails when there is none, when there was no test, and when only vitest itself says so", () => {
@@ -166,13 +173,19 @@ describe("jobs side by side", () => {
 
 describe("the end of npm test", () => {
   const passed = { name: "vitest", leftOut: undefined, tally: { passed: 3, failed: 0, skipped: 1 }, seconds: 120 };
-  const failed = { name: "as-pect", leftOut: undefined, tally: { passed: 1, failed: 2 }, seconds: 7 };
+  const failed = {
+    name: "as-pect",
+    leftOut: undefined,
+    tally: { passed: 1, failed: 2, failures: ["a > b: c"] },
+    seconds: 7,
+  };
   const leftOut = { name: "wamr", leftOut: "apt-get install cmake", tally: { passed: 0, failed: 0 }, seconds: 0 };
 
-  it("tells every part, and the sums alone in the last line", () => {
+  it("tells the failed tests, every part, and the sums alone in the last line", () => {
     expect(conclude([passed, failed, leftOut], false)).toEqual({
       text: [
         "",
+        "failed: a > b: c",
         "vitest         120 s  3 passed, 0 failed, 1 skipped",
         "as-pect          7 s  1 passed, 2 failed",
         "left out: wamr: install with apt-get install cmake",

@@ -18,6 +18,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} passed
  * @property {number} failed
  * @property {number} [skipped]
+ * @property {readonly string[]} [failures] A line for each failed test that has a name.
  *
  * @typedef {object} Part
  * @property {string} name Its name on the command line and in the summary.

@@ -85,7 +85,9 @@ function underCi() {
 export function conclude(results, ci, notRun = []) {
   const { passed, failed } = sum(results.map(({ tally }) => tally));
   const leftOut = results.some((result) => result.leftOut !== undefined);
-  const lines = results.map(summaryLine);
+  // The output of an early part is far above by now.
+  const failures = results.flatMap(({ tally }) => tally.failures ?? []).map((line) => `failed: ${line}`);
+  const lines = [...failures, ...results.map(summaryLine)];
   if (notRun.length > 0) {
     lines.push(
       `left out: ${notRun.join(", ")}, and the long tests. npm run test:all installs their programs and runs them`,

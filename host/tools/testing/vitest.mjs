@@ -2,7 +2,8 @@
 
 import { mkdtempSync, readFileSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { progress, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
 
@@ -11,6 +12,12 @@ import { BUILT_VARIABLE } from "./built-modules.mjs";
 /** Where tests and tools read the extent of the run; see tests/support/extent.ts. */
 export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 
+/**
+ * @typedef {{ status: string }} Outcome
+ * @typedef {Outcome & { fullName: string, failureMessages: string[] }} TestOutcome
+ */
+
+const MAX_REASON_LENGTH = 200;
 const SHARED_MEMORY = "/dev/shm";
 const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
 
@@ -24,17 +31,32 @@ const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
 export function readVitest(report, status) {
   if (report === undefined) return { passed: 0, failed: 1 };
   const { numPassedTests, numFailedTests, numPendingTests, numTodoTests, testResults } = JSON.parse(report);
-  /** @type {{ status: string, assertionResults: { status: string }[] }[]} */
+  /** @type {(Outcome & { name: string, message: string, assertionResults: TestOutcome[] })[]} */
   const files = testResults;
-  const hasFailed = (/** @type {{ status: string }} */ result) => result.status === "failed";
+  const hasFailed = (/** @type {Outcome} */ result) => result.status === "failed";
   const unloaded = files.filter((file) => hasFailed(file) && !file.assertionResults.some(hasFailed));
   const failed = numFailedTests + unloaded.length;
+  const failures = [
+    ...unloaded.map(({ message, name }) => failureLine(basename(name), message)),
+    ...files.flatMap(({ assertionResults, name }) =>
+      assertionResults
+        .filter(hasFailed)
+        .map(({ failureMessages, fullName }) => failureLine(`${basename(name)} > ${fullName}`, failureMessages[0])),
+    ),
+  ];
   const broken = status !== 0 || numPassedTests + failed === 0;
   return {
     passed: numPassedTests,
     failed: broken ? Math.max(failed, 1) : failed,
     skipped: numPendingTests + numTodoTests,
+    failures,
   };
+}
+
+/** @param {string} name */
+function failureLine(name, message = "") {
+  const [reason = ""] = stripVTControlCharacters(message).split("\n");
+  return `${name}: ${reason.slice(0, MAX_REASON_LENGTH)}`;
 }
 
 /**
