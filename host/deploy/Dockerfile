@@ -1,15 +1,17 @@
 # docker build -t metalraft -f host/deploy/Dockerfile .
 # For other processors: docker buildx build --platform linux/amd64,linux/arm64 ... Only the last stage is theirs, and it runs nothing.
 ARG BASE=node:22-bookworm-slim
+# Docker's legacy builder, which runs where buildx is not installed, sets neither BUILDPLATFORM nor TARGETARCH, and refuses an empty platform.
+# Buildah 1.28 refuses a platform without a processor. It expands neither variable in --platform, and takes the empty one.
+ARG NATIVE=linux
 
-# Docker's legacy builder, which runs where buildx is not installed, sets neither BUILDPLATFORM nor TARGETARCH.
-FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS build
+FROM --platform=${BUILDPLATFORM:-$NATIVE} ${BASE} AS build
 WORKDIR /metalraft
 COPY . .
 # In a checkout, an install also builds.
 RUN npm ci --no-audit --no-fund
 
-FROM --platform=${BUILDPLATFORM:-linux} ${BASE} AS install
+FROM --platform=${BUILDPLATFORM:-$NATIVE} ${BASE} AS install
 # A default here would replace the builder's value.
 ARG TARGETARCH
 WORKDIR /metalraft

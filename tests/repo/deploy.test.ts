@@ -60,3 +60,10 @@ test("the Dockerfile takes the platform from BuildKit, and needs none from the l
   expect(uses.length).toBeGreaterThan(0);
   expect(uses.filter((use) => !use.endsWith(":-"))).toEqual([]);
 });
+
+test("the Dockerfile spells out no platform, because Buildah 1.28 refuses one without a processor", () => {
+  const dockerfile = read("host/deploy/Dockerfile");
+  const fallbacks = [...dockerfile.matchAll(/^FROM --platform=\S+:-(\S+)\}/gm)].map(([, fallback]) => fallback);
+  expect(fallbacks).toEqual(["$NATIVE", "$NATIVE"]);
+  expect(dockerfile.slice(0, dockerfile.search(/^FROM/m))).toMatch(/^ARG NATIVE=linux$/m);
+});
