@@ -9,7 +9,7 @@ import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
-import type { BoardsPlan } from "./plan.js";
+import { type BoardsPlan, memberDirectory } from "./plan.js";
 
 /** ms that the server may take to stop. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -32,7 +32,7 @@ export interface NodeMember {
 export function startServerMember(directory: string, { cluster, datagramKey, server }: BoardsPlan): NodeMember {
   const sealed = datagramKey === undefined ? [] : ["--datagram-key", datagramKey];
   const addresses = ["--listen", `${LOOPBACK}:${server.port}`, "--http", `${LOOPBACK}:${server.http}`];
-  const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", join(directory, "server")];
+  const own = ["--id", `${server.id}`, "--cluster", cluster, "--data", memberDirectory(directory)];
   const node = new ClusterNode({
     id: server.id,
     args: ["serve", ...own, "--transport", "udp", "--join", ...addresses, ...sealed, ...TIMES],
@@ -62,7 +62,7 @@ export async function startMachineMember(
     id: server.id,
     cluster: clusterId(plan.cluster),
     listen: address,
-    data: join(directory, "server"),
+    data: memberDirectory(directory),
     ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
     onFailure: (error) => log(error.message),
     onNotice: ({ kind, message }) => {

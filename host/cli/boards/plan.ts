@@ -41,6 +41,11 @@ export function flashFile(directory: string, board: number): string {
   return join(directory, `board-${board}.flash`);
 }
 
+/** The Node member's data directory. */
+export function memberDirectory(directory: string): string {
+  return join(directory, "server");
+}
+
 /** The directory's machine; undefined if its boards run the key-value store. */
 export function machineFile(directory: string): string | undefined {
   const file = join(directory, MACHINE_FILE);

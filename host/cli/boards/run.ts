@@ -2,13 +2,11 @@
 
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { clusterId } from "../flags/flags.js";
-import { UsageError } from "../process/output.js";
 import { EmulatedBoard } from "./emulated-board.js";
 import { type NodeMember, startMachineMember, startServerMember } from "./node-member.js";
 import { type BoardsPlan, firstMembers, flashFile, freeUdpPorts, machineFile, savePlan } from "./plan.js";
+import { StartProgress } from "./start-progress.js";
 
-/** ms that the boards may take to elect a leader and to take the server in. */
-const START_TIMEOUT_MS = 60_000;
 const PAUSE_MS = 100;
 
 export const INPUT_HELP = [
@@ -28,12 +26,14 @@ export interface BoardsRunOptions {
 export class BoardsRun {
   readonly #options: BoardsRunOptions;
   readonly #boards = new Map<number, EmulatedBoard>();
+  readonly #progress: StartProgress;
   #plan: BoardsPlan;
   #member: NodeMember | undefined;
 
   constructor(options: BoardsRunOptions) {
     this.#options = options;
     this.#plan = options.plan;
+    this.#progress = new StartProgress(options.directory, options.plan.server.id);
   }
 
   /** Resolves when the boards have a leader and the server shows them. */
@@ -102,7 +102,10 @@ export class BoardsRun {
       ...(members === undefined ? {} : { members }),
       ...(datagramKey === undefined ? {} : { datagramKey }),
       ...(machine === undefined ? {} : { machine }),
-      onLog: (line) => onLog(id, line),
+      onLog: (line) => {
+        this.#progress.onLog(id, line);
+        onLog(id, line);
+      },
     });
     this.#boards.set(id, board);
     return board;
@@ -123,11 +126,10 @@ export class BoardsRun {
   /** Has the leading board add the Node member, which gets no vote, and waits until it follows. */
   async #addMember(member: NodeMember): Promise<void> {
     const { server } = this.#plan;
-    const deadline = performance.now() + START_TIMEOUT_MS;
+    const started = performance.now();
     while (!member.hasLeader()) {
-      if (performance.now() > deadline)
-        throw new UsageError(`the boards have no leader after ${START_TIMEOUT_MS / 1000} s`);
       const leader = await this.leader();
+      this.#progress.check(leader?.id, performance.now() - started);
       const board = this.#boards.get(leader?.id ?? 0);
       const members = await board?.ask("members");
       const isMember = members?.split(", ").some((listed) => listed.startsWith(`${server.id} `));
