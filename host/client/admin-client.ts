@@ -275,11 +275,15 @@ export function requestTo(
   return { asked, opened };
 }
 
+/** Tells a node to respond before this side gives up after `timeoutMs`. */
+export function timeoutHeaders(timeoutMs: number): Record<string, number> {
+  return { [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeoutMs * RESPONSE_SHARE)) };
+}
+
 function httpRequestOf(node: NodeAddress, { body, method, path }: AdminRequest, timeout: number): HttpRequest {
   const headers = {
     ...identityHeaders(node),
-    // The node's response arrives before this side gives up.
-    [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeout * RESPONSE_SHARE)),
+    ...timeoutHeaders(timeout),
     ...(body === undefined ? {} : { "content-type": "application/json" }),
   };
   return { method, path, headers, body: body === undefined ? "" : JSON.stringify(body) };

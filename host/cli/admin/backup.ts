@@ -8,7 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { errorSchema } from "../../client/admin-body.js";
-import { refusedWith, requestTo, whyUnanswered } from "../../client/admin-client.js";
+import { refusedWith, requestTo, timeoutHeaders, whyUnanswered } from "../../client/admin-client.js";
 import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -34,6 +34,7 @@ const REFUSED_BY_ALL: readonly number[] = [401, 403];
 /** The errors of a node during an election, or before it has caught up; and the ms until the nodes are asked again then. */
 const LEADERLESS: readonly string[] = ["no leader", "not ready"];
 const PAUSE_MS = 250;
+const QUORUM_HINT = "a backup needs a majority of the members, and metalraft status shows which are down";
 
 export function backupCommand(): Command {
   const command = new Command("backup").argument("<file>", "the file to write; it must not be there yet");
@@ -49,11 +50,13 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
     told.add(text);
   };
   for (;;) {
-    const failures = await tryNodes(file, flags, tellOnce);
+    const failures = await tryNodes(file, flags, deadline - performance.now(), tellOnce);
     if (failures === undefined) return;
     const { problems, rejections } = failures;
-    if (!rejections.some(({ kind }) => LEADERLESS.includes(kind)) || performance.now() + PAUSE_MS >= deadline) {
+    const leaderless = rejections.findLast(({ kind }) => LEADERLESS.includes(kind));
+    if (leaderless === undefined || performance.now() + PAUSE_MS >= deadline) {
       const problem = `no node gave a backup (${problems.join("; ")})`;
+      if (leaderless?.kind === "no leader") throw new UsageError(`${problem}: ${QUORUM_HINT}`, leaderless.kind);
       const rejection = rejections.at(-1);
       if (rejection !== undefined) throw new UsageError(problem, rejection.kind);
       throw new UsageError(`${problem}: name one that runs with --node`, "no answer");
@@ -63,14 +66,17 @@ async function runBackup(file: string, flags: AdminFlags): Promise<void> {
   }
 }
 
-/** @returns undefined once a node has given the backup, otherwise why each has not */
-async function tryNodes(file: string, flags: AdminFlags, report: (text: string) => void) {
+/**
+ * @param leaderMs how long each node may wait for a leader
+ * @returns undefined once a node has given the backup, otherwise why each has not
+ */
+async function tryNodes(file: string, flags: AdminFlags, leaderMs: number, report: (text: string) => void) {
   const problems: string[] = [];
   const rejections: UsageError[] = [];
   for (const node of nodesOf(flags)) {
     const name = formatAddress(node.host, node.port);
     try {
-      const { bytes, index } = await download(node, file, flags.timeout * 1000);
+      const { bytes, index } = await download(await ask(node, flags.timeout * 1000, leaderMs), file);
       if (flags.json === true) sayJson({ file, node: name, index, bytes });
       else say(`${file} has the state up to index ${index}, ${bytes} bytes, from ${name}`);
       return undefined;
@@ -91,8 +97,7 @@ function expectNew(file: string): void {
 }
 
 /** Writes what a node sends under another name, until all of it is there and durable. */
-async function download(node: SocketAddress, file: string, timeoutMs: number): Promise<SnapshotInfo> {
-  const response = await ask(node, timeoutMs);
+async function download(response: IncomingMessage, file: string): Promise<SnapshotInfo> {
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
   // A name of its own, even if other backups run at the same time.
@@ -113,9 +118,9 @@ async function download(node: SocketAddress, file: string, timeoutMs: number): P
   }
 }
 
-function ask(node: SocketAddress, timeoutMs: number): Promise<IncomingMessage> {
+function ask(node: SocketAddress, timeoutMs: number, leaderMs: number): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    const { asked } = requestTo(node, { method: "GET", path: BACKUP_PATH }, {}, resolve);
+    const { asked } = requestTo(node, { method: "GET", path: BACKUP_PATH }, timeoutHeaders(leaderMs), resolve);
     asked.setTimeout(timeoutMs, () => asked.destroy(new Error(`it said nothing for ${timeoutMs / 1000} s`)));
     asked.once("error", reject);
     asked.end();
