@@ -12,16 +12,9 @@ import { CheckedFileSystem } from "../fs/checked-file-system.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { NodeFileSystem } from "../fs/node-file-system.js";
 import { Prefetcher } from "../fs/prefetcher.js";
+import { isPartial, partialFile, snapshotFile, snapshotIndex } from "../fs/snapshot-names.js";
 import { SnapshotFile } from "./file.js";
-import {
-  BLOCK_BYTES,
-  blockOffset,
-  isPartial,
-  partialFile,
-  SNAPSHOT_HEADER_BYTES,
-  snapshotFile,
-  snapshotIndex,
-} from "./format.js";
+import { BLOCK_BYTES, blockOffset, SNAPSHOT_HEADER_BYTES } from "./format.js";
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "./store.js";
 import { FileWriter } from "./writer.js";
 

@@ -4,7 +4,7 @@
  * is.
  */
 
-import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
+import { snapshotIndex } from "../../../host/storage/fs/snapshot-names.js";
 import { EventLabel, type EventQueue } from "../kernel/event-queue.js";
 import type { Faults } from "../kernel/faults.js";
 import type { Process } from "../kernel/process.js";

@@ -11,7 +11,7 @@ import { entriesIn } from "../../../host/core/entry.js";
 import { HEADS_NAME, JOURNAL_NAME, parseHeads } from "../../../host/groups/heads/head-files.js";
 import { decodeRecord } from "../../../host/groups/wal/format.js";
 import { PAGE_BYTES } from "../../../host/storage/fs/bad-sectors.js";
-import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
+import { snapshotIndex } from "../../../host/storage/fs/snapshot-names.js";
 import * as wal from "../../../host/storage/wal/format.js";
 import { segmentNumber } from "../../../host/storage/wal/segment.js";
 import { DIRECTORY } from "../disk/directory.js";

@@ -8,7 +8,7 @@ import { Node } from "../../../host/core/abi.js";
 import { encodeConfiguration } from "../../../host/core/configuration.js";
 import type { CoreInstance } from "../../../host/core/instance.js";
 import { decodeEnvelope, encodePlain, isEnvelope } from "../../../host/session/envelope.js";
-import { snapshotIndex } from "../../../host/storage/snapshot/format.js";
+import { snapshotIndex } from "../../../host/storage/fs/snapshot-names.js";
 import { MemorySnapshotStore } from "../../../host/storage/snapshot/memory.js";
 import { encodeEntries, encodeVoteRequest } from "../../../sim/base/messages.js";
 import { CheckedSnapshots, SnapshotRecord } from "../../../sim/host-world/disk/checked-snapshots.js";
