@@ -25,7 +25,7 @@ import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { getInteger, putInteger } from "../storage/wal/format.js";
 import { Log } from "../storage/wal/log.js";
 import { LogReader } from "../storage/wal/reader.js";
-import { recover } from "../storage/wal/recovery.js";
+import { expectNoSnapshot, recover } from "../storage/wal/recovery.js";
 import { WalStorage } from "../storage/wal/wal.js";
 import type { IndexRange, Salvage } from "../traits/repair.js";
 import { DamageError, type EntryRun, type Storage, StorageError } from "../traits/storage.js";
@@ -166,6 +166,7 @@ export class StoppedNode {
   async #readIntact(): Promise<StoppedState> {
     const recovered = await recover(this.#fs, this.#directory);
     if (recovered === undefined) {
+      expectNoSnapshot(this.#fs, this.#directory);
       throw new StorageError(
         `${this.#directory} contains no log. Give the folder of a stopped node that has run before.`,
         this.#directory,

@@ -23,9 +23,12 @@ export async function openDataDirectory(
   await checked.makeFolder(directory);
   const lock = await checked.lockWhenFree(directory);
   try {
+    const record = new ReplicaRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), fullNameOf(machine), id);
+    const describeLoss = () =>
+      record.hasRun ? `${directory} holds member ${id}, but its log (wal-*.log) is missing` : undefined;
     return {
-      record: new ReplicaRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), fullNameOf(machine), id),
-      storage: new WalStorage({ ...options, directory, fileSystem, lock }),
+      record,
+      storage: new WalStorage({ ...options, directory, fileSystem, lock, describeLoss }),
       snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);

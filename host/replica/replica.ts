@@ -156,6 +156,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
   async start(): Promise<void> {
     try {
+      if (this.#parts.record.facts.hasLeft)
+        throw new StoppedError(`member ${this.id} has left its cluster: join under a new id, with an empty directory`);
       await this.node.start();
       // The members that a damaged one needs may be started only after this call.
       if (this.node.health.isDamaged && !this.node.status.running) return this.#enterWhenRepaired();
@@ -278,8 +280,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     if (isNew && storedIndex > 0 && (isAlone || record.facts.storages[id] === undefined)) {
       throw new LostDataError(id, `the machine's store is at index ${storedIndex}, and there is no log`);
     }
-    if (record.facts.hasLeft)
-      throw new StoppedError(`member ${id} has left its cluster: join under a new id, with an empty directory`);
     if (record.isDamaged) {
       this.#events.notice({ kind: "record-damaged", message: `${RECORD_FILE} is damaged, and is written anew` });
       this.node.countRepair();

@@ -17,7 +17,7 @@ import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
 import {
   checkDirectory,
-  expectLog,
+  hasNodeFile,
   isIdentityLost,
   type NodeIdentity,
   type NodeStart,
@@ -38,7 +38,7 @@ export interface Persistence {
   /**
    * Call it before the node starts.
    * @param onRepair called if node.json is damaged, and will be written again
-   * @throws {UsageError} if the data is another node's, or its log is missing
+   * @throws {UsageError} if the data is another node's
    */
   verify(onRepair: () => void): void;
   /** Call it after the node has started: records whose data this is, and how the node was started. */
@@ -67,11 +67,13 @@ export function openPersistence(
     onWaiting: (message) => log.warn(message),
     ...(signal === undefined ? {} : { signal }),
   });
+  let hasRun = false;
   const storage = new WalStorage({
     directory: data,
     fileSystem,
     // node.json says more.
     notesOwner: false,
+    describeLoss: () => (hasRun ? `${data} holds node ${config.id}, but its log (wal-*.log) is missing` : undefined),
     random: () => Buffer.from(runtime.randomBytes(4)).readUInt32LE(),
     onSync,
     onNotice: (torn) => events.tornTail(torn),
@@ -102,7 +104,7 @@ export function openPersistence(
         onRepair();
       }
       checkDirectory(data, identity, fileSystem);
-      expectLog(data, fileSystem);
+      hasRun = hasNodeFile(data, fileSystem);
       record.load(config.identity);
       if (isIdentityLost(data, fileSystem)) {
         log.warn(

@@ -24,8 +24,12 @@ import { Salvaged } from "./salvaged.js";
 const PAUSE = 0.25;
 /** A node that knows of no peer listens for so many rounds before it gives up, because the damage may hide its peers. */
 const LONELY_ROUNDS = 12;
+/** The same for a node that joined, and has lost every configuration. It is hardly the only member. */
+const JOINED_ROUNDS = 240;
 /** After so many failed fetches in a row, the node reports that it waits. */
 const QUIET_FAILURES = 3;
+const LONELY_HINT =
+  "This node knows no other member, and has heard none: if there are any, start them, and then this node again";
 
 export interface StartupRepairOptions {
   readonly id: NodeId;
@@ -216,7 +220,8 @@ export class StartupRepair {
         : describeWait(verdict);
     if (peers.size === 0) {
       if (round < LONELY_ROUNDS) return;
-      throw new DamageError(`${message}. ${cause.message}`, cause.file, cause.offset);
+      if (verdict.kind === "lost" || round >= JOINED_ROUNDS)
+        throw new DamageError(`${message}. ${LONELY_HINT}. ${cause.message}`, cause.file, cause.offset);
     }
     this.#wait(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
   }

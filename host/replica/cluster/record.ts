@@ -28,6 +28,8 @@ export interface Facts {
 export class ReplicaRecord implements IdentityStore {
   /** The file exists and cannot be read. Its facts are learned again from the other members. */
   readonly isDamaged: boolean;
+  /** The file was written, or may have been, when the directory had a log. Only the address is stored before that. */
+  readonly hasRun: boolean;
   readonly #file: OwnerNote | undefined;
   #facts: Facts;
   #identity: bigint;
@@ -47,6 +49,7 @@ export class ReplicaRecord implements IdentityStore {
       );
     }
     this.isDamaged = text !== undefined && found === undefined;
+    this.hasRun = this.isDamaged || found?.hasLog === true || Object.keys(found?.storages ?? {}).length > 0;
     this.#file = file;
     this.#facts = found ?? { machine, id, identity: "0", storages: {}, hasLog: false, hasLeft: false };
     this.#identity = BigInt(this.#facts.identity);

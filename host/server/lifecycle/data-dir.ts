@@ -9,11 +9,10 @@ import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import { type MirroredText, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
+import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import { DAMAGE_HINT } from "../../storage/wal/errors.js";
-import { hasLogTrace } from "../../storage/wal/last-batch.js";
+import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 const FILE = "node.json";
@@ -113,11 +112,19 @@ export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): Node
   }
 }
 
-function readCopies(file: string, fileSystem: FileSystem): MirroredText {
-  return readMirrored(file, (name) => {
+/** Reads node.json or its copy. If only the copy is left, the file counts as emptied. */
+export function readCopies(file: string, fileSystem: FileSystem): MirroredText {
+  const read = (name: string) => {
     const bytes = readIfThere(name, fileSystem);
     return bytes && new TextDecoder().decode(bytes);
-  });
+  };
+  const hasCopy = () => mirroredNames(file).some((name) => read(name) !== undefined);
+  return readMirrored(file, (name) => read(name) ?? (hasCopy() ? "" : undefined));
+}
+
+/** Whether node.json or its copy exists, whatever it says. A node writes them only when its log is durable. */
+export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  return readCopies(join(directory, FILE), fileSystem).text !== undefined;
 }
 
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
@@ -141,8 +148,7 @@ export async function markUnfinished(directory: string, command: string, fileSys
 
 /** Whether a power failure or damage took what node.json said. */
 export function isIdentityLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
-  const { text } = readCopies(join(directory, FILE), fileSystem);
-  return text !== undefined && readIdentity(directory, fileSystem) === undefined;
+  return hasNodeFile(directory, fileSystem) && readIdentity(directory, fileSystem) === undefined;
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
@@ -161,10 +167,18 @@ export async function writeIdentity(
 
 /** Whether a node has run in this directory, which may lack its node.json. */
 export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  return listIfThere(directory, fileSystem).some((name) => LOG.test(name));
+}
+
+export function hasSnapshot(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  return listIfThere(directory, fileSystem).some((name) => snapshotIndex(name) !== undefined);
+}
+
+function listIfThere(directory: string, fileSystem: FileSystem): readonly string[] {
   try {
-    return fileSystem.list(directory).some((name) => LOG.test(name));
+    return fileSystem.list(directory);
   } catch (error) {
-    if (isMissing(error)) return false;
+    if (isMissing(error)) return [];
     throw error;
   }
 }
@@ -190,19 +204,6 @@ export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | 
 
 function isMissing(error: unknown): boolean {
   return ["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "");
-}
-
-/**
- * A node has had a log since before its directory says who it is. Started without, it would have forgotten what it
- * acknowledged and whom it voted for.
- * @throws {UsageError} if the log is missing
- */
-export function expectLog(directory: string, fileSystem = SYSTEM_FILES): void {
-  const found = readIdentity(directory, fileSystem);
-  if (found === undefined || hasLog(directory, fileSystem)) return;
-  // The log reports that as damage, and the node repairs it from its peers.
-  if (hasLogTrace(fileSystem, directory)) return;
-  throw new UsageError(`${directory} holds node ${found.id}, but its log (wal-*.log) is missing. ${DAMAGE_HINT}`);
 }
 
 /** @throws {UsageError} if the directory belongs to another node. */

@@ -2,8 +2,7 @@
 
 import { join } from "node:path";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import { readMirrored } from "../../storage/fs/mirrored-file.js";
-import { readIfThere } from "./data-dir.js";
+import { readCopies, readIfThere } from "./data-dir.js";
 
 /** Fields that a message names. */
 const MAX_NAMED = 4;
@@ -21,7 +20,7 @@ export class NodeFileChanges {
     private readonly fileSystem: FileSystem,
   ) {
     this.#file = join(directory, "node.json");
-    const { isFromCopy, text } = readMirrored(this.#file, (file) => this.#read(file));
+    const { isFromCopy, text } = readCopies(this.#file, fileSystem);
     this.isFromCopy = isFromCopy;
     const copy = this.#fieldsIn(`${this.#file}.copy`);
     // The text of a file with a right checksum lacks that checksum.
@@ -34,7 +33,7 @@ export class NodeFileChanges {
     const changed = this.#changed ?? [];
     const problem =
       this.#changed === undefined
-        ? "is not JSON"
+        ? "is not JSON, or is missing"
         : `has a wrong checksum${changed.length > 0 ? `, and says ${list(changed)}` : ""}`;
     return (
       `${this.#file} ${problem}. That counts as damage: the file is written again from its copy, which undoes any edit. To change an ` +

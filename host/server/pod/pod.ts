@@ -220,7 +220,7 @@ function expectNoDamagedNode(volume: PodVolume): void {
   const directory = volume.damagedDirectory();
   if (directory === undefined) return;
   throw new UsageError(
-    `${directory} holds a log, but its node.json is damaged, so this pod creates no cluster. To keep the data, write that file again: ` +
+    `${directory} holds a log or a snapshot, but its node.json is damaged, so this pod creates no cluster. To keep the data, write that file again: ` +
       '{"cluster": "0x...", "id": the name of the folder, "origin": "first" or "joined"}. To give the data up, delete the folder',
   );
 }

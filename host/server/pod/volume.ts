@@ -15,6 +15,7 @@ import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import {
   hasLog,
+  hasSnapshot,
   isIdentityLost,
   isNodeFile,
   type NodeIdentity,
@@ -65,13 +66,16 @@ export class PodVolume {
     return identities.find((identity) => identity !== NO_IDENTITY) ?? identities[0];
   }
 
-  /** A directory with a log whose node.json is damaged, and has no copy. It may hold the only data of a cluster. */
+  /** A directory with a log or a snapshot whose node.json is damaged, and has no copy. It may hold the only data of a cluster. */
   damagedDirectory(): string | undefined {
     const { fileSystem } = this.options;
+    // A first start that was interrupted leaves a log without node.json.
+    const isDamaged = (directory: string) =>
+      hasLog(directory, fileSystem) ? isIdentityLost(directory, fileSystem) : hasSnapshot(directory, fileSystem);
     return this.#ids()
       .filter((id) => this.#read(id) === undefined)
       .map((id) => this.#directory(id))
-      .find((directory) => hasLog(directory, fileSystem) && isIdentityLost(directory, fileSystem));
+      .find(isDamaged);
   }
 
   /** The id and directory of a new node. */

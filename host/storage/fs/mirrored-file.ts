@@ -20,6 +20,11 @@ export interface MirroredText {
   readonly isIntact: boolean;
 }
 
+/** The names of a file and its copy. */
+export function mirroredNames(name: string): string[] {
+  return [name, name + COPY];
+}
+
 /** @param read returns the text of a file; undefined if there is none. Its I/O errors are thrown only if neither file can be used */
 export function readMirrored(file: string, read: (file: string) => string | undefined): MirroredText {
   let found: string | undefined;

@@ -21,6 +21,11 @@ export function describeMissingLog(directory: string): string {
   return `${directory} has had a log, but all its segments (wal-*.log) are missing`;
 }
 
+/** A directory that has had a log has no segment. */
+export function missingLog(directory: string, description = describeMissingLog(directory)): DamageError {
+  return new DamageError(`${description}. ${DAMAGE_HINT}.`, directory);
+}
+
 /** The data on disk cannot be trusted. */
 export function damage(file: string, offset: number, what: string): DamageError {
   return new DamageError(`${describeDamage(file, offset, what)}. ${DAMAGE_HINT}.`, file, offset);

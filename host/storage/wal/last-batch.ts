@@ -16,10 +16,8 @@ import type { EntryPosition } from "../../traits/machine.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
-import { OWNER_NAME } from "../fs/owner-file.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import {
-  CHECKPOINT_NAME,
   type Checkpoint,
   decodeSlot,
   encodeSlot,
@@ -60,11 +58,6 @@ export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
   const [checkpoint] = [saved, batch?.before].filter((point) => point !== undefined).sort(newestFirst);
   const isCurrent = batch?.after.number === checkpoint?.number && batch?.after.salt === checkpoint?.salt;
   return { checkpoint, lastBatch: isCurrent ? batch : undefined, termStarts };
-}
-
-/** Whether the directory has a file that is created only after the first segment. Its contents do not matter. */
-export function hasLogTrace(fs: FileSystem, directory: string): boolean {
-  return fs.list(directory).some((name) => [CHECKPOINT_NAME, LAST_BATCH_NAME, OWNER_NAME].includes(name));
 }
 
 function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {

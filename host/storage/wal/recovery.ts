@@ -7,10 +7,15 @@
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
-import { DAMAGE_HINT, damage, describeDamage, describeMissingLog } from "./errors.js";
+import { mirroredNames } from "../fs/mirrored-file.js";
+import { OWNER_NAME } from "../fs/owner-file.js";
+import { snapshotIndex } from "../fs/snapshot-names.js";
+import { CHECKPOINT_NAME } from "./checkpoint.js";
+import { DAMAGE_HINT, damage, describeDamage, missingLog } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
-import { hasLogTrace, readLogEnd } from "./last-batch.js";
+import { LAST_BATCH_NAME, readLogEnd } from "./last-batch.js";
+import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { Replay } from "./replay.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
 import { checkTail, locateRecord, type Tail } from "./tail.js";
@@ -19,6 +24,16 @@ import { checkTail, locateRecord, type Tail } from "./tail.js";
 export const BYTES_PER_TICK = 256 * 1024;
 /** Bytes of the last batch that are written again at a time. */
 const COPY_BYTES = 256 * 1024;
+/** An empty file that exists while the node is an outlier. */
+export const OUTLIER_NAME = "corrupt";
+/** The files that are created only after the first segment. Each shows that there was a log, whatever it contains. */
+export const LOG_TRACES = [
+  CHECKPOINT_NAME,
+  LAST_BATCH_NAME,
+  PEER_COPIES_NAME,
+  OUTLIER_NAME,
+  ...mirroredNames(OWNER_NAME),
+];
 
 /** A torn tail was cut off: bytes that were being written when the node stopped, and were never reported durable. */
 export interface TornTail {
@@ -76,6 +91,14 @@ export async function recover(fs: FileSystem, directory: string): Promise<Recove
 }
 
 /**
+ * For a node's directory without segments. A node takes or receives a snapshot only when it has a log.
+ * @throws {DamageError} if there is one
+ */
+export function expectNoSnapshot(fs: FileSystem, directory: string): void {
+  if (fs.list(directory).some((name) => snapshotIndex(name) !== undefined)) throw missingLog(directory);
+}
+
+/**
  * Makes the recovered log durable, because it may have been read only from the system's cache. The last batch is
  * written again before it is synced. A failed sync leaves pages that count as clean although they never reached the
  * disk, and another sync would confirm them without a write (see writer.ts). All earlier batches were confirmed before
@@ -116,8 +139,7 @@ async function readHeaders(fs: FileSystem, directory: string, known: number): Pr
     return new DamageError(`${file} is missing, although ${sign}. ${DAMAGE_HINT}.`, file);
   };
   if (numbers.length === 0 && known > 0) throw missing();
-  if (numbers.length === 0 && hasLogTrace(fs, directory))
-    throw new DamageError(`${describeMissingLog(directory)}. ${DAMAGE_HINT}.`, directory);
+  if (numbers.length === 0 && fs.list(directory).some((name) => LOG_TRACES.includes(name))) throw missingLog(directory);
   for (const number of numbers.toReversed()) {
     if (number !== expected) throw missing();
     const header = await readHeader(fs, directory, expected--);

@@ -20,7 +20,7 @@ import { NodeFileSystem } from "../fs/node-file-system.js";
 import { OwnerFile } from "../fs/owner-file.js";
 import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
-import { damage } from "./errors.js";
+import { damage, missingLog } from "./errors.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
 import { LAST_BATCH_NAME, LastBatchFile, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
@@ -28,7 +28,7 @@ import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
 import { removePeerCopies, writePeerCopies } from "./peer-copies.js";
 import { LogReader } from "./reader.js";
-import { type RecoveredLog, recover, settle, type TornTail } from "./recovery.js";
+import { expectNoSnapshot, OUTLIER_NAME, type RecoveredLog, recover, settle, type TornTail } from "./recovery.js";
 import { discardRewrite, Rewrite } from "./rewrite.js";
 import { Scrubber } from "./scrubber.js";
 import { isUnfinishedSegment, listSegments, segmentFile } from "./segment.js";
@@ -43,8 +43,6 @@ export const DEFAULT_SEGMENT_BYTES = 64 * 1024 * 1024;
 export const MIN_SEGMENT_BYTES = 256;
 /** Offsets in a segment have 32 bits, and a batch may be added to a full segment. */
 export const MAX_SEGMENT_BYTES = 1024 * 1024 * 1024;
-/** An empty file that exists while the node is an outlier. */
-const OUTLIER_NAME = "corrupt";
 
 /** The directory is created if it does not exist. */
 export interface WalOptions extends DirectoryOption {
@@ -69,6 +67,11 @@ export interface WalOptions extends DirectoryOption {
    * @internal
    */
   readonly formatVersion?: number;
+  /**
+   * Called if the directory shows no trace of a log. If the caller's own files show that it had one, this describes the loss, which is then damage.
+   * @internal
+   */
+  readonly describeLoss?: () => string | undefined;
   /**
    * Takes the place of the file `last-batch`. It is called at the moment when a batch is closed, and the batch is reported durable only
    * after it has resolved.
@@ -122,6 +125,7 @@ export class WalStorage implements Storage {
   private readonly prefetcher: Prefetcher;
   private readonly lastBatch: LastBatchFile;
   private readonly besideBatch: WalOptions["besideBatch"];
+  private readonly describeLoss: WalOptions["describeLoss"];
   private parts: Parts | undefined;
   private closing = false;
 
@@ -131,6 +135,7 @@ export class WalStorage implements Storage {
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
     this.version = options.formatVersion;
     this.besideBatch = options.besideBatch;
+    this.describeLoss = options.describeLoss;
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
     this.onNotice = options.onNotice ?? (() => undefined);
@@ -251,6 +256,7 @@ export class WalStorage implements Storage {
 
   private async start(events: StorageEvents, lock: DirectoryLock): Promise<Parts> {
     const recovered = await recover(this.fs, this.directory);
+    if (recovered === undefined) this.expectNew(events);
     // Reading a long log takes a while. From here on, the directory is changed.
     if (lock.confirm !== undefined) await lock.confirm();
     if (recovered !== undefined) {
@@ -282,6 +288,14 @@ export class WalStorage implements Storage {
     void lock.lost?.then((error) => writer.fail(error));
     const scrubber = new Scrubber(this.fs, log, (error, index) => void this.found(error, index));
     return { log, writer, reader, lock, events, scrubber, isDamaged: false };
+  }
+
+  /** @throws {DamageError} if a directory without segments has had a log */
+  private expectNew({ damaged }: StorageEvents): void {
+    const loss = this.describeLoss?.();
+    if (loss !== undefined) throw missingLog(this.directory, loss);
+    // Only a node repairs damage. Any other caller may be filling a directory, in any order.
+    if (damaged !== undefined) expectNoSnapshot(this.fs, this.directory);
   }
 
   private async removeUnfinished(): Promise<void> {

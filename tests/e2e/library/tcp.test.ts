@@ -54,7 +54,7 @@ describe("replicas over TCP", () => {
     await expect(start(1, { address: members[1], tls })).rejects.toThrow("has left its cluster");
   });
 
-  it("refuse a member that lost its directory or its log, and mend a damaged record", async () => {
+  it("refuse a member that lost its directory, and mend a damaged record and a lost log", async () => {
     const { data, members, start } = await site();
     const replicas = [await start(1, { members }), await start(2, { members }), await start(3, { members })];
     for (const replica of replicas) await replica.commands.add("a");
@@ -66,7 +66,9 @@ describe("replicas over TCP", () => {
     expect(onNotice).toHaveBeenCalledWith(expect.objectContaining({ kind: "record-damaged" }));
     await mended.stop();
     for (const name of readdirSync(data(3))) if (name !== "replica.json") rmSync(join(data(3), name));
-    await expect(start(3, { members })).rejects.toThrow("its directory has no log any more");
+    const repaired = await start(3, { members });
+    expect(await repaired.commands.add("c")).toBe(5);
+    await repaired.stop();
     rmSync(data(3), { recursive: true });
     await expect(start(3, { members })).rejects.toMatchObject({ name: "LostDataError" });
   });

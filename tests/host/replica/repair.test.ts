@@ -1,9 +1,10 @@
 /** Replicas with damaged logs, and with a machine that is not deterministic. */
 
 import { expect, test } from "vitest";
-import { CorruptError, DiskSnapshotStore, defineMachine, WalStorage } from "../../../host/index.js";
+import { CorruptError, DiskSnapshotStore, defineMachine, type Machine, WalStorage } from "../../../host/index.js";
 import { compileMachine } from "../../../host/machine/compile.js";
 import { type WasmState, wasmMachine } from "../../../host/machine/wasm-machine.js";
+import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 import { durableJournal, type Ledger, ledgers } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
@@ -42,6 +43,67 @@ test("replicas that are all damaged start one after the other, and heal", async 
   for (const replica of [first, ...others])
     expect(await cluster.settle(replica.queries.all())).toEqual([...expected, "late"]);
   expect(cluster.failures).toEqual([]);
+});
+
+/** The data directories of a cluster's members. */
+class Directories {
+  readonly disks = new Map<number, FaultyDisk>();
+
+  constructor(private readonly cluster: VirtualCluster) {}
+
+  async start(id: number) {
+    const disk = this.disks.get(id) ?? new FaultyDisk(512);
+    this.disks.set(id, disk);
+    const data = await this.cluster.settle(
+      openDataDirectory("/data", notes() as Machine, id, { fileSystem: disk.mount() }),
+    );
+    return this.cluster.start(notes(), id, data);
+  }
+
+  keepRecord(id: number, change = (bytes: Uint8Array) => bytes): void {
+    const name = "/data/replica.json";
+    const bytes = this.disks.get(id)?.contents().get(name) as Uint8Array;
+    this.disks.set(id, FaultyDisk.of(new Map([[name, change(bytes)]]), 512));
+  }
+}
+
+test.each<[string, (bytes: Uint8Array) => Uint8Array]>([
+  ["its record", (bytes) => bytes],
+  ["a damaged record", (bytes) => bytes.subarray(9)],
+])("a replica that has only %s elects nobody, and is repaired", async (_, change) => {
+  const cluster = new VirtualCluster(3);
+  const directories = new Directories(cluster);
+  const [first, second, behind] = [await directories.start(1), await directories.start(2), await directories.start(3)];
+  await cluster.settle(behind.commands.add("all"));
+  await cluster.settle(behind.stop());
+  await cluster.settle(first.commands.add("two"));
+  await cluster.settle(Promise.all([first.stop(), second.stop()]));
+  directories.keepRecord(1, change);
+  const [damaged, lagging] = [await directories.start(1), await directories.start(3)];
+  await cluster.sleep(3000);
+  expect(lagging.leader).toBe(0);
+  await directories.start(2);
+  expect(await cluster.settle(damaged.queries.all())).toEqual(["all", "two"]);
+  expect(cluster.failures).toEqual([]);
+});
+
+test("a replica that is alone stops if it has only its record", async () => {
+  const cluster = new VirtualCluster(1);
+  const directories = new Directories(cluster);
+  await cluster.settle((await directories.start(1)).stop());
+  directories.keepRecord(1);
+  await expect(directories.start(1)).rejects.toThrow(/no other member.*holds member 1, but its log .* is missing/);
+});
+
+test("a replica that has only stored its address starts as a new one", async () => {
+  const cluster = new VirtualCluster(1);
+  const directories = new Directories(cluster);
+  const disk = new FaultyDisk(512);
+  directories.disks.set(1, disk);
+  const data = await cluster.settle(openDataDirectory("/data", notes() as Machine, 1, { fileSystem: disk.mount() }));
+  await cluster.settle(data.record.update({ address: "virtual:1" }));
+  data.release?.();
+  expect(await cluster.settle((await directories.start(1)).commands.add("first"))).toBe(1);
 });
 
 test("a replica whose state differs from the others' refuses queries", async () => {

@@ -1,6 +1,6 @@
 /** Servers with damaged files, and with a state that differs. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Server } from "../../../host/server/server.js";
 import { longTest } from "../../support/extent.js";
@@ -48,6 +48,58 @@ test("servers heal their logs and node.json, and count it", async () => {
     for (const id of IDS) expect(await get(server, `/v1/kv/${id}`)).toBe(`200 value-${id}`);
     expect(await get(server, "/metrics")).toContain(`\nmetalraft_disk_repairs_total ${server === first ? 2 : 1}\n`);
   }
+});
+
+function keepOnly(directory: string, kept: RegExp): void {
+  for (const name of readdirSync(directory)) if (!kept.test(name)) rmSync(`${directory}/${name}`);
+}
+
+test.each([/^node\.json$/, /^node\.json\.copy$/])(
+  "a server with only %s elects nobody, and is repaired",
+  async (kept) => {
+    const nodes = await stoppedCluster();
+    keepOnly(`${nodes.directory}/1`, kept);
+    const [damaged, second] = [await nodes.start(1), await nodes.start(2)];
+    expect(await get(damaged, "/readyz")).toBe("503 this node waits for the repair of its disk\n");
+    expect([damaged.status.running, second.status.leader]).toEqual([false, 0]);
+    expect(damaged.identity).toBe(second.identity);
+    await nodes.start(3);
+    expect(await damaged.node.repaired()).toBe(true);
+    await nodes.stop(2);
+    for (const id of IDS)
+      await eventually("a read", async () => (await get(damaged, `/v1/kv/${id}`)) === `200 value-${id}` || undefined);
+  },
+);
+
+test("a new cluster starts although a member has only node.json", async () => {
+  const nodes = new Nodes(await freeNodePorts(3));
+  await nodes.start(1);
+  await nodes.stop(1);
+  keepOnly(`${nodes.directory}/1`, /^node\.json$/);
+  const [first] = (await Promise.all(IDS.map((id) => nodes.start(id)))) as [Server];
+  expect(await first.node.repaired()).toBe(true);
+  await eventually("a leader", () => first.status.leader || undefined);
+});
+
+test("the only member stops if it has only node.json, and creates no log", async () => {
+  const nodes = new Nodes(await freeNodePorts(1));
+  const timing = { electionTimeout: 100 };
+  await nodes.start(1, timing);
+  await nodes.stop(1);
+  keepOnly(`${nodes.directory}/1`, /^node\.json$/);
+  await expect(nodes.start(1, timing)).rejects.toThrow(
+    /no other member.*holds node 1, but its log .* is missing.*forgotten its vote/,
+  );
+  expect(readdirSync(`${nodes.directory}/1`)).toEqual(["node.json"]);
+});
+
+test("a server that joined and has only node.json waits for the members", async () => {
+  const nodes = new Nodes(await freeNodePorts(1));
+  const joined = { origin: "joined", members: [], electionTimeout: 100 } as const;
+  await nodes.start(1, joined);
+  await nodes.stop(1);
+  keepOnly(`${nodes.directory}/1`, /^node\.json$/);
+  expect(await get(await nodes.start(1, joined), "/readyz")).toBe("503 this node waits for the repair of its disk\n");
 });
 
 test("a majority that waits for its repair shows its status and metrics", async () => {

@@ -1,6 +1,6 @@
 /** A node's origin from the flags of `serve`, and the owner of a data directory. */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -9,7 +9,6 @@ import { identify, planStart } from "../../../../host/cli/serve/restart.js";
 import { planServe } from "../../../../host/cli/serve/serve-plan.js";
 import {
   checkDirectory,
-  expectLog,
   isIdentityLost,
   type NodeIdentity,
   readIdentity,
@@ -119,24 +118,14 @@ describe("a directory", () => {
     },
   );
 
-  test("without the log of its node is refused: the node would have forgotten its vote", async () => {
+  test("that has lost node.json takes the copy", async () => {
     const data = directory();
-    expectLog(data);
     await writeIdentity(data, own);
-    expect(() => expectLog(data)).toThrow(/holds node 1, but its log .* is missing.*forgotten its vote/);
-    writeFileSync(join(data, "wal-0000000004.log"), "");
-    expectLog(data);
+    rmSync(join(data, "node.json"));
+    expect(readIdentity(data)).toEqual(own);
+    await writeIdentity(data, own);
+    expect(readFileSync(join(data, "node.json"))).toEqual(readFileSync(join(data, "node.json.copy")));
   });
-
-  test.each(["checkpoint", "last-batch"])(
-    "without segments is left to the repair if it has the file %s",
-    async (name) => {
-      const data = directory();
-      await writeIdentity(data, own);
-      writeFileSync(join(data, name), "");
-      expect(() => expectLog(data)).not.toThrow();
-    },
-  );
 
   test("with a file that cannot be read is refused, with a hint", () => {
     const data = directory();

@@ -59,9 +59,12 @@ test.each<[string, Damage]>([
   ["a bad checkpoint", (cluster, id) => cluster.remove(id, /\.log$|last-batch$|owner/)],
   ["a bad file last-batch", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|owner/)],
   ["the note of its owner", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|last-batch$/)],
-])("a node of whose log only %s is left does not start as a new one", async (_name, damage) => {
+  ["the copy of that note", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|last-batch$|owner.json$/)],
+  ["a snapshot", (cluster, id) => cluster.remove(id, /\.log$|checkpoint$|last-batch$|owner/)],
+])("a node of whose log only %s is left does not start as a new one", async (name, damage) => {
   const cluster = await DiskCluster.with(5);
   const [leader, damaged, behind] = await cluster.roles();
+  if (name === "a snapshot") await cluster.snapshot(damaged);
   await cluster.stop(behind);
   await cluster.write(3);
   await cluster.kill(leader, damaged);

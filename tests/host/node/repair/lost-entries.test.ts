@@ -50,6 +50,15 @@ test.each([1, 2, 3])("the directory of node %i has all entries that any member h
   expect(await recover(cluster, chosen, [7, 20])).toMatchObject({ dropped: [only(7), only(20)], hasLostTail: false });
 });
 
+test("the only member stops if it has only a snapshot, and can be recovered from that", async () => {
+  const cluster = await DiskCluster.with(3, { size: 1 });
+  await cluster.snapshot(1);
+  await cluster.stop(1);
+  cluster.remove(1, /\.log$|checkpoint$|last-batch$|owner/);
+  await expect(cluster.start(1)).rejects.toThrow(/metalraft recover.*no other member.*segments .* are missing/);
+  expect(await recover(cluster, 1, [])).toMatchObject({ dropped: [], hasLostTail: true });
+});
+
 test("a node that was behind gets the later entries too, although a member is gone for good", async () => {
   const cluster = await DiskCluster.with(10);
   await cluster.stop(1);

@@ -1,10 +1,11 @@
 /** The choice of a pod's node. */
 
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
 import { Pod, type PodOptions } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
@@ -34,6 +35,19 @@ function chooseNode(files: Record<string, string>, options: Partial<PodOptions> 
 
 test.each(["", '{"clus'])("a pod bootstraps no empty cluster beside a log whose node.json is %j", async (text) => {
   await expect(chooseNode({ "node.json": text, "wal-1.log": "" })).rejects.toThrow(/3141592653.*node\.json is damaged/);
+});
+
+test("a pod bootstraps no empty cluster beside a snapshot", async () => {
+  await expect(chooseNode({ "snapshot-0000000000000005.snap": "" })).rejects.toThrow(
+    /3141592653.*node\.json is damaged/,
+  );
+});
+
+test.each(["node.json", "node.json.copy"])("a pod that has only %s stays the same node", async (name) => {
+  const source = temporaryDirectory();
+  await writeIdentity(source, { cluster: "0x1", identity: "0x7", id: 3141592653, origin: "first", transport: "tcp" });
+  const node = await chooseNode({ [name]: readFileSync(join(source, name), "utf8") });
+  expect(node).toMatchObject({ id: 3141592653, identity: 7n });
 });
 
 test.each([
