@@ -53,6 +53,7 @@ const SERVER_PROBES: readonly string[] = [
   "witnesses added",
   "members replaced",
   "backups restored",
+  "lost logs repaired",
   "pods scaled up",
   "pods scaled down",
   "rolling restarts",

@@ -78,6 +78,8 @@ export interface ChaosOperator {
   /** Left out in a world without names, or without a time of day that matters. */
   misroute?(): void;
   stepClock?(host: ChaosTarget): void;
+  /** Left out in a world without node.json. */
+  loseLog?(): void;
 }
 
 export interface ChaosWorld {
@@ -218,6 +220,9 @@ export class Chaos {
         return;
       case "misroute":
         operator.misroute?.();
+        return;
+      case "log-loss":
+        operator.loseLog?.();
         return;
       case "disaster":
         void operator.meetDisaster(nth);

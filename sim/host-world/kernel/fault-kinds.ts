@@ -56,6 +56,8 @@ export const SERVER_FAULTS = [
   "misroute",
   /** A machine's time of day jumps, forwards or backwards. */
   "clock",
+  /** A member loses all files except node.json, its copy, or its snapshots. */
+  "log-loss",
 ] as const;
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
@@ -77,6 +79,7 @@ export const CHAOS = [
   "unheard",
   "misroute",
   "clock",
+  "log-loss",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

@@ -41,6 +41,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   disaster: 4,
   unheard: 20,
   misroute: 20,
+  "log-loss": 20,
   clock: 10,
 };
 

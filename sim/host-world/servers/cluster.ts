@@ -28,6 +28,8 @@ const MAX_BACKUP_AGE_MS = 3000;
 /** Average ms between two compactions, and the revisions that one keeps, at most. */
 const COMPACTION_MS = 4000;
 const KEPT_REVISIONS = 30;
+/** The files that survive the loss of a log. */
+const SURVIVORS = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.snap$/];
 
 export interface ClusterPlan {
   /** Names the cluster in reports, and begins its values. */
@@ -102,6 +104,19 @@ export abstract class SimCluster {
   /** Takes a backup, loses all volumes a little later, and restores the backup, unless the operator is busy. */
   loseAndRestore(): void {
     this.#work("a restore", () => this.#loseAndRestore());
+  }
+
+  /** A member loses its log, unless the operator is busy, or the others could not elect a leader without it. */
+  loseLog(): void {
+    this.#work("the loss of a log", async () => {
+      const { wanted, world } = this;
+      if (wanted.length < 3 || wanted.some(({ up }) => up === undefined || isWitness(up.node))) return;
+      const { random } = this.root;
+      const host = wanted[random.below(wanted.length)] as ServerHost;
+      const kept = SURVIVORS[random.below(SURVIVORS.length)] as RegExp;
+      world.faults.count("log-loss", () => `node ${host.id} keeps only the files ${kept}`);
+      await this.#repairLoss(host, kept);
+    });
   }
 
   /** Asks a member for a snapshot or a transfer of leadership. */
@@ -210,6 +225,18 @@ export abstract class SimCluster {
       this.#task = undefined;
     };
     this.world.spawn(run());
+  }
+
+  async #repairLoss(host: ServerHost, kept: RegExp): Promise<void> {
+    const id = host.up?.status.id;
+    const term = host.up?.status.term ?? 0;
+    host.loseLog(kept);
+    await this.until(() => host.up?.status.running === true);
+    host.awaitsRepair = false;
+    const status = host.up?.status;
+    if (status?.id !== id || (status?.term ?? 0) < term)
+      this.world.violate("repair", `node ${host.id} has lost its log, and runs with another id or an earlier term`);
+    this.world.probe("lost logs repaired");
   }
 
   async #setUp(): Promise<void> {

@@ -42,6 +42,8 @@ export class ServerProcess {
   endpoint: Endpoint | undefined;
   /** The state machine of its server. */
   machine: KvMachine | undefined;
+  /** The data directory of its server. */
+  data: string | undefined;
   /** Whether its server has started, and is not stopping. */
   isUp = false;
   /** The events that it has logged. */
@@ -90,6 +92,7 @@ export class ServerProcess {
   /** Runs a server until the process is asked to stop, or the sidecar ends it. Rejects if the node fails. */
   async serve(config: NodeConfig, accompany?: (server: Server) => Sidecar): Promise<void> {
     const server = this.#listen(config);
+    this.data = config.data;
     try {
       await server.start();
       this.isUp = true;

@@ -6,7 +6,7 @@ import { Random } from "../../base/random.js";
 import type { HostFault } from "../kernel/faults.js";
 import { DEPLOYMENTS, MAX_DRIFT, type ServerWorldSettings } from "./settings.js";
 
-/** Each of these faults is in about half of the runs. Damage to synced data is left to the worlds of nodes. */
+/** Each of these faults is in about half of the runs. Rot is left to the worlds of nodes. */
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition", "unheard"] as const),
@@ -42,7 +42,7 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
   if (!random.oneIn(3)) faults.set("membership", pick([3, 10]));
   if (random.oneIn(5)) faults.set("disaster", pick([1, 3]));
   const lessees = pick([0, 4, 10]);
-  return {
+  const settings: ServerWorldSettings & { readonly steps: number } = {
     seed,
     faults,
     steps: 10_000 + random.below(20_000),
@@ -70,4 +70,6 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
       lockers: pick([0, 0, 3]),
     },
   };
+  if (random.oneIn(6)) faults.set("log-loss", pick([1, 3]));
+  return settings;
 }

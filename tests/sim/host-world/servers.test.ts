@@ -54,12 +54,14 @@ describe("no rule is broken in runs that reach", () => {
     [["leases renewed", "leases expired", "locks acquired"], "kill,partition,clock", { lessees: 4, lockers: 2 }],
     [["witnesses added", "intruders refused", "guessers throttled"], "membership:10,kill", { users: true }],
     [["backups restored"], "disaster:5,power,lost", { deployment: "pods" }],
+    [["lost logs repaired"], "log-loss:5,snapshot,power,lost", {}],
   ])("%j, with %s", expectToReach);
 
   longTest.each<Reach>([
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["backups restored"], "disaster:5,kill", { users: true }],
+    [["lost logs repaired"], "log-loss:5,kill,partition", { deployment: "pods", users: true }],
     [
       ["members that missed the users", "calls without a login limited", "large requests that waited for room"],
       "kill",
