@@ -92,6 +92,8 @@ export class GroupWal implements GroupOwner {
   #isClosing = false;
   /** The replacement of damaged files that is in progress. */
   #healing: Promise<void> | undefined;
+  /** The write of the newest batch's rows to the table of heads. */
+  #headsWritten = Promise.resolve();
   /** The background reads in flight. */
   #scrubbing: Promise<unknown> | undefined;
 
@@ -104,7 +106,7 @@ export class GroupWal implements GroupOwner {
       // Each group has a note of its own.
       notesOwner: false,
       formatVersion: GROUPS_FORMAT_VERSION,
-      besideBatch: async () => this.#parts?.table.write(this.#parts.log.takeChanges()),
+      bound: { batchClosed: () => this.#writeHeads(), write: () => this.#headsWritten },
     };
     this.#wal = new WalStorage(this.#options);
     const inner = options.fileSystem ?? new NodeFileSystem(options.waiting);
@@ -157,6 +159,7 @@ export class GroupWal implements GroupOwner {
     this.#wal = new WalStorage({ ...this.#options, lock });
     this.#failure = undefined;
     this.#isClosing = false;
+    this.#headsWritten = Promise.resolve();
     try {
       await this.#start(lock, onNotice);
     } catch (error) {
@@ -283,6 +286,13 @@ export class GroupWal implements GroupOwner {
 
   get #isUsable(): boolean {
     return this.#parts !== undefined && this.#failure === undefined && !this.#isClosing;
+  }
+
+  #writeHeads(): void {
+    if (this.#parts === undefined) return;
+    this.#headsWritten = this.#parts.table.write(this.#parts.log.takeChanges());
+    // The log awaits it later, unless it fails before.
+    this.#headsWritten.catch(() => undefined);
   }
 
   async #start(lock: DirectoryLock, onNotice: Parts["onNotice"]): Promise<void> {

@@ -42,6 +42,21 @@ export interface LastBatch {
   readonly configuration: EntryPosition;
 }
 
+/** A second record of each batch's end, outside the segments: the file `last-batch`, or a group host's table of heads. */
+export interface BatchBound {
+  /** Called at the moment when a batch takes no more writes, before {@link write}. */
+  batchClosed?(): void;
+  /**
+   * Resolves when the bound is durable; only then is the batch reported. Also called if the batch moves to another segment, and for a new log
+   * without a batch.
+   */
+  write(batch: LastBatch): Promise<void>;
+  /** Gives up an open file. The next write makes a new one. */
+  close?(): void;
+  /** False if the log is to write it again. */
+  readonly isIntact?: boolean;
+}
+
 /** What the files beside the segments say about the end of the log. */
 export interface LogEnd {
   /** The latest point that is known to have been durable. */
@@ -60,6 +75,11 @@ export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
   return { checkpoint, lastBatch: isCurrent ? batch : undefined, termStarts };
 }
 
+/** Whether a copy is worse than a crash or an earlier release leaves it. */
+export function isLastBatchBad(fs: FileSystem, directory: string): boolean {
+  return readCopies(fs, directory).includes("bad");
+}
+
 function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {
   if (!fs.list(directory).includes(LAST_BATCH_NAME)) return ["missing"];
   const name = `${directory}/${LAST_BATCH_NAME}`;
@@ -76,7 +96,7 @@ function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" |
 }
 
 /** Takes one write at a time. */
-export class LastBatchFile {
+export class LastBatchFile implements BatchBound {
   readonly #name: string;
   /** Whole pages: to write a part of a bad one, the system would have to read it. */
   readonly #bytes = new Uint8Array(COPIES.length * PAGE_BYTES);
@@ -95,11 +115,6 @@ export class LastBatchFile {
     const { directory, fs } = this;
     if (this.#isWriting) return fs.list(directory).includes(LAST_BATCH_NAME);
     return readCopies(fs, directory).every((copy) => typeof copy === "object");
-  }
-
-  /** Whether a copy is worse than a crash or an earlier release leaves it. */
-  get isBad(): boolean {
-    return readCopies(this.fs, this.directory).includes("bad");
   }
 
   /** Overwrites the open file durably, or else replaces whatever has its name. */
@@ -126,7 +141,6 @@ export class LastBatchFile {
     }
   }
 
-  /** The next write makes a new file. */
   close(): void {
     const file = this.#file;
     this.#file = undefined;

@@ -22,7 +22,7 @@ import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
 import { damage, missingLog } from "./errors.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
-import { LAST_BATCH_NAME, LastBatchFile, readLogEnd } from "./last-batch.js";
+import { type BatchBound, isLastBatchBad, LAST_BATCH_NAME, LastBatchFile, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
@@ -73,11 +73,10 @@ export interface WalOptions extends DirectoryOption {
    */
   readonly describeLoss?: () => string | undefined;
   /**
-   * Takes the place of the file `last-batch`. It is called at the moment when a batch is closed, and the batch is reported durable only
-   * after it has resolved.
+   * Takes the place of the file `last-batch`.
    * @internal
    */
-  readonly besideBatch?: () => Promise<void>;
+  readonly bound?: BatchBound;
 }
 
 /** Control of records and segments, for a log whose entries carry the logs of many groups. */
@@ -123,8 +122,7 @@ export class WalStorage implements Storage {
   private readonly onNotice: (notice: TornTail) => void;
   private readonly fs: CheckedFileSystem;
   private readonly prefetcher: Prefetcher;
-  private readonly lastBatch: LastBatchFile;
-  private readonly besideBatch: WalOptions["besideBatch"];
+  private readonly bound: BatchBound;
   private readonly describeLoss: WalOptions["describeLoss"];
   private parts: Parts | undefined;
   private closing = false;
@@ -134,7 +132,6 @@ export class WalStorage implements Storage {
     this.directory = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
     this.version = options.formatVersion;
-    this.besideBatch = options.besideBatch;
     this.describeLoss = options.describeLoss;
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
@@ -144,7 +141,7 @@ export class WalStorage implements Storage {
     const next = "start the node again";
     this.fs = new CheckedFileSystem(inner, options.onSync, next);
     // The figures count each batch once.
-    this.lastBatch = new LastBatchFile(new CheckedFileSystem(inner, undefined, next), this.directory);
+    this.bound = options.bound ?? new LastBatchFile(new CheckedFileSystem(inner, undefined, next), this.directory);
     this.prefetcher = new Prefetcher(inner);
     this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.directory, inner);
   }
@@ -168,8 +165,7 @@ export class WalStorage implements Storage {
     const lock = this.held ?? (await this.fs.lockWhenFree(this.directory));
     try {
       const wasCheckpointBad = this.isCheckpointBad();
-      const repaired =
-        this.besideBatch === undefined && this.lastBatch.isBad ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
+      const repaired = isLastBatchBad(this.fs, this.directory) ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
       const parts = await this.start(events, lock);
       this.parts = parts;
       const { state } = parts.log;
@@ -275,8 +271,7 @@ export class WalStorage implements Storage {
       random: this.random,
       version: this.version,
       lock,
-      lastBatch: this.lastBatch,
-      besideBatch: this.besideBatch,
+      bound: this.bound,
     };
     const writerEvents = {
       durable: (sequence: number) => events.durable(sequence),
@@ -363,7 +358,7 @@ export class WalStorage implements Storage {
     if (this.closing) return true;
     if (!readCheckpoint(this.fs, this.directory).isIntact)
       this.found(damage(`${this.directory}/${CHECKPOINT_NAME}`, 0, "a copy of term and vote is bad"));
-    if (this.besideBatch === undefined && !this.lastBatch.isIntact)
+    if (this.bound.isIntact === false)
       this.found(damage(`${this.directory}/${LAST_BATCH_NAME}`, 0, "a copy of the log's end is bad"));
     return true;
   }

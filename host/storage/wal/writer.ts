@@ -19,7 +19,7 @@ import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
 import { encodeMark, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
-import type { LastBatchFile } from "./last-batch.js";
+import type { BatchBound } from "./last-batch.js";
 import type { Log } from "./log.js";
 import type { LogState } from "./log-state.js";
 import { LogReader } from "./reader.js";
@@ -38,9 +38,7 @@ export interface WriterOptions {
   /** Of the directory. */
   readonly lock: DirectoryLock;
   /** The writer closes it. */
-  readonly lastBatch: LastBatchFile;
-  /** See WalOptions. */
-  readonly besideBatch?: (() => Promise<void>) | undefined;
+  readonly bound: BatchBound;
 }
 
 export interface WriterEvents {
@@ -172,7 +170,7 @@ export class Writer {
     try {
       this.file.close();
     } finally {
-      this.options.lastBatch.close();
+      this.options.bound.close?.();
     }
   }
 
@@ -222,7 +220,7 @@ export class Writer {
     this.state = state;
     const batch = this.log.index.swap();
     if ((this.rewritten !== undefined && (await this.replaceSegments(lastTerm, termStarts))) || batch.end === 0) return;
-    const beside = this.options.besideBatch?.().catch((error: unknown) => this.fail(error));
+    this.options.bound.batchClosed?.();
     const isFull = this.active.end + batch.end > this.options.segmentBytes;
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
@@ -232,7 +230,6 @@ export class Writer {
       await this.roll(before);
       await this.write(batch, lastTerm, (error) => this.fail(error));
     }
-    if (beside !== undefined) await beside;
     if (this.failure !== undefined) return;
 
     const { active } = this;
@@ -249,7 +246,7 @@ export class Writer {
   }
 
   /**
-   * Makes a batch durable at the end of the active segment, and its bound in `last-batch`.
+   * Makes a batch durable at the end of the active segment, and its bound beside it.
    * @param failed receives an error of the segment
    */
   private async write(batch: Batch, lastTerm: number, failed: (error: unknown) => void): Promise<void> {
@@ -257,7 +254,7 @@ export class Writer {
     const after = { ...before, offset: this.active.end + batch.end, state: this.state, lastTerm };
     await Promise.all([
       this.append(batch).catch(failed),
-      this.writeLastBatch(before, after).catch((error: unknown) => this.fail(error)),
+      this.writeBound(before, after).catch((error: unknown) => this.fail(error)),
     ]);
     if (this.failure === undefined) await this.confirm();
   }
@@ -271,17 +268,16 @@ export class Writer {
     await file.sync();
   }
 
-  private async writeLastBatch(before: Checkpoint, after: Checkpoint): Promise<void> {
+  private async writeBound(before: Checkpoint, after: Checkpoint): Promise<void> {
     const batch = { before, after, configuration: this.log.index.configuration };
-    const { besideBatch, lastBatch } = this.options;
-    if (besideBatch !== undefined) return;
+    const { bound } = this.options;
     try {
-      await lastBatch.write(batch);
+      await bound.write(batch);
     } catch (error) {
       if (!this.isSurvivable(error)) throw error;
-      lastBatch.close();
+      bound.close?.();
       await this.confirm();
-      await lastBatch.write(batch);
+      await bound.write(batch);
       this.events.damaged?.(asDamage(error));
     }
   }
@@ -346,12 +342,12 @@ export class Writer {
     return { number, salt, offset: durable, state, lastTerm };
   }
 
-  /** Writes the checkpoint and a new `last-batch` for a segment without records. */
+  /** Writes the checkpoint and a new bound for a segment without records. */
   private async saveAnew(): Promise<void> {
     const { reached } = this;
     await this.save(reached);
-    this.options.lastBatch.close();
-    await this.writeLastBatch(reached, reached);
+    this.options.bound.close?.();
+    await this.writeBound(reached, reached);
   }
 
   private save(checkpoint: Checkpoint): Promise<void> {

@@ -11,9 +11,9 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
   {
     name: "batch-reported-before-its-heads",
     rule: "A batch of the shared log is reported durable only when the table of heads has it too.",
-    file: "host/storage/wal/writer.ts",
-    text: "if (beside !== undefined) await beside;",
-    instead: "void beside;",
+    file: `${WAL}/wal.ts`,
+    text: "write: () => this.#headsWritten }",
+    instead: "write: async () => void this.#headsWritten }",
     tests: DAMAGE,
   },
   {
