@@ -18,6 +18,7 @@ import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import {
+  CHECKPOINT_NAME,
   type Checkpoint,
   decodeSlot,
   encodeSlot,
@@ -64,20 +65,25 @@ export interface LogEnd {
   /** Undefined unless it is in the same segment. Nothing after it was reported durable. */
   readonly lastBatch: LastBatch | undefined;
   readonly termStarts: readonly TermStart[];
+  /** Whether that file exists, and is not intact. Earlier releases wrote none. */
+  readonly isCheckpointBad: boolean;
+  /** Whether a copy in that file is worse than a crash or an earlier release leaves it. */
+  readonly isLastBatchBad: boolean;
 }
 
 export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
-  const { checkpoint: saved, termStarts } = readCheckpoint(fs, directory);
-  const copies = readCopies(fs, directory).filter((copy) => typeof copy === "object");
-  const [batch] = copies.sort((a, b) => newestFirst(a.after, b.after));
+  const { checkpoint: saved, isIntact, termStarts } = readCheckpoint(fs, directory);
+  const copies = readCopies(fs, directory);
+  const [batch] = copies.filter((copy) => typeof copy === "object").sort((a, b) => newestFirst(a.after, b.after));
   const [checkpoint] = [saved, batch?.before].filter((point) => point !== undefined).sort(newestFirst);
   const isCurrent = batch?.after.number === checkpoint?.number && batch?.after.salt === checkpoint?.salt;
-  return { checkpoint, lastBatch: isCurrent ? batch : undefined, termStarts };
-}
-
-/** Whether a copy is worse than a crash or an earlier release leaves it. */
-export function isLastBatchBad(fs: FileSystem, directory: string): boolean {
-  return readCopies(fs, directory).includes("bad");
+  return {
+    checkpoint,
+    lastBatch: isCurrent ? batch : undefined,
+    termStarts,
+    isCheckpointBad: !isIntact && fs.list(directory).includes(CHECKPOINT_NAME),
+    isLastBatchBad: copies.includes("bad"),
+  };
 }
 
 function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {

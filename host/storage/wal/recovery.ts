@@ -55,8 +55,11 @@ export interface RecoveredLog {
 }
 
 /** @returns the log in the directory; undefined if there is no segment in it. */
-export async function recover(fs: FileSystem, directory: string): Promise<RecoveredLog | undefined> {
-  const { checkpoint, lastBatch } = readLogEnd(fs, directory);
+export async function recover(
+  fs: FileSystem,
+  directory: string,
+  { checkpoint, lastBatch } = readLogEnd(fs, directory),
+): Promise<RecoveredLog | undefined> {
   const headers = await readHeaders(fs, directory, checkpoint?.number ?? 0);
   const replay = new Replay();
   const window = new FileWindow(fs.sectorBytes);

@@ -22,7 +22,7 @@ import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
 import { damage, missingLog } from "./errors.js";
 import { SEGMENT_HEADER_BYTES } from "./format.js";
-import { type BatchBound, isLastBatchBad, LAST_BATCH_NAME, LastBatchFile, readLogEnd } from "./last-batch.js";
+import { type BatchBound, LAST_BATCH_NAME, LastBatchFile, type LogEnd, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
 import { LogState } from "./log-state.js";
@@ -164,16 +164,16 @@ export class WalStorage implements Storage {
     await this.fs.makeFolder(this.directory);
     const lock = this.held ?? (await this.fs.lockWhenFree(this.directory));
     try {
-      const wasCheckpointBad = this.isCheckpointBad();
-      const repaired = isLastBatchBad(this.fs, this.directory) ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
-      const parts = await this.start(events, lock);
+      const end = readLogEnd(this.fs, this.directory);
+      const parts = await this.start(events, lock, end);
       this.parts = parts;
       const { state } = parts.log;
       const { compacted, hardState, lastIndex } = state;
       const entriesFrom = (index: number) => this.runs(parts.log, index);
       const entries = { [Symbol.iterator]: () => entriesFrom(compacted + 1) };
+      const repaired = end.isLastBatchBad ? [`${this.directory}/${LAST_BATCH_NAME}`] : [];
       // Power may have failed while the file was created, before the first term.
-      if (wasCheckpointBad && hardState.term > 0) repaired.push(`${this.directory}/${CHECKPOINT_NAME}`);
+      if (end.isCheckpointBad && hardState.term > 0) repaired.push(`${this.directory}/${CHECKPOINT_NAME}`);
       return { hardState, compacted, entries, entriesFrom, lastIndex, repaired };
     } catch (error) {
       this.release(lock);
@@ -240,18 +240,13 @@ export class WalStorage implements Storage {
     }
   }
 
-  /** Earlier releases wrote no checkpoint. */
-  private isCheckpointBad(): boolean {
-    return this.fs.list(this.directory).includes(CHECKPOINT_NAME) && !readCheckpoint(this.fs, this.directory).isIntact;
-  }
-
   /** Unless somebody else releases it. */
   private release(lock: DirectoryLock): void {
     if (lock !== this.held) lock.release();
   }
 
-  private async start(events: StorageEvents, lock: DirectoryLock): Promise<Parts> {
-    const recovered = await recover(this.fs, this.directory);
+  private async start(events: StorageEvents, lock: DirectoryLock, end: LogEnd): Promise<Parts> {
+    const recovered = await recover(this.fs, this.directory, end);
     if (recovered === undefined) this.expectNew(events);
     // Reading a long log takes a while. From here on, the directory is changed.
     if (lock.confirm !== undefined) await lock.confirm();
