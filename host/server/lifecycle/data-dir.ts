@@ -8,18 +8,18 @@ import * as v from "#included/valibot";
 import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
+import { isStorageFile } from "../../storage/file-names.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { replaceFile } from "../../storage/fs/replace-file.js";
+import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
-/** The files that a node creates, also while it replaces one. */
-const NODE_FILE =
-  /^((node|owner)\.json(\.copy)?|users|checkpoint|last-batch|peer-copies|corrupt|wal-\d{10}\.log(\.repair)?|snapshot-\d{16}\.(snap|\d+)|lock\.\d+\..+)(\.new)?$/;
+/** See users-file.ts. */
+export const USERS_NAME = "users";
 const MAX_ID = 0xffffffff;
 const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 
@@ -129,7 +129,7 @@ export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boole
 
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
 export function isNodeFile(name: string): boolean {
-  return NODE_FILE.test(name);
+  return [...mirroredNames(FILE), USERS_NAME].includes(finalName(name)) || isStorageFile(name);
 }
 
 /** A command was interrupted while it filled the directory. */

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import type { UsersMemory } from "../auth/auth-activation.js";
-import { readIfThere } from "./data-dir.js";
+import { readIfThere, USERS_NAME } from "./data-dir.js";
 
 const TEXT = "This cluster has users: until this node knows them again, it lets nobody in.\n";
 
@@ -22,7 +22,7 @@ export class UsersFile implements UsersMemory {
     private readonly fileSystem: FileSystem,
     private readonly onError: (error: unknown) => void,
   ) {
-    this.#file = join(directory, "users");
+    this.#file = join(directory, USERS_NAME);
     this.#hasUsers = readIfThere(this.#file, fileSystem) !== undefined;
   }
 

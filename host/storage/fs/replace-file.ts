@@ -5,6 +5,13 @@ import { CheckedFileSystem } from "./checked-file-system.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 import { NodeFileSystem } from "./node-file-system.js";
 
+const UNFINISHED = ".new";
+
+/** The name that a file has once it is complete. */
+export function finalName(name: string): string {
+  return name.endsWith(UNFINISHED) ? name.slice(0, -UNFINISHED.length) : name;
+}
+
 /**
  * Writes a file, replacing the one with the same name. After a power failure at any moment, either the old file or the
  * new one is there; once this has resolved, it is the new one. The file gets its name only when its contents are on
@@ -22,7 +29,7 @@ export async function replaceFileWith(
   file: string,
   write: (opened: WalFile) => Promise<void>,
 ): Promise<void> {
-  const unfinished = `${file}.new`;
+  const unfinished = file + UNFINISHED;
   const opened = fs.open(unfinished, "create");
   try {
     await write(opened);

@@ -21,6 +21,11 @@ export function segmentNumber(name: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
+/** Whether this is the name of a segment, also of an uncommitted rewrite. */
+export function isSegmentFile(name: string): boolean {
+  return segmentNumber(name.endsWith(PENDING_BASE) ? name.slice(0, -PENDING_BASE.length) : name) !== undefined;
+}
+
 /** Whether this is the name of a segment that a crash left unfinished. Nothing in it was ever relied upon. */
 export function isUnfinishedSegment(name: string): boolean {
   return name.endsWith(UNFINISHED) && segmentNumber(name.slice(0, -UNFINISHED.length)) !== undefined;

@@ -29,6 +29,10 @@ export function lockFile(directory: string, { bootId, pid, startTime, thread }: 
   return `${directory}/lock.${pid}.${startTime}.${bootId}${thread === 0 ? "" : `-${thread.toString(16)}`}`;
 }
 
+export function isLockFile(name: string): boolean {
+  return NAME.test(name);
+}
+
 /**
  * Creates the file.
  * @returns its inode; undefined if a file with this name exists.

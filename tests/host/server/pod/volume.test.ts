@@ -60,6 +60,14 @@ test("an operator's files in the directory of a removed node stay, and pass for 
   const directory = join(path, String(removed));
   const snapshot = "snapshot-0000000000000005";
   const created = ["wal-0000000001.log", "checkpoint.new", "users", `${snapshot}.snap`, `${snapshot}.2.new`];
+  created.push(
+    "wal-0000000002.log.repair",
+    "last-batch",
+    "peer-copies.new",
+    "corrupt",
+    "owner.json.copy",
+    "lock.7.12.ab-cd",
+  );
   const added = ["monday.backup", "node.json.orig", `${snapshot}.snap.saved`];
   for (const name of [...created, ...added]) writeFileSync(join(directory, name), "");
   await volume.markRemoved(removed, 7n);
