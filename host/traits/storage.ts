@@ -2,10 +2,14 @@
  * The storage trait: what a node must remember. That is one hard-state record (term and vote together) and a log of
  * encoded entries, from which entries can be read back that have left the core's window.
  *
- * The core writes during `flush`, in the order of the durability contract: hard state, truncation, append. An
- * implementation must make the writes durable in that order: after a crash, the storage must hold the effect of a
- * prefix of the writes, and perhaps the first entries of the next append. Every write has a sequence number. `sync` asks
- * for all writes so far to become durable, and the implementation reports progress as "durable up to sequence s".
+ * The core writes during `flush`, in the order of the durability contract: hard state, truncation, append. After a
+ * crash, the log must be as a prefix of the writes left it, perhaps with the first entries of the next append. That prefix
+ * includes every write that was reported durable. The hard state is that of the same prefix, or one that was written
+ * later: a term or vote may survive without earlier entries that were never reported, as in the shared log of groups
+ * (docs/adr/R38-repair-of-groups.md). An entry never survives without the hard state that was written before it.
+ *
+ * Every write has a sequence number. `sync` asks for all writes so far to become durable, and the implementation reports
+ * progress as "durable up to sequence s".
  *
  * Errors from outside (a full disk, a damaged file) are {@link StorageError}s: they reject `open` or go to
  * `StorageEvents.failed`. A call that only a caller's mistake can cause (an append that leaves a gap, bytes that are

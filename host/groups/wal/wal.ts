@@ -2,9 +2,10 @@
  * One write-ahead log for many groups: one sync makes durable what all of them wrote since the last. It is stored in a
  * log of the single-node kind (host/storage/wal/), and shares its handling of torn tails, failed syncs and locks.
  *
- * This is safe because a crash leaves a prefix of all writes, and so a prefix of each group's writes. And a group's old
- * space is freed only when its new copy is durable (shared-log.ts). Damaged files are replaced without any peer, at the start
- * (rebuild.ts) or while the host runs. The nodes of the groups that have lost something then repair that (group-repair.ts).
+ * This is safe because a crash leaves a prefix of all writes, and so a prefix of each group's writes, perhaps with a
+ * later term and vote (traits/storage.ts). And a group's old space is freed only when its new copy is durable
+ * (shared-log.ts). Damaged files are replaced without any peer, at the start (rebuild.ts) or while the host runs. The
+ * nodes of the groups that have lost something then repair that (group-repair.ts).
  *
  * Memory: that of the underlying log; 12 bytes for each entry since its group's newest checkpoint; two
  * buffers of the size of the largest record; and, after opening, up to 64 MiB of the log until every group in it has
