@@ -67,6 +67,8 @@ test("operations.md: growing, a disaster, traces, and a restored backup", async 
 test("repair.md: lost entries", async () => {
   const reader = new Reader();
   await reader.type(`metalraft serve --id 1 ${ALONE}`);
+  // A new cluster takes a snapshot, which must not cover the damaged entry.
+  await eventually("a snapshot", () => reader.servers[0]?.output.includes("snapshot-taken") || undefined);
   await reader.type(`metalraft put a damaged ${NODE_1}`, `metalraft put b intact ${NODE_1}`);
   await reader.stopServers();
   const data = join(reader.directory, "data/1");

@@ -12,6 +12,7 @@ const CHART = fileURLToPath(new URL("../../../host/deploy/chart", import.meta.ur
 export const NAME = "demo-metalraft";
 
 interface Members {
+  readonly committed: boolean;
   readonly joint: boolean;
   readonly members: readonly { readonly id: number; readonly role: string; readonly raft: string }[];
 }
@@ -48,8 +49,9 @@ export class Release {
       const args = ["members", "--json", "--timeout", "5", ...ready.flatMap((pod) => ["--node", this.pods.http(pod)])];
       const run = await runCli(args);
       if (run.code !== 0) return undefined;
-      const { joint, members } = jsonOf<Members>(args, run);
-      if (joint || members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
+      const { committed, joint, members } = jsonOf<Members>(args, run);
+      if (!committed || joint) return undefined;
+      if (members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
       return new Map(members.map(({ id, raft }) => [`${NAME}-${raft.split(":")[0]?.at(-1)}`, id]));
     });
   }

@@ -93,8 +93,9 @@ export class PodCluster extends ProcessCluster {
       const args = ["members", "--json", "--timeout", "5"];
       const run = await this.runAgainst((one) => this.http(one), args);
       if (run.code !== 0) return undefined;
-      const { joint, members } = jsonOf<MembersBody>(args, run);
-      if (joint || members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
+      const { committed, joint, members } = jsonOf<MembersBody>(args, run);
+      if (!committed || joint) return undefined;
+      if (members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
       return new Map(members.map(({ id, raft }) => [raft.split(":")[0] ?? "", id]));
     });
   }
