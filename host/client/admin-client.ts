@@ -20,7 +20,7 @@ import {
   MISDIRECTED,
   membersSchema,
 } from "./admin-body.js";
-import { TIMEOUT_HEADER } from "./headers.js";
+import { BASE_HEADER, TIMEOUT_HEADER } from "./headers.js";
 
 /** Longest response that is read, in bytes: a configuration has at most 64 members of a few hundred bytes. */
 export const MAX_RESPONSE_BYTES = 1 << 20;
@@ -44,6 +44,8 @@ export interface AdminRequest {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly path: string;
   readonly body?: unknown;
+  /** See {@link BASE_HEADER}. */
+  readonly base?: number;
 }
 
 export type AdminReply =
@@ -280,10 +282,11 @@ export function timeoutHeaders(timeoutMs: number): Record<string, number> {
   return { [TIMEOUT_HEADER]: Math.max(1, Math.floor(timeoutMs * RESPONSE_SHARE)) };
 }
 
-function httpRequestOf(node: NodeAddress, { body, method, path }: AdminRequest, timeout: number): HttpRequest {
+function httpRequestOf(node: NodeAddress, { base, body, method, path }: AdminRequest, timeout: number): HttpRequest {
   const headers = {
     ...identityHeaders(node),
     ...timeoutHeaders(timeout),
+    ...(base === undefined ? {} : { [BASE_HEADER]: base }),
     ...(body === undefined ? {} : { "content-type": "application/json" }),
   };
   return { method, path, headers, body: body === undefined ? "" : JSON.stringify(body) };

@@ -99,11 +99,15 @@ export class TransferFailedError extends RaftError {
   readonly definite = false;
 }
 
-/** Another membership change is not complete yet; there can be only one at a time. */
+/** Another membership change is not complete yet, or has come first; there can be only one at a time. */
 export class ChangePendingError extends RejectionError {
   override readonly name = "ChangePendingError";
-  constructor() {
-    super("another membership change is not committed yet: try again when it is");
+  constructor(state: "pending" | "superseded" = "pending") {
+    super(
+      state === "pending"
+        ? "another membership change is not committed yet: try again when it is"
+        : "another membership change has come first: check the members, and try again",
+    );
   }
 }
 

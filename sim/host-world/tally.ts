@@ -51,6 +51,7 @@ const SERVER_PROBES: readonly string[] = [
   "locks acquired",
   "intruders refused",
   "witnesses added",
+  "learners added at once",
   "members replaced",
   "backups restored",
   "lost logs repaired",

@@ -60,14 +60,16 @@ export class Changes {
     return core.configurationIndex > core.commit;
   }
 
-  /** Appends a configuration to the log; resolves when it is committed and complete. */
-  async submit({ flags, members }: ChangePlan, timeout: number, promoted?: number, force = false): Promise<void> {
+  /** Appends a configuration to the log; resolves with its index when it is committed and complete. */
+  async submit({ flags, members }: ChangePlan, timeout: number, promoted?: number, force = false): Promise<number> {
     const configuration = encode(members, flags);
     const { core } = this.#context;
     const status = this.#context.input(() => core.reconfigure(configuration, force));
     if (status === undefined) throw new StoppedError();
     if (status !== StatusCode.OK) throw errorOf(status, core, members);
+    const index = core.configurationIndex;
     await this.#completion(timeout, promoted === undefined ? () => true : (info) => hasPromoted(info, promoted));
+    return index;
   }
 
   /** After a flush: settles the changes whose outcome is known. */

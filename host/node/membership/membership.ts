@@ -36,6 +36,9 @@ export interface ReconfigureOptions extends RemovalOptions {
   /** How long to wait for new voters to catch up, in ms. Nodes that are not members yet become learners meanwhile. With
    * 0, the default, a new voter that has not caught up is refused. */
   readonly catchUp?: number;
+  /** The index of the configuration from which the new members were derived. If another change comes first, this one is
+   * refused, because it would undo that. By default, any configuration is replaced. */
+  readonly base?: number;
 }
 
 /** A future member. */
@@ -66,13 +69,18 @@ export class Membership {
     const { catchUp = 0, force = false, joint = "auto", timeout = this.#timeout } = options;
     if (!Array.isArray(target)) throw new TypeError(`the new members are ${kindOf(target)}: give an array`);
     expectTime("catchUp", catchUp);
+    if (options.base !== undefined) expectNumber("base", options.base);
     const deadline = this.#context.now() + catchUp;
-    const learners = catchUp > 0 ? withLearners(this.#present(), target) : undefined;
-    if (learners !== undefined) await this.#changes.submit({ members: learners, flags: 0 }, timeout);
+    let { base } = options;
+    const learners = catchUp > 0 ? withLearners(this.#present(base), target) : undefined;
+    if (learners !== undefined) {
+      const index = await this.#changes.submit({ members: learners, flags: 0 }, timeout);
+      if (base !== undefined) base = index;
+    }
     if (!force) await this.#hearFrom(target);
     for (;;) {
       try {
-        await this.#changes.submit(planChange(this.#present(), target, joint), timeout, undefined, force);
+        await this.#changes.submit(planChange(this.#present(base), target, joint), timeout, undefined, force);
         return;
       } catch (error) {
         if (!(error instanceof NotCaughtUpError) || this.#context.now() >= deadline) throw error;
@@ -99,10 +107,8 @@ export class Membership {
   /** Removes any member, even the leader, which then steps down. */
   async remove(id: NodeId, options: RemovalOptions = {}): Promise<void> {
     this.#find(id);
-    await this.reconfigure(
-      this.#present().members.filter((member) => member.id !== id),
-      options,
-    );
+    const target = this.#present().members.filter((member) => member.id !== id);
+    await this.reconfigure(target, { ...options, base: this.#context.core.configurationIndex });
   }
 
   /**
@@ -125,9 +131,10 @@ export class Membership {
       );
     }
     const kind = roles & ~(MemberRole.WITNESS | MemberRole.PROMOTE);
-    const target = members.filter(({ id }) => id !== dead && id !== by.id);
+    const target: MemberInfo[] = members.filter(({ id }) => id !== dead && id !== by.id);
     const { catchUp = this.#timeout, ...rest } = options;
-    await this.reconfigure([...target, { ...rowOf(by, known), roles: kind | witnessRole(by) }], { ...rest, catchUp });
+    target.push({ ...rowOf(by, known), roles: kind | witnessRole(by) });
+    await this.reconfigure(target, { ...rest, catchUp, base: this.#context.core.configurationIndex });
   }
 
   /** Makes a learner a voter: at once, or with `wait` as soon as it holds the log. */
@@ -175,12 +182,16 @@ export class Membership {
     }
   }
 
-  /** The configuration in effect, which a leader may change. */
-  #present(): ConfigurationInfo {
+  /**
+   * The configuration in effect, which a leader may change.
+   * @param base the index that it must have
+   */
+  #present(base?: number): ConfigurationInfo {
     const { core } = this.#context;
     if (core.role !== Role.LEADER) throw new NotLeaderError(core.leader);
     const { configuration } = this.#changes;
     if (configuration.joint || this.#changes.isPending) throw new ChangePendingError();
+    if (base !== undefined && base !== core.configurationIndex) throw new ChangePendingError("superseded");
     return configuration;
   }
 

@@ -48,6 +48,9 @@ export interface Asked {
 /** The members after the change. */
 export type Edit = (members: Rows) => Edited;
 
+/** @param base the index of the configuration that was edited */
+type Submit = (target: NonNullable<Edited>, base: number) => Promise<void>;
+
 /** Each method throws a {@link ClusterError} if the change was not made, or its outcome is unknown. */
 export class Administration {
   constructor(private readonly options: AdministrationOptions) {}
@@ -65,23 +68,25 @@ export class Administration {
   /** It can be repeated: if the members are already as requested, nothing changes. */
   change(asked: Asked, edit: Edit, force = false): Promise<ChangedBody> {
     const { expectCapable, node } = this.options;
-    const change = (submit: (target: NonNullable<Edited>) => Promise<void>) => async (): Promise<ChangedBody> => {
-      const { joint, members, pending } = node.configuration();
+    const change = (submit: Submit) => async (): Promise<ChangedBody> => {
+      const { index, joint, members, pending } = node.configuration();
       // An uncommitted change may still be undone. So nothing can be said of it, and no other change may follow it.
       if (joint || pending) throw new ChangePendingError();
       const edited = edit(members);
       if (edited !== undefined) {
+        if ((asked.request.base ?? index) !== index) throw new ChangePendingError("superseded");
         await expectCapable?.(edited.filter(({ id }) => members.every((member) => member.id !== id)));
-        await submit(edited);
+        await submit(edited, index);
       }
       return { index: node.configuration().index };
     };
-    const act = (timeout: number) => refusing(change((target) => node.reconfigure(target, { timeout, force })));
+    const act = (timeout: number) =>
+      refusing(change((target, base) => node.reconfigure(target, { timeout, force, base })));
     return this.#lead(asked, "once", act, async (boards, timeout) => {
       const deadline = this.options.now() + timeout;
       // From then on, this node's configuration is as new as the leader's committed one.
       await node.read("index");
-      return refusing(change((target) => this.#askChange(target, boards, deadline - this.options.now())));
+      return refusing(change((target, base) => this.#askChange(target, base, boards, deadline - this.options.now())));
     });
   }
 
@@ -95,8 +100,9 @@ export class Administration {
     return this.#lead(asked, "again", act, (boards, remaining) => refusing(() => boards.transfer(to ?? 0, remaining)));
   }
 
-  #askChange(target: NonNullable<Edited>, boards: Boards, timeout: number): Promise<void> {
+  #askChange(target: NonNullable<Edited>, base: number, boards: Boards, timeout: number): Promise<void> {
     const { index, ...present } = this.options.node.configuration();
+    if (index !== base) throw new ChangePendingError("superseded");
     return boards.reconfigure(planChange(present, target, "auto"), index, timeout);
   }
 

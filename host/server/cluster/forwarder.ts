@@ -4,7 +4,7 @@
  */
 
 import { MISDIRECTED } from "../../client/admin-body.js";
-import { DEFINITE_HEADER, TIMEOUT_HEADER } from "../../client/headers.js";
+import { BASE_HEADER, DEFINITE_HEADER, TIMEOUT_HEADER } from "../../client/headers.js";
 import type { SocketAddress } from "../../transport/address.js";
 import type { ClusterIds } from "../../transport/cluster-identity.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
@@ -52,6 +52,8 @@ export interface ForwardedRequest {
   readonly body: Uint8Array;
   /** The client's idempotency key, if it gave one. */
   readonly idempotencyKey: string | undefined;
+  /** See {@link BASE_HEADER}. */
+  readonly base?: number | undefined;
   /** Whether this node reads the response itself, and so asks for typed errors. Otherwise it relays the response to its client. */
   readonly isCall?: boolean;
 }
@@ -94,7 +96,7 @@ export class Forwarder {
    */
   async send(
     to: SocketAddress,
-    { method, target, body, idempotencyKey, isCall }: ForwardedRequest,
+    { method, target, body, idempotencyKey, base, isCall }: ForwardedRequest,
     timeout: number,
     caller: Caller = {},
     watch?: (giveUp: (reason: Error) => void) => () => void,
@@ -107,6 +109,7 @@ export class Forwarder {
       ...(cluster && clusterHeaders(cluster())),
       ...callerHeaders(caller),
       ...(idempotencyKey === undefined ? {} : { [IDEMPOTENCY_HEADER]: idempotencyKey }),
+      ...(base === undefined ? {} : { [BASE_HEADER]: base }),
       ...(isCall === true ? { accept: CLUSTER_ERROR_TYPE } : {}),
       ...span?.headers,
     };

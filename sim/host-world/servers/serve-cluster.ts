@@ -1,7 +1,7 @@
 /** A cluster of `metalraft serve` processes. Its operator changes the members as `metalraft add` and `replace` do. */
 
 import { UsageError } from "../../../host/base/usage-error.js";
-import type { NewMember } from "../../../host/client/admin-body.js";
+import { MEMBERS_PATH, type NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
@@ -22,6 +22,9 @@ const MAX_LEFT_RUNNING_MS = 3000;
 /** In one new cluster of this many, the last initial member starts late, by at most so many ms. */
 const LATE_ONE_IN = 4;
 const MAX_LATE_MS = 8000;
+/** One change of the members in this many is made by several operators at once, who add so many learners. */
+const RACE_ONE_IN = 4;
+const RACING_LEARNERS = 3;
 
 type Member = MemberSpec & { readonly http: string };
 
@@ -40,10 +43,11 @@ export class ServeCluster extends SimCluster {
     if (joiners.length > 0) this.world.spawn(this.#reconcile(() => present(joiners)));
   }
 
-  /** Adds a witness, removes it, or replaces a member. */
+  /** Adds a witness, removes it, or replaces a member. Or several operators add learners. */
   protected async change(): Promise<void> {
     const { random } = this.root;
     const { wanted, world } = this;
+    if (random.oneIn(RACE_ONE_IN)) return await this.#addAtOnce();
     const hasWitness = wanted.some((host) => this.#members.get(host)?.witness);
     if (!hasWitness && wanted.length > 1 && random.oneIn(2)) {
       const witness = this.#join(true);
@@ -58,6 +62,31 @@ export class ServeCluster extends SimCluster {
     world.probe("members replaced");
     await world.sleep(random.below(MAX_LEFT_RUNNING_MS));
     host.retire();
+  }
+
+  /** No change may undo another one. The learners are removed afterwards. */
+  async #addAtOnce(): Promise<void> {
+    const { root, world } = this;
+    const learners = Array.from(
+      { length: RACING_LEARNERS },
+      (): NewMember => ({ ...this.#join(false), role: "learner" }),
+    );
+    const hosts = this.hosts.slice(-RACING_LEARNERS);
+    await this.until(() => hosts.every(({ up }) => up !== undefined));
+    const add = async (learner: NewMember) => {
+      const outcome = await root.request("POST", MEMBERS_PATH, { body: JSON.stringify(learner) });
+      return outcome.kind === "answer" && outcome.response.status === 200 ? [learner.id] : [];
+    };
+    const added = (await Promise.all(learners.map(add))).flat();
+    await this.#reconcile(() => (found) => {
+      const lost = added.find((id) => found.members.every((member) => member.id !== id));
+      if (lost !== undefined) world.violate("members", `node ${lost} was added, and another change has undone that`);
+      return { kind: "done" };
+    });
+    await this.#reconcile(() => present(learners));
+    await this.#reconcile(() => absent(learners.map(({ id }) => id)));
+    world.probe("learners added at once");
+    for (const host of hosts) host.retire();
   }
 
   #newMember(witness: boolean): Member {

@@ -102,6 +102,14 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_SERVERS,
   },
   {
+    name: "server-change-undoes-another",
+    rule: "A change of the members that was derived from an earlier configuration is refused.",
+    file: "host/server/cluster/administration.ts",
+    text: "{ timeout, force, base }",
+    instead: "{ timeout, force, base: Math.max(base, node.configuration().index) }",
+    ...FOUND_BY_SERVERS,
+  },
+  {
     name: "server-pod-deletes-good-copies",
     rule: "A pod believes only its own cluster that it was removed, and deletes only what that cluster has removed.",
     file: "host/server/pod/discovery.ts",

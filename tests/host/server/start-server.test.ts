@@ -1,7 +1,10 @@
 /** `startServer`. */
 
+import { once } from "node:events";
+import { createServer } from "node:http";
 import { expect, it, onTestFinished } from "vitest";
 import { pino } from "#included/pino";
+import type { MembersBody } from "../../../host/client/admin-body.js";
 import { type ServerMember, type ServerOptions, startServer } from "../../../host/server/index.js";
 import { SYSTEM_ENVIRONMENT } from "../../../host/server/lifecycle/system-environment.js";
 import { Server } from "../../../host/server/server.js";
@@ -34,6 +37,39 @@ function get({ url }: { url: string }) {
     return response.ok ? await response.text() : undefined;
   });
 }
+
+it("a change of the members undoes no other, whichever node gets it", async () => {
+  const members = { 1: await freeMember(), 2: await freeMember() };
+  const steady = { members, electionTimeout: 2500, electionJitter: 1000 };
+  const servers = await Promise.all([1, 2].map((id) => start({ ...steady, id, data: temporaryDirectory() })));
+  await Promise.all(servers.map((server) => server.ready()));
+  const url = `${servers.find(({ isLeader }) => !isLeader)?.url}/v1/members`;
+  const list = async () => (await (await fetch(url)).json()) as MembersBody;
+  const change = (method: string, body: object, headers = {}) =>
+    fetch(url, { method, headers, body: JSON.stringify(body) });
+  const { index } = await eventually("the cluster's version", async () => {
+    const found = await list();
+    return found.identity === undefined ? undefined : found;
+  });
+
+  // The leader asks a new node for its release, and this one is slow.
+  const slow = await freeMember();
+  const node = createServer().listen(Number(slow.http.split(":")[1]), "127.0.0.1");
+  onTestFinished(() => void node.close());
+  const late = change("POST", { id: 8, ...slow, role: "learner" });
+  await once(node, "request");
+  await eventually(
+    "node 9",
+    async () => (await change("POST", { id: 9, ...(await freeMember()), role: "learner" })).ok || undefined,
+  );
+  node.closeAllConnections();
+  await late;
+  expect((await list()).members.map(({ id }) => id)).toContain(9);
+
+  const stale = await change("PUT", { members: [{ id: 1 }, { id: 2 }] }, { "metalraft-base": `${index}` });
+  expect(await stale.json()).toMatchObject({ error: "change pending", definite: true });
+  expect((await change("PUT", { members: [{ id: 1 }] }, { "metalraft-base": "x" })).status).toBe(400);
+});
 
 it("a server with a data directory keeps its keys, and advertises its new port", async () => {
   const data = temporaryDirectory();

@@ -13,6 +13,7 @@ import {
   transferSchema,
   wantedMembersSchema,
 } from "../../../client/admin-body.js";
+import { BASE_HEADER } from "../../../client/headers.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import { exactly, membersBody, withChange, withMember, withoutMember } from "../../cluster/admin-members.js";
 import {
@@ -148,7 +149,14 @@ class AdminRoutes {
 
 function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {
   const { method, url } = context;
-  return { request: { method, target: url, body, idempotencyKey: undefined }, origin: context };
+  return { request: { method, target: url, body, idempotencyKey: undefined, base: baseOf(context) }, origin: context };
+}
+
+function baseOf(context: RequestContext): number | undefined {
+  const text = context.header(BASE_HEADER);
+  if (text === undefined) return undefined;
+  if (/^\d{1,16}$/.test(text)) return Number(text);
+  throw badRequest(`${BASE_HEADER} is ${JSON.stringify(text)}: give the index that GET ${MEMBERS_PATH} has shown`);
 }
 
 /** Whether a voter may be removed although no majority of the others answers. */

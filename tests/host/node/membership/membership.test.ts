@@ -133,6 +133,19 @@ describe("changes", () => {
     expect(await errorOf(node.replaceMember(other, by))).toBeInstanceOf(BadChangeError);
   });
 
+  it("does not undo a change that was made while a replacement waited", async () => {
+    const it = await started(3);
+    const { node } = await it.leader();
+    const old = (await it.follower()).node.status.id;
+    const replacing = errorOf(node.replaceMember(old, { id: 4, address: "memory:4" }, { catchUp: 1e6 }));
+    await until(() => node.members().length === 4 && !node.configuration().pending);
+    await node.addMember({ id: 9 });
+    await it.join(4);
+    expect(await replacing).toBeInstanceOf(ChangePendingError);
+    await node.replaceMember(old, { id: 4 });
+    expect(node.members().map(({ id }) => id)).toContain(9);
+  });
+
   it("goes from any set to any other, by way of a joint configuration that is left by itself", async () => {
     const it = await started(3);
     for (const id of [4, 5]) await it.join(id);
