@@ -24,7 +24,9 @@ const LATE_ONE_IN = 4;
 const MAX_LATE_MS = 8000;
 /** One change of the members in this many is made by several operators at once, who add so many learners. */
 const RACE_ONE_IN = 4;
-const RACING_LEARNERS = 3;
+const RACING_LEARNERS = 2;
+/** Microseconds for which one of them stands still, at most. */
+const MAX_LEARNER_PAUSE = 500_000;
 
 type Member = MemberSpec & { readonly http: string };
 
@@ -73,6 +75,8 @@ export class ServeCluster extends SimCluster {
     );
     const hosts = this.hosts.slice(-RACING_LEARNERS);
     await this.until(() => hosts.every(({ up }) => up !== undefined));
+    // The leader asks each new node for its release before it adds it.
+    hosts[0]?.pause(world.queue.now + root.random.below(MAX_LEARNER_PAUSE));
     const add = async (learner: NewMember) => {
       const outcome = await root.request("POST", MEMBERS_PATH, { body: JSON.stringify(learner) });
       return outcome.kind === "answer" && outcome.response.status === 200 ? [learner.id] : [];
