@@ -46,12 +46,31 @@ export interface SuspectRecord {
    * @returns undefined if no bit does
    */
   withBitCorrected(): Uint8Array | undefined;
+}
+
+/** Bytes of a log that held consecutive entries. Unless they are verified, any may be wrong, and other records may lie between the entries. */
+export interface Fragment {
+  /** The index of the first entry. */
+  readonly first: number;
+  /** The index after the last one, if it is known. */
+  readonly next?: number | undefined;
+  readonly bytes: Uint8Array;
+  readonly isVerified?: boolean | undefined;
+  /** The peer that has sent it; 0 for the entries of a finished repair. Undefined in the node's own log. */
+  readonly source?: number | undefined;
+}
+
+/** A part of a log that no checksum vouches for. */
+export interface DamagedRegion extends Pick<Fragment, "first" | "next"> {
+  /** In bytes. */
+  readonly length: number;
+  read(): Fragment;
   /**
-   * Rewrites the record if some combination of its own entries and these copies has its checksum.
-   * @param copies unverified runs of entries that begin at `first`
-   * @returns whether it is intact now
+   * Rewrites the record at its start, if entries from these fragments give it its checksum.
+   * @param copies of all members, this one included
+   * @returns whether a new survey would find more
    */
-  mend(copies: readonly Uint8Array[]): Promise<boolean>;
+  mend(copies: readonly Fragment[]): Promise<boolean>;
 }
 
 /** Entries that a damaged node has copied from its peers. They belong to one log. */
@@ -79,6 +98,8 @@ export interface LogSurvey {
   /** The configuration entry that was written last, from a record apart from the entries; index 0 if there was none. Undefined if it is unknown. */
   readonly lastConfiguration?: EntryPosition | undefined;
   readonly suspects: readonly SuspectRecord[];
+  /** In the order of writing. They include the suspects. */
+  readonly regions: readonly DamagedRegion[];
   /** See {@link Salvage.keepCopies}. */
   readonly copies?: PeerCopies | undefined;
   /**
@@ -86,8 +107,6 @@ export interface LogSurvey {
    * @throws {DamageError} if they are damaged by now
    */
   read(span: Span, index: number): Uint8Array;
-  /** Entries of damaged records from `index` on, unverified. One of term 0 stands for a missing one. Empty if there are none. */
-  readSuspect(index: number): Uint8Array;
 }
 
 /** A damaged log that is locked but not open. */

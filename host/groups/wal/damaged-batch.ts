@@ -7,15 +7,14 @@
  *   one on the other host.
  */
 
-import { Entry, EntryFrame, EntryKindName } from "../../core/abi.js";
-import { entrySizeAt } from "../../core/entry.js";
+import { Entry, EntryFrame } from "../../core/abi.js";
+import { entriesIn } from "../../core/entry.js";
 import { getInteger } from "../../storage/wal/format.js";
-import type { SuspectRecord } from "../../traits/repair.js";
+import { entryAt, guesses, isEqual, type Versions } from "../../storage/wal/reassembly.js";
+import type { Region } from "../../storage/wal/suspect.js";
+import type { Fragment, SuspectRecord } from "../../traits/repair.js";
 import type { Chunk } from "./chunk.js";
 import { BODY, decodeUnsealedHeader, viewOf } from "./format.js";
-
-/** Combinations that are tried for one set of copies. Each one has a chance of 2^-32 to pass the checksum by accident. */
-const MAX_COMBINATIONS = 64;
 
 /** A carrier with entries. Nothing in it is verified. */
 export interface UnverifiedRun {
@@ -24,6 +23,7 @@ export interface UnverifiedRun {
   /** The entries are at the bytes [from, to) of the record's body. */
   readonly from: number;
   readonly to: number;
+  readonly bytes: Uint8Array;
   /** As far as they are well-formed. */
   readonly entries: readonly Uint8Array[];
   /** So many of them lie apart from the damage that was found. 0 if none was found. */
@@ -32,110 +32,112 @@ export interface UnverifiedRun {
   readonly isSearched: boolean;
 }
 
+interface Orphan {
+  readonly after: number;
+  readonly bytes: Uint8Array;
+}
+
 export class DamagedBatch {
   readonly runs: readonly UnverifiedRun[];
-  readonly #suspect: SuspectRecord;
-  readonly #bytes: Uint8Array;
-  /** The runs of the bytes as they are; none unless all headers of carriers are well-formed. */
-  readonly #frame: readonly UnverifiedRun[];
-  /** The other hosts' versions of each entry, by "group/index". */
-  readonly #copies = new Map<string, Uint8Array[]>();
+  /** The bytes that no carrier's header claims, and the number of runs before them. They may be entries of any group. */
+  readonly orphans: readonly Orphan[];
+  /** The entries that equal another host's copy. */
+  readonly #confirmed = new Set<Uint8Array>();
 
-  constructor(suspect: SuspectRecord) {
-    this.#suspect = suspect;
-    this.#bytes = suspect.readAll();
-    const raw = parse(this.#bytes);
-    const corrected = parse(suspect.withBitCorrected() ?? new Uint8Array(1));
-    this.#frame = raw.hasAllCarriers ? raw.runs : [];
-    if (corrected.isWellFormed) this.runs = corrected.runs;
-    else this.runs = raw.isWellFormed ? raw.runs.map((run) => ({ ...run, apart: 0 })) : raw.runs;
+  /** @param suspect the same record, if its header and the next one are intact */
+  constructor(
+    private readonly region: Region,
+    suspect: SuspectRecord | undefined,
+  ) {
+    const { bytes } = region.read();
+    const raw = parse(bytes.subarray(0, suspect?.length ?? 0));
+    const corrected = parse(suspect?.withBitCorrected() ?? new Uint8Array(1));
+    const unlocated = (run: UnverifiedRun) => ({ ...run, apart: 0 });
+    const located = raw.isWellFormed ? raw.runs.map(unlocated) : raw.runs;
+    const rest = parse(bytes.subarray(suspect?.length ?? 0));
+    const { orphans, runs } = corrected.isWellFormed ? corrected : { ...raw, runs: located };
+    this.runs = [...runs, ...rest.runs.map(unlocated)];
+    this.orphans = [...orphans, ...rest.orphans.map((orphan) => ({ ...orphan, after: runs.length + orphan.after }))];
   }
 
   /** The index of its first carrier. */
   get first(): number {
-    return this.#suspect.first;
+    return this.region.first;
+  }
+
+  /** Notes which entries of a group equal those at the start of another host's fragment. */
+  compare(group: number, { bytes, first }: Fragment): void {
+    const copies = [...entriesIn(bytes)];
+    for (const run of this.runs.filter((each) => each.group === group)) {
+      for (const [i, entry] of run.entries.slice(0, run.apart).entries()) {
+        const copy = copies[run.first + i - first];
+        if (copy !== undefined && isEqual(copy, entry)) this.#confirmed.add(entry);
+      }
+    }
   }
 
   /**
-   * Notes other versions of a group's entries.
-   * @param copies each begins at the index `first`
-   * @returns whether any is new
+   * No other host has the headers of its carriers, so they must be intact.
+   * @returns whether these versions of the groups' entries have given the record its checksum. It is intact in its file then
    */
-  offer(group: number, first: number, copies: readonly (readonly Uint8Array[])[]): boolean {
-    const end = first + Math.max(0, ...copies.map(({ length }) => length));
-    let isNew = false;
-    for (const run of this.runs.filter((each) => each.group === group)) {
-      const limit = Math.min(end, run.first + (run.to - run.from) / EntryFrame.HEADER);
-      for (let index = Math.max(first, run.first); index < limit; index++) {
-        const versions = copies.flatMap((entries) => entries[index - first] ?? []);
-        const known = this.#copiesOf(group, index);
-        if (versions.every((version) => known.some((other) => isEqual(version, other)))) continue;
-        this.#copies.set(`${group}/${index}`, [...known, ...versions.map((version) => Uint8Array.from(version))]);
-        isNew = true;
-      }
-    }
-    return isNew;
-  }
-
-  /** @returns whether the copies have given the record its checksum. It is intact in its file then */
-  async mend(): Promise<boolean> {
-    for (const body of this.#combinations()) {
-      if (!isEqual(body, this.#bytes) && (await this.#suspect.mend([body]))) return true;
-    }
-    return false;
+  mend(versionsOf: (group: number) => Versions): Promise<boolean> {
+    return this.region.restore((body) => {
+      const { hasAllCarriers, runs } = parse(body);
+      const slots = runs.map((run) => ({ ...run, versions: versionsOf(run.group) }));
+      return hasAllCarriers ? guesses(body, slots) : [];
+    });
   }
 
   /** The entries of a run that a copy confirms. */
-  confirmed({ apart, entries, first, group }: UnverifiedRun): Chunk[] {
+  confirmed({ entries, first }: UnverifiedRun): Chunk[] {
     const chunks: Chunk[] = [];
-    for (const [i, bytes] of entries.slice(0, apart).entries()) {
+    for (const [i, bytes] of entries.entries()) {
       const index = first + i;
-      if (!this.#copiesOf(group, index).some((copy) => isEqual(copy, bytes))) continue;
+      if (!this.#confirmed.has(bytes)) continue;
       const previous = chunks.at(-1);
       const parent = previous?.last === index - 1 ? previous.term : index === 1 ? 0 : undefined;
       chunks.push({ first: index, last: index, term: getInteger(viewOf(bytes), Entry.term), parent, bytes });
     }
     return chunks;
   }
+}
 
-  #copiesOf(group: number, index: number): readonly Uint8Array[] {
-    return this.#copies.get(`${group}/${index}`) ?? [];
-  }
+/** The entries of a group in a sound carrier. */
+export interface SoundRun {
+  readonly carrier: number;
+  readonly first: number;
+  readonly next: number;
+}
 
-  /** A depth-first search over the versions of each entry, the most common one first. Each result is valid until the next. */
-  *#combinations(): Generator<Uint8Array> {
-    const body = this.#bytes.slice();
-    const versions = (run: UnverifiedRun, nth: number, at: number, index: number) => {
-      const all = [entryAt(this.#bytes, at, run.to) ?? [], this.#copiesOf(run.group, index)].flat();
-      const count = (entry: Uint8Array) => all.filter((other) => isEqual(entry, other)).length;
-      return all
-        .filter((entry, i) => at + entry.length <= run.to && all.findIndex((other) => isEqual(entry, other)) === i)
-        .sort((a, b) => count(a) - count(b))
-        .map((entry) => ({ run, nth, at, index, entry }));
-    };
-    const begin = (nth: number) => {
-      const run = this.#frame[nth];
-      return run === undefined ? [] : versions(run, nth, run.from, run.first);
-    };
-    const stack = begin(0);
-    for (let placed = 0, tried = 0; placed < body.length && tried < MAX_COMBINATIONS; placed++) {
-      const next = stack.pop();
-      if (next === undefined) return;
-      const { at, entry, index, nth, run } = next;
-      body.set(entry, at);
-      if (at + entry.length < run.to) stack.push(...versions(run, nth, at + entry.length, index + 1));
-      else if (nth + 1 < this.#frame.length) stack.push(...begin(nth + 1));
-      else {
-        tried++;
-        yield body;
-      }
-    }
-  }
+/** A group's entries in the damaged records. Its runs before and after an orphan tell which indexes that may have. */
+export function fragmentsOf(group: number, batches: readonly DamagedBatch[], sound: readonly SoundRun[]): Fragment[] {
+  const damaged = batches.flatMap(({ first: carrier, orphans, runs }) => {
+    const own = runs.flatMap(({ bytes, entries, first, group: owner }, nth) =>
+      owner === group ? [{ carrier, order: nth, bytes, first, next: first + entries.length }] : [],
+    );
+    return [...own, ...orphans.map(({ after, bytes }) => ({ carrier, order: after - 0.5, bytes }))];
+  });
+  const parts: (Partial<Fragment> & { carrier: number; order?: number })[] = [...sound, ...damaged];
+  parts.sort((a, b) => a.carrier - b.carrier || (a.order ?? 0) - (b.order ?? 0));
+  return parts.flatMap(({ bytes, first: stated }, i) => {
+    if (bytes === undefined) return [];
+    const first = stated ?? parts.findLast((part, j) => j < i && part.next !== undefined)?.next ?? 1;
+    const next = parts.find((part, j) => j > i && part.first !== undefined)?.first;
+    return stated === undefined && next === first
+      ? []
+      : [{ first, next: next !== undefined && next > first ? next : undefined, bytes }];
+  });
 }
 
 /** Finds the carriers in a record's body, also after malformed bytes. */
 function parse(bytes: Uint8Array) {
   const runs: UnverifiedRun[] = [];
+  const orphans: Orphan[] = [];
+  /** The end of the last carrier. */
+  let claimed = 0;
+  const addOrphan = (end: number) => {
+    if (end - claimed > BODY) orphans.push({ after: runs.length, bytes: bytes.subarray(claimed, end) });
+  };
   let hasAllCarriers = true;
   let hasAllEntries = true;
   for (let at = 0; at < bytes.length; ) {
@@ -147,7 +149,9 @@ function parse(bytes: Uint8Array) {
     }
     const { first, group, size } = header;
     const from = at + BODY;
+    addOrphan(at);
     at += size;
+    claimed = at;
     if (first === undefined) continue;
     const entries: Uint8Array[] = [];
     let end = from;
@@ -159,21 +163,17 @@ function parse(bytes: Uint8Array) {
     // Damage that has hit a header may begin in the entry before it.
     const isBeforeDamage = end < at || (at < bytes.length && decodeUnsealedHeader(bytes.subarray(at)) === undefined);
     const apart = Math.max(0, entries.length - Number(isBeforeDamage));
-    runs.push({ group, first, from, to: at, entries, apart, isSearched: !hasAllCarriers });
+    runs.push({
+      group,
+      first,
+      from,
+      to: at,
+      bytes: bytes.subarray(from, at),
+      entries,
+      apart,
+      isSearched: !hasAllCarriers,
+    });
   }
-  return { runs, hasAllCarriers, isWellFormed: hasAllCarriers && hasAllEntries };
-}
-
-/** @returns undefined unless a well-formed entry begins at this offset, and ends by `limit` */
-function entryAt(bytes: Uint8Array, at: number, limit: number): Uint8Array | undefined {
-  if (at + EntryFrame.HEADER > limit) return undefined;
-  const view = viewOf(bytes);
-  const term = getInteger(view, at + Entry.term);
-  const isPossible = term > 0 && Number.isSafeInteger(term) && view.getUint32(at + Entry.kind, true) in EntryKindName;
-  const end = at + entrySizeAt(view, at);
-  return isPossible && end <= limit ? bytes.subarray(at, end) : undefined;
-}
-
-function isEqual(one: Uint8Array, other: Uint8Array): boolean {
-  return Buffer.compare(one, other) === 0;
+  addOrphan(bytes.length);
+  return { runs, orphans, hasAllCarriers, isWellFormed: hasAllCarriers && hasAllEntries };
 }

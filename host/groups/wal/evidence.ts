@@ -5,19 +5,19 @@
  * It counts while the empty file `damaged-<last carrier>` exists, and goes when no group waits any more.
  */
 
-import { concat } from "../../base/bytes.js";
-import { entriesIn } from "../../core/entry.js";
 import { readStored } from "../../storage/fs/bad-sectors.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { CHECKPOINT_NAME } from "../../storage/wal/checkpoint.js";
+import { align, digestOf, type Versions } from "../../storage/wal/reassembly.js";
 import { listSegments, segmentFile } from "../../storage/wal/segment.js";
 import { survey } from "../../storage/wal/survey.js";
-import type { LogSurvey, SuspectRecord } from "../../traits/repair.js";
+import type { DamagedRegion, Fragment, LogSurvey } from "../../traits/repair.js";
 import { StorageError } from "../../traits/storage.js";
 import { HEADS_NAME, JOURNAL_NAME, readHeads } from "../heads/head-files.js";
 import { readTombstones } from "../heads/tombstones.js";
+import { Carriers } from "./carriers.js";
 import type { Chunk } from "./chunk.js";
-import { DamagedBatch, type UnverifiedRun } from "./damaged-batch.js";
+import { DamagedBatch, fragmentsOf, type SoundRun, type UnverifiedRun } from "./damaged-batch.js";
 import { type GroupSurvey, surveyGroups } from "./group-survey.js";
 import type { SharedLog } from "./shared-log.js";
 
@@ -32,7 +32,7 @@ export async function keepEvidence(
   found: GroupSurvey,
 ): Promise<void> {
   await discard(fs, directory);
-  if (found.isSealed || !log.suspects.some((suspect) => new DamagedBatch(suspect).runs.length > 0)) return;
+  if (found.isSealed || log.regions.length === 0) return;
   const target = `${directory}/${DIRECTORY}`;
   await fs.makeFolder(target);
   const segments = listSegments(fs, directory).numbers.map((number) => segmentFile("", number).slice(1));
@@ -69,6 +69,12 @@ export class Evidence {
   #found: GroupSurvey | undefined;
   /** How often each group has got better remains. */
   readonly #versions = new Map<number, number>();
+  /** The other hosts' fragments of each group, by their digests. */
+  readonly #copies = new Map<number, Map<string, Fragment>>();
+  /** Each group's copies, aligned with its runs. */
+  readonly #aligned = new Map<number, Versions>();
+  /** Each group's appends outside the damaged records. */
+  readonly #sound = new Map<number, SoundRun[]>();
   /** The groups that were removed since the start. Their tombstones may not exist yet. */
   readonly removed = new Set<number>();
   #isClosed = false;
@@ -110,28 +116,22 @@ export class Evidence {
     );
   }
 
-  /** See LogSurvey.readSuspect. */
-  read(group: number, index: number): Uint8Array {
-    const runs = this.#runsOf(group).map(({ run }) => (index < run.first ? [] : run.entries.slice(index - run.first)));
-    return concat(runs.findLast(({ length }) => length > 0) ?? []);
-  }
-
   /**
-   * The group's parts of the damaged records. Their `mend` tells whether the group has gained anything since this call.
+   * The group's parts of the damaged records, as one region for each. Their `mend` tells whether the group has gained anything since this call.
    * @param next the index after the group's last intact entry
    */
-  suspects(group: number, next: number): SuspectRecord[] {
+  regions(group: number, next: number): DamagedRegion[] {
     const gains = () => (this.#versions.get(group) ?? 0) * 2 ** 32 + this.confirmed(group).length;
     let known = gains();
-    const parts = this.#runsOf(group).map(({ run }) => ({ first: run.first, length: run.to - run.from }));
+    const fragments = fragmentsOf(group, this.#batchesOf(group), this.#sound.get(group) ?? []);
     // Another group's copies may mend a record that could have hidden the end of this one.
-    return (parts.length > 0 ? parts : [{ first: next, length: 0 }]).map(({ first, length }) => ({
-      first,
-      length,
-      readAll: () => this.read(group, first),
-      withBitCorrected: () => undefined,
+    return (fragments.length > 0 ? fragments : [{ first: next, bytes: new Uint8Array(0) }]).map((fragment) => ({
+      first: fragment.first,
+      next: fragment.next,
+      length: fragment.bytes.length,
+      read: () => fragment,
       mend: async (copies) => {
-        await this.offer(group, first, copies);
+        await this.offer(group, copies);
         const before = known;
         known = gains();
         return known > before;
@@ -139,13 +139,23 @@ export class Evidence {
     }));
   }
 
-  /** Tries to mend the records with these versions of a group's entries. @param copies runs that begin at `first` */
-  offer(group: number, first: number, copies: readonly Uint8Array[]): Promise<void> {
+  /** Tries to mend the records with the other hosts' fragments of a group's log. */
+  offer(group: number, copies: readonly Fragment[]): Promise<void> {
     return this.#attempt(async () => {
-      const entries = copies.map((run) => [...entriesIn(run)]);
+      const known = this.#copies.get(group) ?? new Map<string, Fragment>();
+      this.#copies.set(group, known);
+      const { size } = known;
+      for (const copy of copies.filter(({ source }) => source !== undefined)) {
+        const key = digestOf([copy]);
+        if (known.has(key)) continue;
+        known.set(key, copy);
+        for (const batch of this.#batches) batch.compare(group, copy);
+      }
+      if (known.size === size) return;
+      this.#aligned.delete(group);
       let isMended = false;
-      for (const batch of this.#batches)
-        if (batch.offer(group, first, entries) && (await batch.mend())) isMended = true;
+      for (const batch of this.#batches.filter(({ runs }) => runs.some((run) => run.group === group)))
+        if (await batch.mend((each) => this.#versionsOf(each))) isMended = true;
       if (!isMended) return;
       await this.#survey();
       this.onMended(group);
@@ -175,11 +185,24 @@ export class Evidence {
     return result;
   }
 
-  #runsOf(group: number): { readonly batch: DamagedBatch; readonly run: UnverifiedRun }[] {
+  #versionsOf(group: number): Versions {
+    const copies = this.#copies.get(group)?.values() ?? [];
+    const own = () => fragmentsOf(group, this.#batches, this.#sound.get(group) ?? []);
+    const versions = this.#aligned.get(group) ?? align([...own(), ...copies]);
+    this.#aligned.set(group, versions);
+    return versions;
+  }
+
+  /** Those after the start of the group. */
+  #batchesOf(group: number): DamagedBatch[] {
     const { origin = 0 } = this.#found?.groups.get(group)?.head ?? {};
-    return this.#batches
-      .filter(({ first }) => first >= origin && this.#found?.isRemoved(group, first) === false)
-      .flatMap((batch) => batch.runs.filter((run) => run.group === group).map((run) => ({ batch, run })));
+    return this.#batches.filter(({ first }) => first >= origin && this.#found?.isRemoved(group, first) === false);
+  }
+
+  #runsOf(group: number): { readonly batch: DamagedBatch; readonly run: UnverifiedRun }[] {
+    return this.#batchesOf(group).flatMap((batch) =>
+      batch.runs.filter((run) => run.group === group).map((run) => ({ batch, run })),
+    );
   }
 
   async #survey(): Promise<void> {
@@ -192,9 +215,25 @@ export class Evidence {
     // The copy has lost its end.
     if (found.last < this.last) return;
     this.#found = found;
-    this.#batches = underlying.suspects.map(
-      (suspect) => this.#batches.find(({ first }) => first === suspect.first) ?? new DamagedBatch(suspect),
+    const { regions, suspects } = underlying;
+    this.#batches = regions.map(
+      (region) =>
+        new DamagedBatch(
+          region,
+          suspects.find(({ first }) => first === region.first),
+        ),
     );
+    this.#sound.clear();
+    for (const [carrier, record] of new Carriers(underlying, directory).all()) {
+      const runs = this.#sound.get(record.group) ?? [];
+      this.#sound.set(record.group, runs);
+      for (const { first, last } of record.type === "append"
+        ? record.chunks.filter(({ bytes }) => bytes !== undefined)
+        : [])
+        runs.push({ carrier, first, next: last + 1 });
+    }
+    for (const [group, copies] of this.#copies)
+      for (const copy of copies.values()) for (const batch of this.#batches) batch.compare(group, copy);
     for (const [group, remains] of found.groups) {
       const present = this.removed.has(group) ? undefined : log.remainsOf(group);
       if (present === undefined || !remains.isBetterThan(present)) continue;

@@ -72,8 +72,8 @@ export class GroupRepair implements LogRepair {
         const survey = surveyImage(log.image(group), evidence?.confirmed(group) ?? []);
         return {
           ...survey,
-          suspects: evidence?.suspects(group, (survey.spans.at(-1)?.last ?? survey.compacted) + 1) ?? [],
-          readSuspect: (index) => evidence?.read(group, index) ?? new Uint8Array(0),
+          suspects: [],
+          regions: evidence?.regions(group, (survey.spans.at(-1)?.last ?? survey.compacted) + 1) ?? [],
           copies: this.#copies,
           damage: log.isDamaged(group) ? [groupDamage(log, group).message] : [],
         };
@@ -83,7 +83,9 @@ export class GroupRepair implements LogRepair {
         for await (const run of entries) runs.push(Uint8Array.from(run));
         owner.expectWritable().replace({ group, term, vote, compacted }, runs);
         this.#copies = undefined;
-        await owner.evidence?.offer(group, compacted + 1, [concat(runs)]);
+        await owner.evidence?.offer(group, [
+          { first: compacted + 1, bytes: concat(runs), isVerified: true, source: 0 },
+        ]);
         await owner.flush();
       },
       keepCopies: async (runs) => {
@@ -135,7 +137,7 @@ export class GroupRepair implements LogRepair {
 function surveyImage(
   { chunks, head }: GroupImage,
   confirmed: readonly Chunk[],
-): Omit<LogSurvey, "damage" | "suspects" | "readSuspect"> {
+): Omit<LogSurvey, "damage" | "suspects" | "regions"> {
   const { compacted, configuration: tag, isVoteKnown, last, lastTerm, term, vote } = head;
   const { configurations, read, spans } = collect(chunks, confirmed);
   const tagged = configurations.findLast((entry) => entry.index <= last && configurationTag(entry) === tag);

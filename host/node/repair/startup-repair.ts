@@ -5,11 +5,12 @@
  * only entries that nobody has.
  */
 
+import { EntryFrame } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import { withoutHint } from "../../storage/wal/errors.js";
-import type { Salvage } from "../../traits/repair.js";
+import type { DamagedRegion, Fragment, Salvage } from "../../traits/repair.js";
 import { DamageError, type HardState, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError } from "../../transport/requests/peer-requests.js";
@@ -17,7 +18,7 @@ import type { NodeNotice } from "../options.js";
 import { describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
 import { planRepair, type Recipe, type Verdict } from "./plan.js";
-import type { RepairClient } from "./protocol.js";
+import { fragmentsAt, type RepairClient } from "./protocol.js";
 import { Salvaged } from "./salvaged.js";
 
 /** The pause between two rounds, in election timeouts. */
@@ -128,16 +129,24 @@ export class StartupRepair {
     return { inventories, verdict };
   }
 
-  /** @returns whether a suspect record is intact now */
-  async #mend({ log }: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<boolean> {
+  /** @returns whether a damaged record is intact now */
+  async #mend(salvaged: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<boolean> {
     const { client, id } = this.#options;
     const peers = [...inventories.keys()].filter((peer) => peer !== id);
+    const sources = [
+      (index: number) => fragmentsAt(salvaged, index),
+      ...peers.map((peer) => (index: number) => client.fragments(peer, index)),
+    ];
     let isMended = false;
-    for (const suspect of peers.length === 0 ? [] : log.suspects) {
-      const copies = await Promise.all(peers.map((peer) => client.copies(peer, suspect)));
-      if (!(await suspect.mend(copies))) continue;
+    for (const region of peers.length === 0 ? [] : salvaged.log.regions) {
+      const from = async (index: number) =>
+        (await Promise.all(sources.map((source) => collect(source, index, region)))).flat();
+      const copies = await from(region.first);
+      // To count the entries of a fragment that begins earlier, the others' copies of them are needed.
+      const first = Math.min(region.first, ...copies.map((copy) => copy.first));
+      if (!(await region.mend(first < region.first ? await from(first) : copies))) continue;
       isMended = true;
-      this.#mended.push(`the record of entry ${suspect.first} from node ${peers.join(" or ")}`);
+      this.#mended.push(`the record of entry ${region.first} from node ${peers.join(" or ")}`);
     }
     return isMended;
   }
@@ -232,6 +241,21 @@ export class StartupRepair {
     this.#reported = message;
     onWaiting();
   }
+}
+
+/** One member's fragments, from an index to the end of a region. */
+async function collect(
+  source: (index: number) => Promise<Fragment[]>,
+  from: number,
+  { first, length, next = first + length / EntryFrame.HEADER }: DamagedRegion,
+): Promise<Fragment[]> {
+  const all: Fragment[] = [];
+  for (let index = from; index <= Math.max(first, next - 1); ) {
+    const fragments = await source(index);
+    all.push(...fragments.filter((one) => index === from || one.first >= index));
+    index = Math.max(index + 1, Math.min(...fragments.map((one) => one.next ?? Infinity)));
+  }
+  return all;
 }
 
 function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {

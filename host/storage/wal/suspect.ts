@@ -1,25 +1,31 @@
 /**
- * A record of entries with a wrong checksum. That checksum still identifies the original bytes. So the record can be put together from
- * copies that are unverified themselves: nodes that each have another bad entry in the same record heal each other.
+ * The bytes of a log that no checksum vouches for. A wrong checksum still identifies the original bytes. So a record can be put together from
+ * copies that are unverified themselves: nodes that each have other bad entries in the same record heal each other.
  */
 
-import { concat } from "../../base/bytes.js";
-import { Entry, EntryKindName } from "../../core/abi.js";
-import { entriesIn, entrySizeAt } from "../../core/entry.js";
+import { Entry } from "../../core/abi.js";
+import { entriesIn } from "../../core/entry.js";
 import type { EntryPosition } from "../../traits/machine.js";
-import type { SuspectRecord } from "../../traits/repair.js";
+import type { DamagedRegion, Fragment, SuspectRecord } from "../../traits/repair.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
-import { findFlippedBit, getInteger, isRecordSound, RECORD_ALIGNMENT, RECORD_HEADER_BYTES } from "./format.js";
+import {
+  beginRecord,
+  encodeMark,
+  findFlippedBit,
+  getInteger,
+  RECORD_ALIGNMENT,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordDurable,
+  recordSize,
+  resemblesRecordHeader,
+  sealRecord,
+} from "./format.js";
+import { align, digestOf, guesses } from "./reassembly.js";
 
-/** Combinations that are tried. Each one has a chance of 2^-32 to pass the checksum by accident. */
-const MAX_COMBINATIONS = 64;
-/** Entries that are placed in all attempts together. */
-const MAX_PLACEMENTS = 1 << 20;
-/** Stands in for an entry that was not found. No real one has term 0. */
-const PLACEHOLDER = new Uint8Array(Entry.size);
-/** The usual size of a run of fragments. */
-const RUN_BYTES = 256 * 1024;
+/** No more of a region is read. */
+const MAX_REGION_BYTES = 16 << 20;
 
 export interface RecordLocation {
   readonly file: string;
@@ -71,146 +77,124 @@ export class Suspect implements SuspectRecord {
     const term = terms.at(-1);
     return isFilled && isOrdered && term !== undefined ? { index: this.first + terms.length - 1, term } : undefined;
   }
-
-  async mend(copies: readonly Uint8Array[]): Promise<boolean> {
-    const damaged = readLocation(this.fs, this.location);
-    const entries = copies.map((run) => [...entriesIn(run)]);
-    const mended = combine(damaged, entries);
-    if (mended === undefined) return false;
-    // A power failure during this write must not take the intact entries.
-    const first = mended.findIndex((byte, i) => byte !== damaged[i]);
-    const last = mended.findLastIndex((byte, i) => byte !== damaged[i]);
-    // To write a part of a sector, the system would have to read the rest.
-    const { sectorBytes = PAGE_BYTES } = this.fs;
-    const sectorStart = (at: number) => at - ((this.location.offset + at) % sectorBytes);
-    const from = Math.max(0, sectorStart(first));
-    const to = sectorStart(last) + sectorBytes;
-    const file = this.fs.open(this.location.file, "update");
-    try {
-      await file.write(mended.subarray(from, to), this.location.offset + from);
-      await file.sync();
-    } finally {
-      file.close();
-    }
-    return true;
-  }
 }
 
-/** 0 for a placeholder, or in a sector of zeros. */
 function termOf(entry: Uint8Array): number {
   return getInteger(new DataView(entry.buffer, entry.byteOffset), Entry.term);
 }
 
-/**
- * A depth-first search over the versions of each entry.
- * @returns a record whose checksum is right
- */
-function combine(damaged: Uint8Array, copies: readonly (readonly Uint8Array[])[]): Uint8Array | undefined {
-  const record = damaged.slice();
-  const view = new DataView(record.buffer);
-  const versions = (at: number, nth: number) => {
-    const [own] = entriesIn(damaged.subarray(at));
-    const all = [...copies.map((entries) => entries[nth]), own].filter(
-      (entry): entry is Uint8Array => entry !== undefined && termOf(entry) > 0,
-    );
-    const count = (entry: Uint8Array) => all.filter((other) => Buffer.compare(entry, other) === 0).length;
-    const distinct = all.filter((entry, i) => all.findIndex((other) => Buffer.compare(entry, other) === 0) === i);
-    // The stack takes the most common version first.
-    const candidates = distinct
-      .filter((entry) => at + entry.length <= record.length)
-      .sort((a, b) => count(a) - count(b));
-    return candidates.map((entry) => ({ at, nth, entry }));
-  };
-  const stack = versions(RECORD_HEADER_BYTES, 0);
-  for (let placed = 0, tried = 0; placed < MAX_PLACEMENTS && tried < MAX_COMBINATIONS; placed++) {
-    const next = stack.pop();
-    if (next === undefined) break;
-    record.set(next.entry, next.at);
-    const end = next.at + entrySizeAt(view, next.at);
-    if (end < record.length) stack.push(...versions(end, next.nth + 1));
-    else if (isRecordSound(record, view, 0)) return record;
-    else tried++;
-  }
-  return undefined;
+/** The facts about a bad record that do not depend on its own bytes. */
+export interface RecordContext {
+  readonly salt: number;
+  /** The durable offset in the last sound record before it. */
+  readonly durable: number;
+  /** Whether the bytes from this offset on could pass for a torn write, once those before it are sound. */
+  readonly mayBeTorn: (offset: number) => boolean;
 }
 
-interface Region {
-  readonly location: RecordLocation;
-  /** The index in the header at its start. */
-  readonly first: number | undefined;
-  /** The index in the next header of entries. */
-  next?: number;
-  /** The bounds of its entries, by index. */
-  entries?: Map<number, readonly [from: number, to: number]>;
-}
+/** A bad record, up to the next record header that names an index. */
+export class Region implements DamagedRegion {
+  next: number | undefined;
+  /** The bytes of the region; at least those of `location`. */
+  #size: number;
+  /** The sizes that the record may have had, and whether the damage after it needs a mark. */
+  readonly #ends: readonly { readonly size: number; readonly needsMark: boolean }[];
+  /** The digest of the last copies that did not mend it. */
+  #tried: string | undefined;
 
-/**
- * The unverified entries in the damaged regions of a log, for the peers' suspect records. A wrong guess here only fails their checksum.
- *
- *     header | entries, counted from its index | bad sectors | entries, counted back from the next index | next record
- */
-export class Fragments {
-  readonly #regions: Region[] = [];
-
-  constructor(private readonly fs: FileSystem) {}
-
-  /** Takes the next damaged region. */
-  add(location: RecordLocation, first: number | undefined): void {
-    if (first !== undefined) this.continueAt(first);
-    this.#regions.push({ location, first });
+  /** @param location ends at the next record header */
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly location: RecordLocation,
+    readonly first: number,
+    private readonly context: RecordContext,
+  ) {
+    this.#size = location.size;
+    const header = new DataView(readLocation(fs, { ...location, size: RECORD_HEADER_BYTES }).buffer);
+    // A sector may have taken the end of the header. If it has taken the length too, the checksum is gone.
+    const toNext = resemblesRecordHeader(header, 0, context.salt, location.offset) ? location.size : 0;
+    this.#ends = [...new Set([recordSize(header, 0), toNext])]
+      .filter((size) => size > RECORD_HEADER_BYTES && size <= Math.min(location.size, MAX_REGION_BYTES))
+      .map((size) => ({ size, needsMark: context.mayBeTorn(location.offset + size) }));
   }
 
-  /** Takes the index of the next record of entries. */
-  continueAt(index: number): void {
-    const region = this.#regions.at(-1);
-    if (region !== undefined) region.next ??= index;
+  get length(): number {
+    return Math.max(0, Math.min(this.#size, MAX_REGION_BYTES) - RECORD_HEADER_BYTES);
   }
 
-  /** Entries and placeholders from `index` on. Empty if no region may have it. */
-  read(index: number): Uint8Array {
-    const region =
-      this.#regions.findLast(({ first = Infinity, next = Infinity }) => first <= index && index < next) ??
-      this.#regions.find(({ next = 0 }) => index < next);
-    if (region === undefined) return new Uint8Array(0);
-    const bytes = readLocation(this.fs, region.location);
-    region.entries ??= findEntries(bytes, region);
-    const run: Uint8Array[] = [];
-    for (let i = index, size = 0; size < RUN_BYTES; i++) {
-      const bounds = region.entries.get(i);
-      if (bounds === undefined && i >= (region.next ?? 0)) break;
-      const entry = bounds === undefined ? PLACEHOLDER : bytes.subarray(...bounds);
-      run.push(entry);
-      size += entry.length;
+  /** Takes a later bad record of unknown index, and the records in between. */
+  extend({ file, offset, size }: RecordLocation): void {
+    if (file === this.location.file) this.#size = offset + size - this.location.offset;
+  }
+
+  read(): Fragment {
+    const bytes = readLocation(this.fs, { ...this.location, size: RECORD_HEADER_BYTES + this.length });
+    const next = this.#size > MAX_REGION_BYTES ? undefined : this.next;
+    return { first: this.first, next, bytes: bytes.subarray(RECORD_HEADER_BYTES) };
+  }
+
+  async mend(copies: readonly Fragment[]): Promise<boolean> {
+    const digest = digestOf(copies);
+    if (digest === this.#tried || this.#ends.length === 0) return false;
+    this.#tried = digest;
+    const versions = align(copies);
+    return this.restore((body) => guesses(body, [{ from: 0, to: body.length, first: this.first, versions }]));
+  }
+
+  /**
+   * Writes the first guess in place that has the record's checksum. The rest of the header is made anew, because it may be damaged too.
+   * @param guess takes the damaged body
+   * @returns whether the record is intact now
+   */
+  async restore(guess: (body: Uint8Array) => Iterable<Uint8Array>): Promise<boolean> {
+    const { offset } = this.location;
+    const { salt } = this.context;
+    for (const { needsMark, size } of this.#ends) {
+      const record = readLocation(this.fs, { ...this.location, size });
+      const view = new DataView(record.buffer);
+      const checksum = view.getUint32(0, true);
+      // A batch begins here, or after a mark that was not durable yet, or before the previous record.
+      const durables = new Set([recordDurable(view, 0), offset, offset - RECORD_HEADER_BYTES, this.context.durable]);
+      beginRecord(view, 0, RecordKind.entries, size - RECORD_HEADER_BYTES, this.first);
+      for (const body of guess(record.slice(RECORD_HEADER_BYTES))) {
+        record.set(body, RECORD_HEADER_BYTES);
+        for (const durable of [...durables].filter((each) => each <= offset)) {
+          sealRecord(record, view, 0, { salt, offset, durable });
+          if (view.getUint32(0, true) !== checksum) continue;
+          await this.#write(record, needsMark);
+          return true;
+        }
+        await this.fs.pause?.();
+      }
     }
-    return concat(run);
+    return false;
   }
-}
 
-function findEntries(bytes: Uint8Array, { first, next }: Region): NonNullable<Region["entries"]> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  /** The end of the entry that seems to begin here. */
-  const endOf = (at: number) => {
-    if (at + Entry.size > bytes.length) return undefined;
-    const term = getInteger(view, at + Entry.term);
-    const isHeader = term > 0 && Number.isSafeInteger(term) && view.getUint32(at + Entry.kind, true) in EntryKindName;
-    const end = at + entrySizeAt(view, at);
-    return isHeader && end <= bytes.length ? end : undefined;
-  };
-  const entries: NonNullable<Region["entries"]> = new Map();
-  const walk = (from: number, index: number) => {
-    for (let i = index, at = from, end = endOf(at); end !== undefined; i++, at = end, end = endOf(at))
-      entries.set(i, [at, end]);
-  };
-  // The number of entries from an offset to the end of the region.
-  const counts = new Map([[bytes.length, 0]]);
-  let longest = { at: bytes.length, count: 0 };
-  for (let at = bytes.length - Entry.size; at >= RECORD_HEADER_BYTES; at -= RECORD_ALIGNMENT) {
-    const count = counts.get(endOf(at) ?? -1);
-    if (count === undefined) continue;
-    counts.set(at, count + 1);
-    if (count >= longest.count) longest = { at, count: count + 1 };
+  /** @param needsMark a mark at the end of the file goes first. It says that the damaged bytes after the record were durable */
+  async #write(record: Uint8Array, needsMark: boolean): Promise<void> {
+    const { fs, location } = this;
+    const { sectorBytes = PAGE_BYTES } = fs;
+    const file = fs.open(location.file, "update");
+    // To write a part of a sector, the system would have to read the rest.
+    const patch = async (bytes: Uint8Array, at: number) => {
+      const offset = at - (at % sectorBytes);
+      const end = Math.min(Math.ceil((at + bytes.length) / sectorBytes) * sectorBytes, file.size());
+      const before = readLocation(fs, { file: location.file, offset, size: Math.max(end, at + bytes.length) - offset });
+      const after = before.slice();
+      after.set(bytes, at - offset);
+      // A power failure during this write must not take the intact entries.
+      const isNew = (byte: number, i: number) => byte !== before[i] || offset + i >= end;
+      const [first, last] = [Math.max(0, after.findIndex(isNew)), after.findLastIndex(isNew)];
+      const from = first - (first % sectorBytes);
+      await file.write(after.subarray(from, last - (last % sectorBytes) + sectorBytes), offset + from);
+      await file.sync();
+    };
+    try {
+      const end = Math.ceil(file.size() / RECORD_ALIGNMENT) * RECORD_ALIGNMENT;
+      if (needsMark) await patch(encodeMark(this.context.salt, end), end);
+      await patch(record, location.offset);
+    } finally {
+      file.close();
+    }
   }
-  if (next !== undefined) walk(longest.at, next - longest.count);
-  if (first !== undefined) walk(RECORD_HEADER_BYTES, first);
-  return entries;
 }

@@ -140,8 +140,8 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     name: "equal-entries-count-anywhere",
     rule: "Equal copies confirm an entry of format 1 only if its record's damage was found elsewhere.",
     file: `${WAL}/damaged-batch.ts`,
-    text: "({ ...run, apart: 0 })",
-    instead: "({ ...run })",
+    text: "raw.runs.map(unlocated)",
+    instead: "raw.runs",
     tests: FORMAT_1,
   },
   {

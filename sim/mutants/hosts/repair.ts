@@ -185,8 +185,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "mended-record-not-verified",
     rule: "A record that is put together from unverified copies must have its old checksum.",
     file: "host/storage/wal/suspect.ts",
-    text: "else if (isRecordSound(record, view, 0)) return record;",
-    instead: "else if (isRecordSound(record, view, 0) || tried === 0) return record;",
+    text: "if (view.getUint32(0, true) !== checksum) continue;",
+    instead: "void checksum;",
     tests: STARTS,
   },
   {

@@ -3,23 +3,15 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { concat } from "../../../host/base/bytes.js";
 import { EntryKind } from "../../../host/core/abi.js";
-import { entrySizeOf } from "../../../host/core/entry.js";
 import { RecordKind } from "../../../host/groups/wal/format.js";
-import {
-  beginRecord,
-  encodeSegmentHeader,
-  RECORD_HEADER_BYTES,
-  sealRecord,
-  RecordKind as WalRecordKind,
-} from "../../../host/storage/wal/format.js";
-import { LogState } from "../../../host/storage/wal/log-state.js";
+import { drawFrom } from "../storage/faulty-disk.js";
+import { cutUp, entry, OldSegment, seeds, tally, words } from "../storage/old-segment.js";
 import { GroupCluster, putFile } from "./group-hosts.js";
 
 const HOSTS = [1, 2, 3];
 /** Group 3 is idle: it has written nothing since the damaged batch. */
 const GROUPS = [1, 2, 3];
 const SEGMENT = "/groups/wal-0000000001.log";
-const SALT = 4711;
 let cluster: GroupCluster;
 
 beforeEach(() => {
@@ -31,16 +23,6 @@ afterEach(async () => {
   expect(cluster.failures).toEqual([]);
 });
 
-function entry(kind: number, payload: Uint8Array): Uint8Array {
-  const bytes = Buffer.alloc(entrySizeOf(payload.length));
-  bytes.writeUInt32LE(1, 0);
-  bytes.writeUInt32LE(payload.length, 8);
-  bytes.writeUInt8(kind, 12);
-  bytes.set(payload, 16);
-  return bytes;
-}
-
-const words = (...values: number[]) => new Uint8Array(Uint32Array.from(values).buffer);
 const carrier = (group: number, kind: number, index: number, body: Uint8Array) =>
   entry(255, concat([words(group, kind, index, 0), body]));
 const command = (group: number, index: number) => `<${group}/${index}>`.padEnd(64, ".");
@@ -52,33 +34,18 @@ function commands(group: number, first: number, last = first): Uint8Array {
   return carrier(group, RecordKind.entries, first, concat(entries));
 }
 
+const ELECTIONS = GROUPS.flatMap((group) => [
+  carrier(group, RecordKind.checkpoint, 0, words(0, 0, 0, 0, 0, 0)),
+  carrier(group, RecordKind.hardState, 0, words(1, 0, 1, 0)),
+  carrier(group, RecordKind.entries, 1, entry(EntryKind.NOOP, new Uint8Array(0))),
+]);
+
 /** Gives each host a segment in which all groups have elected a leader, and these batches follow. */
 async function write(batches: readonly Uint8Array[][], damage: (segment: Buffer, id: number) => void): Promise<void> {
-  const elections = GROUPS.flatMap((group) => [
-    carrier(group, RecordKind.checkpoint, 0, words(0, 0, 0, 0, 0, 0)),
-    carrier(group, RecordKind.hardState, 0, words(1, 0, 1, 0)),
-    carrier(group, RecordKind.entries, 1, entry(EntryKind.NOOP, new Uint8Array(0))),
-  ]);
-  const parts = [encodeSegmentHeader({ number: 1, salt: SALT, previousLength: 0, state: new LogState() })];
-  const add = (kind: number, index: number, body: Uint8Array) => {
-    const offset = concat(parts).length;
-    const record = concat([new Uint8Array(RECORD_HEADER_BYTES), body]);
-    const view = new DataView(record.buffer, record.byteOffset);
-    beginRecord(view, 0, kind, body.length, index);
-    sealRecord(record, view, 0, { salt: SALT, offset, durable: offset });
-    parts.push(record);
-  };
-  add(WalRecordKind.hardState, 0, words(1, 0, 0, 0));
-  let next = 1;
-  for (const batch of [elections, [commands(3, 2)], ...batches]) {
-    add(WalRecordKind.entries, next, concat(batch));
-    add(WalRecordKind.mark, 0, new Uint8Array(0));
-    next += batch.length;
-  }
   for (const id of HOSTS) {
-    const segment = Buffer.from(concat(parts));
-    damage(segment, id);
-    putFile(cluster.disk(id), SEGMENT, segment);
+    const { bytes } = new OldSegment([ELECTIONS, [commands(3, 2)], ...batches]);
+    damage(bytes, id);
+    putFile(cluster.disk(id), SEGMENT, bytes);
   }
 }
 
@@ -179,4 +146,60 @@ test("records that a majority has lost and nothing explains may hold a commit of
   await cluster.startAll();
   await expectWhole(4);
   await soon(() => /entries from 3 on/.test(cluster.told("entries-lost", 3).join()));
+});
+
+const count = tally();
+
+test.each(seeds(7))("random damage at many places heals if checksums can verify all entries: seed %i", async (seed) => {
+  const draw = drawFrom(seed);
+  const indexes = range(9, 70);
+  const [maxRun, maxBatch] = [[8, 40, 100][draw(3)] as number, [2, 8][draw(2)] as number];
+  const hosts = HOSTS.map((id) => {
+    const runs = [1, 2].flatMap((group) => cutUp(indexes, maxRun, draw).map((run) => ({ group, run })));
+    const batches = cutUp(
+      runs.sort((a, b) => (a.run[0] ?? 0) - (b.run[0] ?? 0)),
+      maxBatch,
+      draw,
+    );
+    const segment = new OldSegment([
+      [...ELECTIONS, commands(3, 2), commands(1, 2, 8), commands(2, 2, 8)],
+      ...batches.map((batch) => batch.map(({ group, run }) => commands(group, run[0] ?? 0, run.at(-1)))),
+      [commands(1, 71, 78), commands(2, 71, 78), commands(3, 3)],
+    ]);
+    const places = batches.flatMap((batch, nth) =>
+      batch.flatMap(({ group, run }) =>
+        run.map((index) => ({
+          name: command(group, index),
+          record: segment.records[nth + 1] ?? 0,
+          carrier: at(segment.bytes, group, run[0] ?? 0) - 48,
+          at: at(segment.bytes, group, index) - 16,
+        })),
+      ),
+    );
+    const offsets = places.map((place) => place.at);
+    for (let left = 2 + draw(5); left > 0; left--) segment.damage(offsets, draw);
+    putFile(cluster.disk(id), SEGMENT, segment.bytes);
+    return { places, segment };
+  });
+  // The oracle: each entry is in a batch that has its checksum and its carriers' headers, and whose entries all have an intact copy.
+  const intact = new Set(
+    hosts.flatMap(({ places, segment }) =>
+      places.filter((place) => segment.isIntact(place.at, 80)).map(({ name }) => name),
+    ),
+  );
+  const verifiable = hosts.flatMap(({ places, segment }) => {
+    const bad = places.filter(({ carrier, name }) => !intact.has(name) || !segment.isIntact(carrier, 32));
+    return places.filter(({ record }) => segment.isIntact(record, 4) && !bad.some((place) => place.record === record));
+  });
+  const isDecidable = new Set(verifiable.map(({ name }) => name)).size === 2 * indexes.length;
+  await cluster.startAll();
+  const { clock } = cluster.member(1);
+  const end = clock.now() + (isDecidable ? 3000 : 500);
+  const applied = () => [1, 2].flatMap((group) => cluster.applied(group).map((some) => ({ group, some })));
+  const isHealed = () => applied().every(({ some }) => some.length >= 77);
+  await cluster.until(() => isHealed() || clock.now() > end);
+  count(isDecidable, isHealed());
+  for (const { group, some } of applied())
+    expect(some).toEqual(range(2, some.length + 1).map((index) => command(group, index)));
+  if (isDecidable) expect(isHealed()).toBe(true);
 });
