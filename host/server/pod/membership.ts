@@ -246,7 +246,9 @@ export class PodMembership {
   async #removed(identity: bigint): Promise<void> {
     const { log, server, volume } = this.#options;
     if (this.#end.signal.aborted) return;
-    await volume.markRemoved(server.status.id, identity);
+    // Without an identity and members, nothing shows that the data is of that cluster. It is then never deleted.
+    const isProven = server.identity !== NO_IDENTITY || server.node.members().length > 0;
+    await volume.markRemoved(server.status.id, isProven ? identity : NO_IDENTITY);
     log.warn("this node was removed from the cluster: the pod has to start again, as a new one");
     this.#isRemoved = true;
     this.#endNode();

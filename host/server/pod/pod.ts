@@ -142,6 +142,12 @@ export class Pod {
         waitingFor = obstacle;
         continue;
       }
+      const unnamed = former === undefined ? volume.unnamedNode() : undefined;
+      if ("join" in plan && unnamed !== undefined) {
+        // A new node would leave its copies unused, and a majority of new nodes could never join. Its log names the members.
+        log.warn({ node: unnamed.id }, `${unnamed.data} has lost node.json: going on as the node of that id`);
+        return this.#node({ ...unnamed, origin: "joined", identity: NO_IDENTITY }, plan.join);
+      }
       const { data, id } = volume.draw(runtime.randomBytes);
       const origin = "join" in plan ? "joined" : "first";
       if (origin === "first") {

@@ -15,6 +15,7 @@ import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import {
   hasLog,
+  hasNodeFile,
   hasSnapshot,
   isIdentityLost,
   isNodeFile,
@@ -66,12 +67,25 @@ export class PodVolume {
     return identities.find((identity) => identity !== NO_IDENTITY) ?? identities[0];
   }
 
+  /** The newest node that has lost node.json and its copy, and still has a log or a snapshot. The directory's name is its id. */
+  unnamedNode(): Pick<StoredNode, "id" | "data"> | undefined {
+    const { createdAt = () => 0, fileSystem } = this.options;
+    return this.#ids()
+      .filter((id) => id >= MIN_DRAWN_ID && id <= MAX_ID && this.#read(id) === undefined)
+      .map((id) => ({ id, data: this.#directory(id) }))
+      .filter(({ data }) => readIdentity(data, fileSystem) === undefined)
+      .filter(({ data }) => hasLog(data, fileSystem) || hasSnapshot(data, fileSystem))
+      .sort((a, b) => createdAt(b.data) - createdAt(a.data))[0];
+  }
+
   /** A directory with a log or a snapshot whose node.json is damaged, and has no copy. It may hold the only data of a cluster. */
   damagedDirectory(): string | undefined {
     const { fileSystem } = this.options;
     // A first start that was interrupted leaves a log without node.json.
     const isDamaged = (directory: string) =>
-      hasLog(directory, fileSystem) ? isIdentityLost(directory, fileSystem) : hasSnapshot(directory, fileSystem);
+      hasLog(directory, fileSystem) && hasNodeFile(directory, fileSystem)
+        ? isIdentityLost(directory, fileSystem)
+        : hasSnapshot(directory, fileSystem);
     return this.#ids()
       .filter((id) => this.#read(id) === undefined)
       .map((id) => this.#directory(id))

@@ -1,6 +1,6 @@
 /** `metalraft pod`: the members of a cluster follow the pods of a StatefulSet. The test plays Kubernetes. */
 
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { eventually, runCli } from "../../support/processes/harness.js";
@@ -50,6 +50,35 @@ test("pods with data start without Kubernetes, and one without answers its probe
     async () => (await fetch(`http://${pods.http(1)}/readyz`).catch(() => undefined))?.ok || undefined,
   );
   await pods.put(1, "written", "without Kubernetes");
+});
+
+test("pods that have all lost node.json and its copy keep their ids and their data", async () => {
+  const pods = await PodCluster.create();
+  await pods.scale(3);
+  const before = await pods.voters(3);
+  await pods.put(0, "kept", "in the logs");
+  for (const ordinal of [0, 1, 2]) await pods.end(ordinal, "SIGKILL");
+  for (const ordinal of [0, 1, 2]) {
+    const directory = join(pods.volume(ordinal), String(before.get(pods.host(ordinal))));
+    for (const name of ["node.json", "node.json.copy"]) rmSync(join(directory, name));
+    pods.start(ordinal);
+  }
+  expect(await pods.voters(3)).toEqual(before);
+  expect(await pods.get(1, "kept")).toBe("in the logs");
+});
+
+test("a folder without node.json that shows no cluster is never deleted", async () => {
+  const [other, pods] = [await PodCluster.create(), await PodCluster.create()];
+  await other.scale(1);
+  const id = String((await other.voters(1)).get(other.host(0)));
+  await other.scale(0);
+  await pods.scale(1);
+  await pods.voters(1);
+  const directory = join(pods.volume(1), id);
+  cpSync(join(other.volume(0), id), directory, { recursive: true, filter: (file) => !file.includes("node.json") });
+  await pods.scale(2);
+  await eventually("the warning", () => readFileSync(pods.logFile(1), "utf8").includes("also has the") || undefined);
+  expect(readdirSync(directory)).toContain("wal-0000000001.log");
 });
 
 test("a pod that nobody has added yet ends without trying to leave", async () => {

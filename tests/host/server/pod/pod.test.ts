@@ -37,11 +37,20 @@ test.each(["", '{"clus'])("a pod bootstraps no empty cluster beside a log whose 
   await expect(chooseNode({ "node.json": text, "wal-1.log": "" })).rejects.toThrow(/3141592653.*node\.json is damaged/);
 });
 
-test("a pod bootstraps no empty cluster beside a snapshot", async () => {
-  await expect(chooseNode({ "snapshot-0000000000000005.snap": "" })).rejects.toThrow(
+test.each([{}, { "wal-1.log": "" }])("a pod bootstraps no empty cluster beside a snapshot and %j", async (files) => {
+  await expect(chooseNode({ ...files, "snapshot-0000000000000005.snap": "" })).rejects.toThrow(
     /3141592653.*node\.json is damaged/,
   );
 });
+
+test.each([{ "wal-1.log": "" }, { "wal-1.log": "", "node.json": "" }, { "snapshot-0000000000000005.snap": "" }])(
+  "a pod that has only %j goes on as the same node, and creates no cluster",
+  async (files) => {
+    const set = new StatefulSet({ pod: "m-1", host: "m-{n}", raftPort: 8201, httpPort: 8101 });
+    const node = await chooseNode(files, { set, replicas: async () => 3 });
+    expect(node).toMatchObject({ id: 3141592653, origin: "joined", members: [] });
+  },
+);
 
 test.each(["node.json", "node.json.copy"])("a pod that has only %s stays the same node", async (name) => {
   const source = temporaryDirectory();
