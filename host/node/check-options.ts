@@ -17,7 +17,7 @@ const SNAPSHOTS = ["open", "load", "read", "begin", "remove", "close"];
 const CALLBACKS = ["onLeader", "onConfiguration", "onNotice", "onFailure", "comparedState"] as const;
 const THRESHOLDS = ["entries", "bytes"] as const;
 const TIMES = ["proposalTimeout", "changeTimeout", "transferTimeout"] as const;
-const IDENTITY = ["cluster", "group", "id", "members", "joins", "strictMembers"] as const;
+const IDENTITY = ["cluster", "group", "id", "members", "joins", "strictMembers", "standalone"] as const;
 const PARTS = [
   "transport",
   "storage",

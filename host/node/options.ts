@@ -30,6 +30,8 @@ export interface RaftNodeOptions<Result> {
   /** Refuses to start, as a board does, if the cluster has just its initial members and `members` names a majority of others: those
    * would bootstrap a second cluster. Without this, `members` is checked only until the log or a snapshot has a configuration. */
   readonly strictMembers?: boolean;
+  /** No other node can reach this one. So its start rejects if damage has taken its list of members, and waits for none of them. */
+  readonly standalone?: boolean;
   readonly transport: Transport;
   readonly storage: Storage;
   readonly timers: Timers;

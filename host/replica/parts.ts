@@ -61,6 +61,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
     contact(): Promise<Member>;
   };
   readonly transport: Transport;
+  /** See `RaftNodeOptions.standalone`. */
+  readonly standalone?: boolean;
   readonly timers: Timers;
   readonly runtime: ReplicaRuntime;
   /** Has the listeners that must miss nothing. */

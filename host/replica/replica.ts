@@ -224,6 +224,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       id,
       members: join === undefined ? members : [],
       joins: join !== undefined,
+      standalone: this.#parts.standalone === true,
       machine,
       transport,
       storage,

@@ -42,7 +42,7 @@ export interface ReplicaOptions extends ReplicaSettings {
 }
 
 /** The parts that connect a replica. */
-export type Connection = Pick<ReplicaParts, "transport" | "members" | "join">;
+export type Connection = Pick<ReplicaParts, "transport" | "members" | "join" | "standalone">;
 
 export interface ConnectionRequest {
   readonly machine: Machine;
@@ -128,7 +128,7 @@ function connectInProcess({ id, machine, members, options }: ConnectionRequest):
     throw new TypeError("with network or transport, join needs the member's id: give { id, address }");
   const transport =
     options.transport?.({ id, cluster: clusterOf(machine) }) ?? new MemoryTransport(network ?? new MemoryNetwork(), id);
-  if (join === undefined) return { transport, members };
+  if (join === undefined) return { transport, members, standalone: (network ?? options.transport) === undefined };
   return { transport, members, join: { address: address ?? "", contact: async () => join } };
 }
 

@@ -238,6 +238,7 @@ export class Server {
       id,
       members: members.map(memberInfo),
       joins: origin === "joined",
+      standalone: this.#config.listen === undefined,
       machine: this.#machine,
       comparedState: () => this.#machine.snapshot(),
       transport: this.#network.transport,

@@ -38,7 +38,10 @@ export interface NodeHealth {
 }
 
 export interface HealerOptions
-  extends Pick<RaftNodeOptions<unknown>, "comparedState" | "joins" | "members" | "snapshots" | "storage"> {
+  extends Pick<
+    RaftNodeOptions<unknown>,
+    "comparedState" | "joins" | "members" | "snapshots" | "standalone" | "storage"
+  > {
   readonly context: NodeContext & { readonly isRestarting: boolean };
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
@@ -118,7 +121,7 @@ export class Healer {
 
   /** Repairs a storage that is not open. The transport must be started. See {@link StartupRepair.run}. */
   async repair(cause: DamageError, onWaiting: () => void): Promise<void> {
-    const { context, dial, joins, members, snapshots, storage } = this.#options;
+    const { context, dial, joins, members, snapshots, standalone, storage } = this.#options;
     if (storage.repair === undefined) throw cause;
     const salvage = await storage.repair.salvage();
     const peers = new Set(members.map(({ id }) => id).filter((id) => id !== context.id));
@@ -129,6 +132,7 @@ export class Healer {
       salvage,
       store: snapshots,
       initialMembers: joins === true ? [] : members,
+      isStandalone: standalone === true,
       client: this.#client,
       peers,
       dial,

@@ -23,10 +23,8 @@ import { Salvaged } from "./salvaged.js";
 
 /** The pause between two rounds, in election timeouts. */
 const PAUSE = 0.25;
-/** A node that knows of no peer listens for so many rounds before it gives up, because the damage may hide its peers. */
+/** A node that knows of no peer listens for so many rounds before it reports that, because the damage may hide its peers. */
 const LONELY_ROUNDS = 12;
-/** The same for a node that joined, and has lost every configuration. It is hardly the only member. */
-const JOINED_ROUNDS = 240;
 /** After so many failed fetches in a row, the node reports that it waits. */
 const QUIET_FAILURES = 3;
 const LONELY_HINT =
@@ -40,6 +38,8 @@ export interface StartupRepairOptions {
   readonly store: SnapshotStore | undefined;
   /** The first members; none for a node that joined. */
   readonly initialMembers: readonly MemberInfo[];
+  /** See `RaftNodeOptions.standalone`. */
+  readonly isStandalone: boolean;
   readonly client: RepairClient;
   /** The nodes that are worth asking. The caller adds those that send a message. */
   readonly peers: Set<NodeId>;
@@ -81,7 +81,7 @@ export class StartupRepair {
         if (await this.#mend(salvaged, inventories)) salvaged.isStale = true;
         else {
           await this.#keepCopies(salvaged, inventories);
-          this.#report(verdict, round);
+          this.#report(salvaged, verdict, round);
         }
         failures = 0;
       } catch (error) {
@@ -220,19 +220,24 @@ export class StartupRepair {
     notice("repaired", `the log is intact up to entry ${head.index}: it was written again ${how}`);
   }
 
-  #report(verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
-    const { cause, peers, salvage } = this.#options;
+  #report(salvaged: Salvaged, verdict: Exclude<Verdict, { kind: "repair" }>, round: number): void {
+    const { cause, isStandalone, peers, salvage } = this.#options;
+    const hint = salvage.lossHint ?? "stop all members and run metalraft recover";
     const message =
       verdict.kind === "lost"
-        ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on ` +
-          `without, ${salvage.lossHint ?? "stop all members and run metalraft recover"}`
+        ? `no member has an intact copy of ${describeRanges(verdict.entries)}, which may have been committed. To go on without, ${hint}`
         : describeWait(verdict);
-    if (peers.size === 0) {
-      if (round < LONELY_ROUNDS) return;
-      if (verdict.kind === "lost" || round >= JOINED_ROUNDS)
-        throw new DamageError(`${message}. ${LONELY_HINT}. ${cause.message}`, cause.file, cause.offset);
+    if (peers.size > 0) {
+      this.#wait(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
+      return;
     }
-    this.#wait(verdict.kind === "lost" ? "entries-lost" : "repair-waits", message);
+    if (round < LONELY_ROUNDS) return;
+    if (isStandalone || (verdict.kind === "lost" && !mayHidePeers(salvaged, cause)))
+      throw new DamageError(`${message}. ${LONELY_HINT}. ${cause.message}`, cause.file, cause.offset);
+    this.#wait(
+      "repair-waits",
+      `this node has lost its list of members, and waits until one of them contacts it: start them. If there is no other one, ${hint}`,
+    );
   }
 
   #wait(kind: NodeNotice["kind"], message: string): void {
@@ -256,6 +261,13 @@ async function collect(
     index = Math.max(index + 1, Math.min(...fragments.map((one) => one.next ?? Infinity)));
   }
   return all;
+}
+
+/** Whether a lost configuration may have named other members. */
+function mayHidePeers({ log, own }: Salvaged, cause: DamageError): boolean {
+  // No file names the last configuration in a log of an earlier release. Its only member must still refuse to start.
+  const isUnrecorded = log.lastConfiguration === undefined && (log.spans.length > 0 || cause.offset !== undefined);
+  return own.mayHideConfiguration === true && !isUnrecorded;
 }
 
 function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {

@@ -232,7 +232,6 @@ export abstract class SimCluster {
     const term = host.up?.status.term ?? 0;
     host.loseLog(kept);
     await this.until(() => host.up?.status.running === true);
-    host.awaitsRepair = false;
     const status = host.up?.status;
     if (status?.id !== id || (status?.term ?? 0) < term)
       this.world.violate("repair", `node ${host.id} has lost its log, and runs with another id or an earlier term`);

@@ -1,6 +1,5 @@
 /** A machine with a volume, and a supervisor that starts its program again whenever that ends. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
 import type { Server } from "../../../host/server/server.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeError, isSimulated } from "../disk/errors.js";
@@ -20,11 +19,6 @@ const RESTART_TIME = 1_500_000;
 /** The main function of a process. It may reject only because of an injected disk error. */
 export type Program = (process: ServerProcess) => Promise<void>;
 
-/** A node whose log has named the other members ends if none of them contacts it in time. */
-function isAlone(error: unknown): boolean {
-  return reasonOf(error).includes("knows no other member");
-}
-
 export class ServerHost implements ChaosTarget, Addressee {
   /** The supervisor runs the program of a "member". */
   state: "member" | "retired" = "retired";
@@ -34,8 +28,6 @@ export class ServerHost implements ChaosTarget, Addressee {
   process: ServerProcess | undefined;
   /** How often its process has ended without being done. */
   crashes = 0;
-  /** Its log is lost, and not repaired yet. */
-  awaitsRepair = false;
   readonly #rate: number;
   #identity = NO_IDENTITY;
   #ending: Ending = "power";
@@ -95,7 +87,6 @@ export class ServerHost implements ChaosTarget, Addressee {
       if (name.startsWith(directory) && !kept.test(name)) volume.changeName({ remove: name });
     }
     volume.settle();
-    this.awaitsRepair = true;
   }
 
   end(ending: Ending, calls = 0, outage = 0): void {
@@ -148,7 +139,6 @@ export class ServerHost implements ChaosTarget, Addressee {
       (error: unknown) => {
         if (!incarnation.alive) return;
         if (isSimulated(error)) world.probe("servers ended by an error of the disk");
-        else if (this.awaitsRepair && isAlone(error)) world.probe("damaged servers that heard no member");
         else world.violate("server failure", `node ${id}: ${describeError(error)}`);
         this.end("kill");
       },

@@ -51,13 +51,13 @@ class Directories {
 
   constructor(private readonly cluster: VirtualCluster) {}
 
-  async start(id: number) {
+  async start(id: number, more: Parameters<VirtualCluster["open"]>[2] = {}) {
     const disk = this.disks.get(id) ?? new FaultyDisk(512);
     this.disks.set(id, disk);
     const data = await this.cluster.settle(
       openDataDirectory("/data", notes() as Machine, id, { fileSystem: disk.mount() }),
     );
-    return this.cluster.start(notes(), id, data);
+    return this.cluster.start(notes(), id, { ...data, ...more });
   }
 
   keepRecord(id: number, change = (bytes: Uint8Array) => bytes): void {
@@ -87,12 +87,30 @@ test.each<[string, (bytes: Uint8Array) => Uint8Array]>([
   expect(cluster.failures).toEqual([]);
 });
 
-test("a replica that is alone stops if it has only its record", async () => {
+test.each([1, 3])("replica %i of a grown cluster has only its record, and waits for the others", async (id) => {
+  const cluster = new VirtualCluster(1);
+  const directories = new Directories(cluster);
+  const start = (one: number) => directories.start(one, one === 1 ? {} : { contact: 1 });
+  const replicas = [await start(1), await start(2), await start(3)];
+  await cluster.settle(replicas[0]?.commands.add("kept") as Promise<number>);
+  await cluster.settle(Promise.all(replicas.map((replica) => replica.stop())));
+  directories.keepRecord(id);
+  const damaged = await start(id);
+  await cluster.sleep(60_000);
+  expect(cluster.notices.at(-1)).toMatch(/lost its list of members, and waits.*metalraft recover/);
+  for (const other of IDS.filter((one) => one !== id)) await start(other);
+  expect(await cluster.settle(damaged.queries.all())).toEqual(["kept"]);
+  expect(cluster.failures).toEqual([]);
+});
+
+test("a replica that nobody can reach stops if it has only its record", async () => {
   const cluster = new VirtualCluster(1);
   const directories = new Directories(cluster);
   await cluster.settle((await directories.start(1)).stop());
   directories.keepRecord(1);
-  await expect(directories.start(1)).rejects.toThrow(/no other member.*holds member 1, but its log .* is missing/);
+  await expect(directories.start(1, { standalone: true })).rejects.toThrow(
+    /no other member.*holds member 1, but its log .* is missing/,
+  );
 });
 
 test("a replica that has only stored its address starts as a new one", async () => {

@@ -81,26 +81,32 @@ test("a new cluster starts although a member has only node.json", async () => {
   await eventually("a leader", () => first.status.leader || undefined);
 });
 
-test("the only member stops if it has only node.json, and creates no log", async () => {
+test.each([
+  { kept: /^node\.json$|last-batch/, listen: {} },
+  { kept: /^node\.json$/, listen: { listen: undefined } },
+])("a server with only $kept stops if it knows that it is alone, and creates no log", async ({ kept, listen }) => {
   const nodes = new Nodes(await freeNodePorts(1));
-  const timing = { electionTimeout: 100 };
-  await nodes.start(1, timing);
+  const config = { electionTimeout: 100, ...listen };
+  const server = await nodes.start(1, config);
+  await eventually("a commit", () => server.status.commit > 0 || undefined);
   await nodes.stop(1);
-  keepOnly(`${nodes.directory}/1`, /^node\.json$/);
-  await expect(nodes.start(1, timing)).rejects.toThrow(
-    /no other member.*holds node 1, but its log .* is missing.*forgotten its vote/,
-  );
-  expect(readdirSync(`${nodes.directory}/1`)).toEqual(["node.json"]);
+  keepOnly(`${nodes.directory}/1`, kept);
+  const before = readdirSync(`${nodes.directory}/1`);
+  await expect(nodes.start(1, config)).rejects.toThrow(/no other member.* is missing.*forgotten its vote/);
+  expect(readdirSync(`${nodes.directory}/1`)).toEqual(before);
 });
 
-test("a server that joined and has only node.json waits for the members", async () => {
-  const nodes = new Nodes(await freeNodePorts(1));
-  const joined = { origin: "joined", members: [], electionTimeout: 100 } as const;
-  await nodes.start(1, joined);
-  await nodes.stop(1);
-  keepOnly(`${nodes.directory}/1`, /^node\.json$/);
-  expect(await get(await nodes.start(1, joined), "/readyz")).toBe("503 this node waits for the repair of its disk\n");
-});
+test.each([{ origin: "joined", members: [] } as const, {}])(
+  "a server that has only node.json, and may have had peers, waits for them: %j",
+  async (start) => {
+    const nodes = new Nodes(await freeNodePorts(1));
+    const config = { ...start, electionTimeout: 100 };
+    await nodes.start(1, config);
+    await nodes.stop(1);
+    keepOnly(`${nodes.directory}/1`, /^node\.json$/);
+    expect(await get(await nodes.start(1, config), "/readyz")).toBe("503 this node waits for the repair of its disk\n");
+  },
+);
 
 test("a majority that waits for its repair shows its status and metrics", async () => {
   const nodes = await stoppedCluster();

@@ -50,12 +50,14 @@ test.each([1, 2, 3])("the directory of node %i has all entries that any member h
   expect(await recover(cluster, chosen, [7, 20])).toMatchObject({ dropped: [only(7), only(20)], hasLostTail: false });
 });
 
-test("the only member stops if it has only a snapshot, and can be recovered from that", async () => {
+test("the only member waits if it has only a snapshot, and can be recovered from that", async () => {
   const cluster = await DiskCluster.with(3, { size: 1 });
   await cluster.snapshot(1);
   await cluster.stop(1);
   cluster.remove(1, /\.log$|checkpoint$|last-batch$|owner/);
-  await expect(cluster.start(1)).rejects.toThrow(/metalraft recover.*no other member.*segments .* are missing/);
+  await cluster.start(1);
+  expect(cluster.said(1, "repair-waits")).toEqual([expect.stringMatching(/list of members.*metalraft recover/)]);
+  await cluster.stop(1);
   expect(await recover(cluster, 1, [])).toMatchObject({ dropped: [], hasLostTail: true });
 });
 

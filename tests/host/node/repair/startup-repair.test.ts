@@ -397,9 +397,10 @@ describe("an entry without any copy", () => {
     await cluster.converged();
   });
 
-  test("keeps the only member from starting, and changes nothing", async () => {
+  test.each([/^$/, /checkpoint$|last-batch$/])("keeps the only member from starting, without %s too", async (gone) => {
     const cluster = await DiskCluster.with(20, { size: 1 });
     await cluster.stop(1);
+    cluster.remove(1, gone);
     cluster.flip(1, cluster.find(1, 7));
     const before = cluster.disk(1).contents();
     await expect(cluster.start(1)).rejects.toThrow(/copy of entry 9, .*\.log is damaged at byte/);
