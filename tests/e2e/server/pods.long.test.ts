@@ -67,7 +67,7 @@ test("pods that have all lost node.json and its copy keep their ids and their da
   expect(await pods.get(1, "kept")).toBe("in the logs");
 });
 
-test("a folder without node.json that shows no cluster is never deleted", async () => {
+test("a directory without node.json that shows no cluster is never deleted", async () => {
   const [other, pods] = [await PodCluster.create(), await PodCluster.create()];
   await other.scale(1);
   const id = String((await other.voters(1)).get(other.host(0)));
