@@ -9,8 +9,8 @@
 
 import { Entry, EntryFrame } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
+import { entryAt, guesses, isEqual, type Versions } from "../../storage/mending/reassembly.js";
 import { getInteger } from "../../storage/wal/format.js";
-import { entryAt, guesses, isEqual, type Versions } from "../../storage/wal/reassembly.js";
 import type { Region } from "../../storage/wal/suspect.js";
 import type { Fragment, SuspectRecord } from "../../traits/repair.js";
 import type { Chunk } from "./chunk.js";

@@ -7,8 +7,8 @@
 
 import { readStored } from "../../storage/fs/bad-sectors.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
+import { align, digestOf, type Versions } from "../../storage/mending/reassembly.js";
 import { CHECKPOINT_NAME } from "../../storage/wal/checkpoint.js";
-import { align, digestOf, type Versions } from "../../storage/wal/reassembly.js";
 import { listSegments, segmentFile } from "../../storage/wal/segment.js";
 import { survey } from "../../storage/wal/survey.js";
 import type { DamagedRegion, Fragment, LogSurvey } from "../../traits/repair.js";

@@ -9,6 +9,7 @@ import type { EntryPosition } from "../../traits/machine.js";
 import type { DamagedRegion, Fragment, SuspectRecord } from "../../traits/repair.js";
 import { openStored, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
+import { align, digestOf, guesses } from "../mending/reassembly.js";
 import {
   beginRecord,
   encodeMark,
@@ -22,7 +23,6 @@ import {
   resemblesRecordHeader,
   sealRecord,
 } from "./format.js";
-import { align, digestOf, guesses } from "./reassembly.js";
 
 /** No more of a region is read. */
 const MAX_REGION_BYTES = 16 << 20;

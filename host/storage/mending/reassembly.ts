@@ -14,7 +14,6 @@ import { crc32c } from "../../base/crc32c.js";
 import { Entry, EntryFrame, EntryKindName } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import type { Fragment } from "../../traits/repair.js";
-import { getInteger } from "./format.js";
 
 /** Guesses for one record. Each has a chance of 2^-32 to pass the checksum by accident. */
 const MAX_GUESSES = 256;
@@ -62,7 +61,7 @@ export function entryAt(bytes: Uint8Array, at: number, limit = bytes.length): Ui
   // Most offsets fail here, which is cheap.
   if (bytes[at + Entry.reserved8] !== 0) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, EntryFrame.HEADER);
-  const term = getInteger(view, Entry.term);
+  const term = Number(view.getBigUint64(Entry.term, true));
   const isPossible = term > 0 && Number.isSafeInteger(term) && view.getUint32(Entry.kind, true) in EntryKindName;
   const end = at + entrySizeAt(view, 0);
   return isPossible && end <= limit ? bytes.subarray(at, end) : undefined;
