@@ -8,6 +8,7 @@
 import { EntryFrame } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
+import { digestOf } from "../../storage/mending/reassembly.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import { withoutHint } from "../../storage/wal/errors.js";
 import type { DamagedRegion, Fragment, Salvage } from "../../traits/repair.js";
@@ -254,13 +255,13 @@ async function collect(
   from: number,
   { first, length, next = first + length / EntryFrame.HEADER }: DamagedRegion,
 ): Promise<Fragment[]> {
-  const all: Fragment[] = [];
+  const all = new Map<string, Fragment>();
   for (let index = from; index <= Math.max(first, next - 1); ) {
     const fragments = await source(index);
-    all.push(...fragments.filter((one) => index === from || one.first >= index));
+    for (const fragment of fragments) all.set(digestOf([fragment]), fragment);
     index = Math.max(index + 1, Math.min(...fragments.map((one) => one.next ?? Infinity)));
   }
-  return all;
+  return [...all.values()];
 }
 
 /** Whether a lost configuration may have named other members. */
