@@ -21,6 +21,8 @@ const MAX_GUESSES = 256;
 const MAX_CURSORS = 8;
 /** After damage, so many places that look like an entry get a cursor. A record header or a value may look like one too. */
 const RESTARTS = 3;
+/** Damage that begins in the mark before a record leaves that record's header at the start of the fragment. */
+const MARK_BYTES = 32;
 /** An equal entry is looked for so many bytes ahead. */
 const SEARCH_BYTES = 64 * 1024;
 
@@ -107,6 +109,7 @@ class Reader {
       if (count >= longest.count) longest = { at, count: count + 1 };
     }
     this.anchors = [{ index: first, at: 0 }];
+    if (!this.#isBoundary(0) && this.#isBoundary(MARK_BYTES)) this.anchors.push({ index: first, at: MARK_BYTES });
     if (next !== undefined && longest.count > 0) this.anchors.push({ index: next - longest.count, at: longest.at });
   }
 
@@ -135,8 +138,9 @@ class Reader {
       const bytes = entryAt(this.bytes, at);
       if (bytes === undefined) continue;
       const version = versions.find((other) => isEqual(other.bytes, bytes)) ?? add(versions, bytes);
-      // Damage that has hit the next header may begin in this entry.
-      const weight = this.#isBoundary(at + bytes.length) ? trust : 0.4 * trust;
+      // Damage that has hit the next header may begin in this entry. And a word of padding before a header can look like a header.
+      const isClear = this.#isBoundary(at + bytes.length) && !this.#isBoundary(at + EntryFrame.ALIGNMENT);
+      const weight = isClear ? trust : 0.4 * trust;
       version.votes.set(this.source, Math.max(weight, version.votes.get(this.source) ?? 0));
       version.cursors.add(id);
     }

@@ -150,7 +150,7 @@ test("records that a majority has lost and nothing explains may hold a commit of
 
 const count = tally();
 
-test.each(seeds(7))("random damage at many places heals if checksums can verify all entries: seed %i", async (seed) => {
+test.each(seeds(8))("random damage at many places heals if checksums can verify all entries: seed %i", async (seed) => {
   const draw = drawFrom(seed);
   const indexes = range(9, 70);
   const [maxRun, maxBatch] = [[8, 40, 100][draw(3)] as number, [2, 8][draw(2)] as number];

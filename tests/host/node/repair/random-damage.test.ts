@@ -48,16 +48,20 @@ function scenario(seed: number) {
   const hasCopy = entries.map(({ length }, i) =>
     logs.some(({ places, segment }) => segment.isIntact(places[i]?.at ?? 0, length)),
   );
-  const isDecidable = entries.every((_, i) =>
+  const isVerifiable = entries.every((_, i) =>
     logs.some(({ places, segment }) => {
       const own = places[i]?.record ?? 0;
       return segment.isIntact(own, 4) && places.every(({ record }, j) => record !== own || hasCopy[j]);
     }),
   );
+  // Without the last record's header, a node cannot tell where its log ended.
+  const ends = logs.filter(({ segment }) => segment.isIntact(segment.records.at(-1) ?? 0, RECORD_HEADER_BYTES));
+  const isDecidable = isVerifiable && ends.length >= 2;
   return { commands: [edge, ...commands, edge], segments: logs.map(({ segment }) => segment.bytes), isDecidable };
 }
 
-test.each(seeds(30))(
+// In seed 60, the only copy of an entry follows a lost header. In seed 235, padding looks like a header.
+test.each([...new Set([...seeds(30), 60, 235])])(
   "seed %i heals if checksums can verify all entries, and never applies a wrong one",
   async (seed) => {
     const { commands, isDecidable, segments } = scenario(seed);
