@@ -28,6 +28,8 @@ const PAUSE = 0.25;
 const LONELY_ROUNDS = 12;
 /** After so many failed fetches in a row, the node reports that it waits. */
 const QUIET_FAILURES = 3;
+/** A notice names so many damaged regions or sources. */
+const MAX_LISTED = 20;
 const LONELY_HINT =
   "This node knows no other member, and has heard none: if there are any, start them, and then this node again";
 
@@ -72,7 +74,7 @@ export class StartupRepair {
   async run(): Promise<void> {
     const { cause, notice, sleep } = this.#options;
     let salvaged = await this.#survey();
-    const damage = salvaged.damage.length > 0 ? salvaged.damage.join("; ") : withoutHint(cause);
+    const damage = salvaged.damage.length > 0 ? listSome(salvaged.damage, "; ") : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
     for (let round = 0, failures = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);
@@ -217,7 +219,7 @@ export class StartupRepair {
     for (const index of salvaged.damagedSnapshots) if (index !== compacted) await store?.remove(index);
     for (const fetch of fetches)
       if (fetch.from !== id) sources.push(`${describeRanges([fetch])} from node ${fetch.from}`);
-    const how = sources.length === 0 ? "from this node's intact data" : `with ${sources.join(", ")}`;
+    const how = sources.length === 0 ? "from this node's intact data" : `with ${listSome(sources, ", ")}`;
     notice("repaired", `the log is intact up to entry ${head.index}: it was written again ${how}`);
   }
 
@@ -269,6 +271,11 @@ function mayHidePeers({ log, own }: Salvaged, cause: DamageError): boolean {
   // No file names the last configuration in a log of an earlier release. Its only member must still refuse to start.
   const isUnrecorded = log.lastConfiguration === undefined && (log.spans.length > 0 || cause.offset !== undefined);
   return own.mayHideConfiguration === true && !isUnrecorded;
+}
+
+function listSome(items: readonly string[], separator: string): string {
+  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more`] : [];
+  return [...items.slice(0, MAX_LISTED), ...more].join(separator);
 }
 
 function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {

@@ -61,6 +61,15 @@ test("the only member waits if it has only a snapshot, and can be recovered from
   expect(await recover(cluster, 1, [])).toMatchObject({ dropped: [], hasLostTail: true });
 });
 
+test("the notices about many damaged entries stay short", async () => {
+  const cluster = await DiskCluster.with(100, { segmentBytes: 1 << 20 });
+  await cluster.stop(1);
+  for (let command = 0; command < 90; command += 3) cluster.flip(1, cluster.find(1, command));
+  await cluster.start(1);
+  await cluster.converged();
+  for (const kind of ["damage-found", "repaired"] as const) expect(cluster.said(1, kind)[0]).toMatch(/ and 10 more/);
+});
+
 test("a node that was behind gets the later entries too, although a member is gone for good", async () => {
   const cluster = await DiskCluster.with(10);
   await cluster.stop(1);
