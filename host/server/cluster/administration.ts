@@ -72,6 +72,7 @@ export class Administration {
       const { index, joint, members, pending } = node.configuration();
       // An uncommitted change may still be undone. So nothing can be said of it, and no other change may follow it.
       if (joint || pending) throw new ChangePendingError();
+      await this.#authorize(asked);
       const edited = edit(members);
       if (edited !== undefined) {
         if ((asked.request.base ?? index) !== index) throw new ChangePendingError("superseded");
@@ -94,10 +95,19 @@ export class Administration {
   transfer(asked: Asked, to: number | undefined): Promise<TransferredBody> {
     const { node } = this.options;
     const act = async () => {
+      await this.#authorize(asked);
       const leader = to === node.status.id ? to : await refusing(() => node.transfer(to));
       return { leader, term: node.status.term };
     };
     return this.#lead(asked, "again", act, (boards, remaining) => refusing(() => boards.transfer(to ?? 0, remaining)));
+  }
+
+  /** The log does not check the caller of these requests, and a leader may not have applied the latest change of users yet. */
+  async #authorize({ origin }: Asked): Promise<void> {
+    const { node, now } = this.options;
+    if (node.status.applied < node.status.lastIndex) await node.read("index");
+    await origin.admit?.();
+    if (now() >= origin.deadline) throw new ClusterError("not ready", "the leader has not applied its log yet");
   }
 
   #askChange(target: NonNullable<Edited>, base: number, boards: Boards, timeout: number): Promise<void> {
