@@ -4,5 +4,5 @@
 export const TIMEOUT_HEADER = "metalraft-timeout";
 /** "true" or "false": the `definite` of an error. */
 export const DEFINITE_HEADER = "metalraft-definite";
-/** The index of the members from which a change of them was derived. Releases that do not know it ignore it. */
+/** The index of the configuration that a membership change is based on. Earlier releases ignore this header. */
 export const BASE_HEADER = "metalraft-base";

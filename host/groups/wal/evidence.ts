@@ -68,7 +68,7 @@ export class Evidence {
   #batches: readonly DamagedBatch[] = [];
   #found: GroupSurvey | undefined;
   /** How often each group has got better remains. */
-  readonly #versions = new Map<number, number>();
+  readonly #improvements = new Map<number, number>();
   /** The other hosts' fragments of each group, by their digests. */
   readonly #copies = new Map<number, Map<string, Fragment>>();
   /** Each group's copies, aligned with its runs. */
@@ -121,7 +121,7 @@ export class Evidence {
    * @param next the index after the group's last intact entry
    */
   regions(group: number, next: number): DamagedRegion[] {
-    const gains = () => (this.#versions.get(group) ?? 0) * 2 ** 32 + this.confirmed(group).length;
+    const gains = () => (this.#improvements.get(group) ?? 0) * 2 ** 32 + this.confirmed(group).length;
     let known = gains();
     const fragments = fragmentsOf(group, this.#batchesOf(group), this.#sound.get(group) ?? []);
     // Another group's copies may mend a record that could have hidden the end of this one.
@@ -193,7 +193,7 @@ export class Evidence {
     return versions;
   }
 
-  /** Those after the start of the group. */
+  /** The damaged batches since the group's creation. */
   #batchesOf(group: number): DamagedBatch[] {
     const { origin = 0 } = this.#found?.groups.get(group)?.head ?? {};
     return this.#batches.filter(({ first }) => first >= origin && this.#found?.isRemoved(group, first) === false);
@@ -225,12 +225,11 @@ export class Evidence {
     );
     this.#sound.clear();
     for (const [carrier, record] of new Carriers(underlying, directory).all()) {
+      if (record.type !== "append") continue;
       const runs = this.#sound.get(record.group) ?? [];
       this.#sound.set(record.group, runs);
-      for (const { first, last } of record.type === "append"
-        ? record.chunks.filter(({ bytes }) => bytes !== undefined)
-        : [])
-        runs.push({ carrier, first, next: last + 1 });
+      for (const { bytes, first, last } of record.chunks)
+        if (bytes !== undefined) runs.push({ carrier, first, next: last + 1 });
     }
     for (const [group, copies] of this.#copies)
       for (const copy of copies.values()) for (const batch of this.#batches) batch.compare(group, copy);
@@ -239,7 +238,7 @@ export class Evidence {
       if (present === undefined || !remains.isBetterThan(present)) continue;
       const image = found.imageOf(remains);
       log.restore({ ...image, chunks: [...image.chunks] });
-      this.#versions.set(group, (this.#versions.get(group) ?? 0) + 1);
+      this.#improvements.set(group, (this.#improvements.get(group) ?? 0) + 1);
     }
     if (log.lacksGroups && !found.lacksGroups) log.confirmGroups([]);
   }

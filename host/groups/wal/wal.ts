@@ -13,6 +13,7 @@
  */
 
 import { directoryOf } from "../../base/directory-option.js";
+import { shortList } from "../../base/short-list.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -334,7 +335,7 @@ export class GroupWal implements GroupOwner {
     // The old table must be gone before the log reuses the carriers of a torn batch.
     await table.write(log.takeChanges());
     await this.flush();
-    if (damage.length > 0) this.#reportRepair(nameSome(damage, "; "));
+    if (damage.length > 0) this.#reportRepair(shortList(damage, "; ", MAX_NAMED));
     if (!replay.hasUnsealed) return;
     log.evacuate();
     this.sync();
@@ -403,7 +404,9 @@ export class GroupWal implements GroupOwner {
     if (damage !== undefined) onNotice({ kind: "damage-found", message: damage });
     const damaged = log.groups.filter((group) => log.isDamaged(group));
     const rest =
-      damaged.length === 0 ? "No group needs its peers" : `Groups that need a repair: ${nameSome(damaged, ", ")}`;
+      damaged.length === 0
+        ? "No group needs its peers"
+        : `Groups that need a repair: ${shortList(damaged, ", ", MAX_NAMED)}`;
     const doubt = log.lacksGroups
       ? ". Whole groups may be missing, so each group without records counts as damaged until GroupHost.confirmGroups is called"
       : "";
@@ -456,9 +459,4 @@ export class GroupWal implements GroupOwner {
     for (const storage of this.#storages.values()) storage.fail(error);
     this.#notifyWatchers();
   }
-}
-
-function nameSome(items: readonly (string | number)[], separator: string): string {
-  const more = items.length > MAX_NAMED ? `${separator}and ${items.length - MAX_NAMED} more` : "";
-  return items.slice(0, MAX_NAMED).join(separator) + more;
 }

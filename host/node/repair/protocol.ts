@@ -37,7 +37,7 @@ export interface Holdings {
   inventory(): Promise<Inventory>;
   /** Whether that node may read the data. */
   admits(peer: NodeId): boolean;
-  /** One or more entries from `index` on. Without a term, of any. */
+  /** One or more entries from `index` on. Without `term`, they may have any term. */
   entries(index: number, term?: number): Promise<Uint8Array>;
   /** The damaged parts of the log that may have this entry. */
   damagedAt?(index: number): Fragment[];

@@ -5,6 +5,7 @@
  * only entries that nobody has.
  */
 
+import { shortList } from "../../base/short-list.js";
 import { EntryFrame } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
@@ -74,7 +75,7 @@ export class StartupRepair {
   async run(): Promise<void> {
     const { cause, notice, sleep } = this.#options;
     let salvaged = await this.#survey();
-    const damage = salvaged.damage.length > 0 ? listSome(salvaged.damage, "; ") : withoutHint(cause);
+    const damage = salvaged.damage.length > 0 ? shortList(salvaged.damage, "; ", MAX_LISTED) : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
     for (let round = 0, failures = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);
@@ -219,7 +220,7 @@ export class StartupRepair {
     for (const index of salvaged.damagedSnapshots) if (index !== compacted) await store?.remove(index);
     for (const fetch of fetches)
       if (fetch.from !== id) sources.push(`${describeRanges([fetch])} from node ${fetch.from}`);
-    const how = sources.length === 0 ? "from this node's intact data" : `with ${listSome(sources, ", ")}`;
+    const how = sources.length === 0 ? "from this node's intact data" : `with ${shortList(sources, ", ", MAX_LISTED)}`;
     notice("repaired", `the log is intact up to entry ${head.index}: it was written again ${how}`);
   }
 
@@ -271,11 +272,6 @@ function mayHidePeers({ log, own }: Salvaged, cause: DamageError): boolean {
   // No file names the last configuration in a log of an earlier release. Its only member must still refuse to start.
   const isUnrecorded = log.lastConfiguration === undefined && (log.spans.length > 0 || cause.offset !== undefined);
   return own.mayHideConfiguration === true && !isUnrecorded;
-}
-
-function listSome(items: readonly string[], separator: string): string {
-  const more = items.length > MAX_LISTED ? [`and ${items.length - MAX_LISTED} more`] : [];
-  return [...items.slice(0, MAX_LISTED), ...more].join(separator);
 }
 
 function describeWait({ repairing, silent }: Extract<Verdict, { kind: "wait" }>): string {

@@ -375,7 +375,7 @@ class SegmentSurvey {
     const isSoundAt = (at: number) => locateRecord(window, at, limit, salt) >= 0;
     const mayBeTorn = (at: number) =>
       isLast && at >= durable && at < size && !isSoundAt(at) && proofOfDurability(tail, at) === undefined;
-    let context = { salt, durable: SEGMENT_HEADER_BYTES, mayBeTorn };
+    let lastDurable = SEGMENT_HEADER_BYTES;
     let isInGap = isHeaderBad;
     for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
       if (offset === durable && checkpoint !== undefined) survey.reached(checkpoint.state, checkpoint.lastTerm);
@@ -388,7 +388,7 @@ class SegmentSurvey {
       if (at >= 0) {
         const location = { file, offset, size: recordSize(window.view, at) };
         survey.record(window.bytes.subarray(at, at + location.size), location);
-        context = { ...context, durable: recordDurable(window.view, at) };
+        lastDurable = recordDurable(window.view, at);
         offset += location.size;
         isInGap = false;
         continue;
@@ -399,6 +399,7 @@ class SegmentSurvey {
       if (!isInGap) survey.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
       const next = nextRecord(window, offset, limit, salt);
       const end = offset < durable ? Math.min(durable, next) : next;
+      const context = { salt, durable: lastDurable, mayBeTorn };
       isInGap = this.#badRecord({ file, offset, size: end - offset }, context, limit, end < next);
       offset = end;
     }

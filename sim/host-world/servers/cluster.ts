@@ -29,7 +29,7 @@ const MAX_BACKUP_AGE_MS = 3000;
 const COMPACTION_MS = 4000;
 const KEPT_REVISIONS = 30;
 /** The files that survive the loss of a log. */
-const SURVIVORS = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.snap$/];
+const KEPT_FILES = [/node\.json$/, /node\.json\.copy$/, /node\.json|\.snap$/];
 
 export interface ClusterPlan {
   /** Names the cluster in reports, and begins its values. */
@@ -113,7 +113,7 @@ export abstract class SimCluster {
       if (wanted.length < 3 || wanted.some(({ up }) => up === undefined || isWitness(up.node))) return;
       const { random } = this.root;
       const host = wanted[random.below(wanted.length)] as ServerHost;
-      const kept = SURVIVORS[random.below(SURVIVORS.length)] as RegExp;
+      const kept = KEPT_FILES[random.below(KEPT_FILES.length)] as RegExp;
       world.faults.count("log-loss", () => `node ${host.id} keeps only the files ${kept}`);
       await this.#repairLoss(host, kept);
     });

@@ -70,6 +70,7 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
       lockers: pick([0, 0, 3]),
     },
   };
+  // This draw comes last, so that it changes no other setting of a seed.
   if (random.oneIn(6)) faults.set("log-loss", pick([1, 3]));
   return settings;
 }

@@ -1,21 +1,17 @@
 /** The chart, installed by Helm into a Kubernetes whose machines the test plays. */
 
 import { fileURLToPath } from "node:url";
+import type { MembersBody } from "../../../host/client/admin-body.js";
 import { eventually, jsonOf, runCli } from "../../support/processes/harness.js";
 import { untilTestEnds } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
+import { settledVoters } from "../../support/processes/voters.js";
 import { ControlPlane, type KubeObject } from "./control-plane.js";
 import { Kubelet } from "./kubelet.js";
 
 const CHART = fileURLToPath(new URL("../../../host/deploy/chart", import.meta.url));
 /** What the chart calls its StatefulSet. */
 export const NAME = "demo-metalraft";
-
-interface Members {
-  readonly committed: boolean;
-  readonly joint: boolean;
-  readonly members: readonly { readonly id: number; readonly role: string; readonly raft: string }[];
-}
 
 export class Release {
   readonly #flags: string[] = [];
@@ -49,10 +45,8 @@ export class Release {
       const args = ["members", "--json", "--timeout", "5", ...ready.flatMap((pod) => ["--node", this.pods.http(pod)])];
       const run = await runCli(args);
       if (run.code !== 0) return undefined;
-      const { committed, joint, members } = jsonOf<Members>(args, run);
-      if (!committed || joint) return undefined;
-      if (members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
-      return new Map(members.map(({ id, raft }) => [`${NAME}-${raft.split(":")[0]?.at(-1)}`, id]));
+      const voters = settledVoters(jsonOf<MembersBody>(args, run), count);
+      return voters && new Map(voters.map(({ id, raft }) => [`${NAME}-${raft.split(":")[0]?.at(-1)}`, id]));
     });
   }
 

@@ -8,6 +8,7 @@ import type { MembersBody } from "../../../host/client/admin-body.js";
 import { type Ended, eventually, jsonOf, QUICK } from "./harness.js";
 import { freePort } from "./ports.js";
 import { ProcessCluster } from "./process-cluster.js";
+import { settledVoters } from "./voters.js";
 
 /**
  * Starts and ends processes as the StatefulSet's controller and a kubelet would, with parallel start. A pod goes by its ordinal. Each has a
@@ -93,10 +94,8 @@ export class PodCluster extends ProcessCluster {
       const args = ["members", "--json", "--timeout", "5"];
       const run = await this.runAgainst((one) => this.http(one), args);
       if (run.code !== 0) return undefined;
-      const { committed, joint, members } = jsonOf<MembersBody>(args, run);
-      if (!committed || joint) return undefined;
-      if (members.length !== count || members.some(({ role }) => role !== "voter")) return undefined;
-      return new Map(members.map(({ id, raft }) => [raft.split(":")[0] ?? "", id]));
+      const voters = settledVoters(jsonOf<MembersBody>(args, run), count);
+      return voters && new Map(voters.map(({ id, raft }) => [raft.split(":")[0] ?? "", id]));
     });
   }
 
