@@ -10,7 +10,7 @@
  *     node 3   ############## | 3 | header | ###### | 8 |
  */
 
-import { crc32c } from "../../base/crc32c.js";
+import { portableCrc32c } from "../../base/portable-crc32c.js";
 import { Entry, EntryFrame, EntryKindName } from "../../core/abi.js";
 import { entrySizeAt } from "../../core/entry.js";
 import type { Fragment } from "../../traits/repair.js";
@@ -76,7 +76,7 @@ export function isEqual(one: Uint8Array, other: Uint8Array): boolean {
 /** Tells whether fragments are new. */
 export function digestOf(fragments: readonly Fragment[]): string {
   return fragments
-    .map(({ bytes, first, isVerified, next, source }) => [source, first, next, isVerified, crc32c(bytes)])
+    .map(({ bytes, first, isVerified, next, source }) => [source, first, next, isVerified, portableCrc32c(bytes)])
     .join();
 }
 
