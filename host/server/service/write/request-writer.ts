@@ -11,7 +11,7 @@ import { requiredPermissions } from "../../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
-import { checkCost } from "./txn-cost.js";
+import { checkCost, countCopiedBytes } from "./txn-cost.js";
 import type { TxnQueue } from "./txn-queue.js";
 
 export interface RequestWriterOptions {
@@ -36,10 +36,13 @@ export class RequestWriter {
       attempt: async (authorize) => {
         const permit = authorize();
         const { revision } = permit instanceof Promise ? await permit : permit;
-        if (request.kind !== "txn") return this.#ask(request, revision, limits);
+        const txn = txnToEstimate(request);
+        if (txn === undefined) return this.#ask(request, revision, limits);
+        const copiedBytes = countCopiedBytes(txn, machine.space.whole().history);
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        return queue.run(request.request, limits, async () => {
-          await slicer.finish(checkCost(request.request, machine.space.whole()));
+        return queue.run({ txn, copiedBytes }, limits, async () => {
+          submitter.expectSpace(write);
+          await slicer.finish(checkCost(txn, machine.space.whole()));
           return this.#ask(request, revision, limits);
         });
       },
@@ -63,6 +66,13 @@ export class RequestWriter {
     await backend.read("linearizable", limits);
     return backend.term > term;
   }
+}
+
+/** The request as a transaction, if it needs an estimate. */
+function txnToEstimate(request: StoreRequest): TxnRequest | undefined {
+  if (request.kind === "txn") return request.request;
+  const keepsValue = request.kind === "put" && request.request.ignoreValue === true;
+  return keepsValue ? { compare: [], success: [request], failure: [] } : undefined;
 }
 
 /** Whether the store will take more memory afterwards. */

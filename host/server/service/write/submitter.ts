@@ -48,9 +48,18 @@ export class Submitter {
     return this.options.stamp();
   }
 
+  /**
+   * Call it again for a write that has waited for others.
+   * @throws {StoreError} if the quota leaves no room for it
+   */
+  expectSpace({ grows }: Pick<Write<unknown>, "grows">): void {
+    const full = grows ? this.options.checkSpace() : undefined;
+    if (full !== undefined) throw full;
+  }
+
   /** @throws {StoreError} */
   async submit<Result>(write: Write<Result>, limits: CallLimits & CallOptions): Promise<Result> {
-    const { access, catchUp, checkSpace, checkVersion, now } = this.options;
+    const { access, catchUp, checkVersion, now } = this.options;
     try {
       const agreed = write.version === 0 ? undefined : checkVersion(write.version, limits.deadline);
       if (agreed !== undefined) await agreed;
@@ -58,8 +67,7 @@ export class Submitter {
       const isTooEarly = error instanceof StoreError && error.code === "ErrNotCapable";
       throw isTooEarly ? new StoreError(error.code, write.versionHint ?? error.message) : error;
     }
-    const full = write.grows ? checkSpace() : undefined;
-    if (full !== undefined) throw full;
+    this.expectSpace(write);
     const authorize = () => access.allow(() => write.permissions(), limits);
     for (;;) {
       try {

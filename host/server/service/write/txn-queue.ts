@@ -7,6 +7,9 @@
  *   | many puts          | many ranges                     |                         |
  *
  * All others pass.
+ *
+ * A put that keeps its value (`ignoreValue`) is a short request, but stores that value again. So the memory for request bodies does not bound
+ * what such writes add beyond the quota. Once those in flight copy too much, further ones wait like transactions with many ranges.
  */
 
 import { StoreError } from "../../../kv/errors.js";
@@ -17,12 +20,22 @@ import { countPuts, countRanges } from "./txn-cost.js";
 
 /** The most ranges, and puts, of a transaction that never waits. */
 const MAX_UNQUEUED = 16;
+/** The most bytes that the writes in flight copy, besides the one that runs alone. */
+const MAX_COPIED_BYTES = 16 << 20;
+
+export interface QueuedTxn {
+  readonly txn: TxnRequest;
+  /** The bytes of the values that its puts keep. */
+  readonly copiedBytes: number;
+}
 
 export class TxnQueue {
   /** Resolves when the last transaction with many ranges, and all before it, have ended. */
   #barrier: Promise<unknown> = Promise.resolve();
   /** The ends of the transactions with many puts after it. */
   readonly #writes = new Set<Promise<unknown>>();
+  /** At most {@link MAX_COPIED_BYTES}. */
+  #copiedBytes = 0;
 
   constructor(
     private readonly backend: Pick<StoreBackend, "read">,
@@ -33,8 +46,18 @@ export class TxnQueue {
    * @param write estimates the transaction, proposes it, and resolves when it is applied
    * @throws {StoreError} if the deadline passes in the queue
    */
-  run<Result>(txn: TxnRequest, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
-    if (countRanges(txn) > MAX_UNQUEUED) return this.#runAlone(limits, write);
+  run<Result>({ copiedBytes, txn }: QueuedTxn, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
+    const copiesTooMuch = this.#copiedBytes + copiedBytes > MAX_COPIED_BYTES;
+    if (copiesTooMuch || countRanges(txn) > MAX_UNQUEUED) return this.#runAlone(limits, write);
+    const result = this.#runConcurrently(txn, limits, write);
+    if (copiedBytes === 0) return result;
+    this.#copiedBytes += copiedBytes;
+    return result.finally(() => {
+      this.#copiedBytes -= copiedBytes;
+    });
+  }
+
+  #runConcurrently<Result>(txn: TxnRequest, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
     if (countPuts(txn) <= MAX_UNQUEUED) return write();
     const result = this.#waitFor(this.#barrier, limits).then(write);
     const ended: Promise<void> = endOf(result).then(() => void this.#writes.delete(ended));

@@ -42,12 +42,27 @@ test("concurrent transactions are estimated with the keys that the earlier ones 
   expect(outcomes.sort()).toEqual(["ErrTooManyOps", "ErrTooManyOps", "done", "done"]);
 });
 
+test.each(["put", "txn"])("concurrent calls of %s that keep a long value stop at the quota", async (method) => {
+  const { store } = await new Nodes(await freeNodePorts(1)).start(1, { quotaBytes: 16 << 20, historyBytes: 1 << 30 });
+  const options = { deadline: performance.now() + 60_000 };
+  const key = Buffer.from("long");
+  await store.put({ key, value: new Uint8Array(1_000_000) }, options);
+  const request = { key, value: new Uint8Array(0), ignoreValue: true };
+  const write = () =>
+    method === "put" ? store.put(request, options) : store.txn(txnOf([{ kind: "put", request }]), options);
+  const results = await Promise.allSettled(Array.from({ length: 100 }, write));
+  const errors = results.flatMap((one) => (one.status === "rejected" ? one.reason.code : []));
+  expect(new Set(errors)).toEqual(new Set(["ErrNoSpace"]));
+  expect(errors.length).toBeGreaterThan(50);
+  expect(errors.length).toBeLessThanOrEqual(80);
+});
+
 function openQueue() {
   const events: string[] = [];
   const ends = new Map<string, { resolve: () => void; reject: (error: Error) => void }>();
   const queue = new TxnQueue({ read: async () => void events.push("catch up") }, SYSTEM_RUNTIME);
-  const run = (name: string, txn: TxnRequest, timeout = 60_000) =>
-    queue.run(txn, { deadline: performance.now() + timeout, signal: undefined }, () => {
+  const run = (name: string, txn: TxnRequest, timeout = 60_000, copiedBytes = 0) =>
+    queue.run({ txn, copiedBytes }, { deadline: performance.now() + timeout, signal: undefined }, () => {
       events.push(name);
       return new Promise<void>((resolve, reject) => ends.set(name, { resolve, reject }));
     });
@@ -87,4 +102,16 @@ test("a transaction whose deadline passes in the queue is never proposed, and le
   expect(await started()).toEqual(["catch up", "first"]);
   ends.get("first")?.resolve();
   expect(await started()).toEqual(["catch up", "last"]);
+});
+
+test("writes that keep values pass while those in flight copy little", async () => {
+  const { ends, run, started } = openQueue();
+  const copy = (name: string) => void run(name, txnOf(puts("", 1)), 60_000, 8 << 20);
+  for (const name of ["first", "second", "third", "fourth"]) copy(name);
+  expect(await started()).toEqual(["first", "second", "catch up", "third"]);
+  ends.get("first")?.resolve();
+  expect(await started()).toEqual([]);
+  copy("fifth");
+  ends.get("third")?.resolve();
+  expect(await started()).toEqual(["fifth", "catch up", "fourth"]);
 });
