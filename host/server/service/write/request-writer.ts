@@ -11,7 +11,7 @@ import { requiredPermissions } from "../../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
-import { checkCost, countCopiedBytes } from "./txn-cost.js";
+import { checkCost, countCopiedBytes, countVisits } from "./txn-cost.js";
 import type { TxnQueue } from "./txn-queue.js";
 
 export interface RequestWriterOptions {
@@ -38,9 +38,10 @@ export class RequestWriter {
         const { revision } = permit instanceof Promise ? await permit : permit;
         const txn = txnToEstimate(request);
         if (txn === undefined) return this.#ask(request, revision, limits);
-        const copiedBytes = countCopiedBytes(txn, machine.space.whole().history);
+        const { history } = machine.space.whole();
+        const queued = { txn, copiedBytes: countCopiedBytes(txn, history), visits: countVisits(txn, history) };
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        return queue.run({ txn, copiedBytes }, limits, async () => {
+        return queue.run(queued, limits, async () => {
           submitter.expectSpace(write);
           await slicer.finish(checkCost(txn, machine.space.whole()));
           return this.#ask(request, revision, limits);

@@ -15,7 +15,7 @@ import { MAX_MESSAGE_BYTES } from "../message-length.js";
 import { isIn, nameOf } from "./checks.js";
 
 /** How many keys a transaction may visit, besides each key of the store twice. */
-const MAX_VISITS = 10_000_000;
+export const MAX_VISITS = 10_000_000;
 /** How many keys it may return or sort, besides each key of the store once. */
 const MAX_RESULTS = 1_000_000;
 /** How many bytes it may return or sort, besides the whole store once. A short request can read a long value many times. */
@@ -41,6 +41,14 @@ export function countRanges(txn: TxnRequest): number {
 /** At most how many keys a transaction puts. */
 export function countPuts(txn: TxnRequest): number {
   return dearer(txn, ({ kind }) => Number(kind === "put"));
+}
+
+/** At most how many of the present keys a transaction's ranges compare, delete, return or sort. */
+export function countVisits(txn: TxnRequest, history: KeyHistory): number {
+  return costOf(txn, (range, read) => {
+    const keys = () => history.count(range.key, endOf(range));
+    return read === undefined ? keys() : resultsOf(read, keys);
+  });
 }
 
 /** How many bytes a transaction stores again, for the puts that keep their values. */

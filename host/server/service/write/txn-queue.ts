@@ -6,17 +6,15 @@
  *   | many ranges        | many ranges, or many puts       | catches up with the log |
  *   | many puts          | many ranges                     |                         |
  *
- * All others pass.
- *
- * A put that keeps its value (`ignoreValue`) is a short request, but stores that value again. So the memory for request bodies does not bound
- * what such writes add beyond the quota. Once those in flight copy too much, further ones wait like transactions with many ranges.
+ * All others pass, unless those in flight cost too much together. Then they wait like transactions with many ranges. The memory for request
+ * bodies does not bound that sum: a short request can visit many keys, or store a long value again (`ignoreValue`).
  */
 
 import { StoreError } from "../../../kv/errors.js";
 import type { TxnRequest } from "../../../kv/types.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
-import { countPuts, countRanges } from "./txn-cost.js";
+import { countPuts, countRanges, MAX_VISITS } from "./txn-cost.js";
 
 /** The most ranges, and puts, of a transaction that never waits. */
 const MAX_UNQUEUED = 16;
@@ -27,6 +25,8 @@ export interface QueuedTxn {
   readonly txn: TxnRequest;
   /** The bytes of the values that its puts keep. */
   readonly copiedBytes: number;
+  /** The number of keys in its ranges. */
+  readonly visits: number;
 }
 
 export class TxnQueue {
@@ -36,6 +36,8 @@ export class TxnQueue {
   readonly #writes = new Set<Promise<unknown>>();
   /** At most {@link MAX_COPIED_BYTES}. */
   #copiedBytes = 0;
+  /** At most {@link MAX_VISITS}. */
+  #visits = 0;
 
   constructor(
     private readonly backend: Pick<StoreBackend, "read">,
@@ -46,14 +48,17 @@ export class TxnQueue {
    * @param write estimates the transaction, proposes it, and resolves when it is applied
    * @throws {StoreError} if the deadline passes in the queue
    */
-  run<Result>({ copiedBytes, txn }: QueuedTxn, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
-    const copiesTooMuch = this.#copiedBytes + copiedBytes > MAX_COPIED_BYTES;
-    if (copiesTooMuch || countRanges(txn) > MAX_UNQUEUED) return this.#runAlone(limits, write);
+  run<Result>(queued: QueuedTxn, limits: CallLimits, write: () => Promise<Result>): Promise<Result> {
+    const { copiedBytes, txn, visits } = queued;
+    const isTooMuch = this.#copiedBytes + copiedBytes > MAX_COPIED_BYTES || this.#visits + visits > MAX_VISITS;
+    if (isTooMuch || countRanges(txn) > MAX_UNQUEUED) return this.#runAlone(limits, write);
     const result = this.#runConcurrently(txn, limits, write);
-    if (copiedBytes === 0) return result;
+    if (copiedBytes === 0 && visits === 0) return result;
     this.#copiedBytes += copiedBytes;
+    this.#visits += visits;
     return result.finally(() => {
       this.#copiedBytes -= copiedBytes;
+      this.#visits -= visits;
     });
   }
 

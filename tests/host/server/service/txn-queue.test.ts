@@ -57,12 +57,25 @@ test.each(["put", "txn"])("concurrent calls of %s that keep a long value stop at
   expect(errors.length).toBeLessThanOrEqual(80);
 });
 
+test("a small write passes a burst of transactions that each have few ranges, but visit many keys together", async () => {
+  const { store } = await new Nodes(await freeNodePorts(1)).start(1);
+  const options = { deadline: performance.now() + 60_000 };
+  for (let id = 0; id < 5; id++) await store.txn(txnOf(nested(64, (at) => txnOf(puts(`${id}/${at}`, 64)))), options);
+  // Each may visit 327,680 keys, so 30 fit into the log at once.
+  const txn = { compare: Array(16).fill(IS_EMPTY), success: [], failure: puts("burst", 1) };
+  const burst = Array.from({ length: 60 }, () => store.txn(txn, options));
+  await burst[0];
+  const { header } = await store.put({ key: Buffer.from("small"), value: new Uint8Array(0) }, options);
+  const revisions = (await Promise.all(burst)).map((result) => result.header.revision);
+  expect(header.revision).toBeLessThan(Math.max(...revisions));
+});
+
 function openQueue() {
   const events: string[] = [];
   const ends = new Map<string, { resolve: () => void; reject: (error: Error) => void }>();
   const queue = new TxnQueue({ read: async () => void events.push("catch up") }, SYSTEM_RUNTIME);
   const run = (name: string, txn: TxnRequest, timeout = 60_000, copiedBytes = 0) =>
-    queue.run({ txn, copiedBytes }, { deadline: performance.now() + timeout, signal: undefined }, () => {
+    queue.run({ txn, copiedBytes, visits: 0 }, { deadline: performance.now() + timeout, signal: undefined }, () => {
       events.push(name);
       return new Promise<void>((resolve, reject) => ends.set(name, { resolve, reject }));
     });
