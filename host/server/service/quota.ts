@@ -2,6 +2,7 @@
 
 import { StoreError } from "../../kv/errors.js";
 import type { KeySpace } from "../../kv/key-space.js";
+import { MAX_MESSAGE_BYTES } from "./message-length.js";
 
 /** Keys and history together may take so many times the quota, for the seconds until history is compacted. */
 const HISTORY_SHARE = 1.25;
@@ -23,4 +24,13 @@ export function checkSpace({ compacted, history, leases, revision }: KeySpace, q
   if (live < quota * HISTORY_SHARE || compacted >= revision) return undefined;
   const message = `the store takes ${live} bytes, with history that it will give up: try again in a few seconds`;
   return new StoreError("ErrNoSpace", message);
+}
+
+/** Why a transaction may not store so many bytes of present values again. Any write may add as much as one message holds. */
+export function checkCopies({ history }: KeySpace, quota: number, bytes: number): StoreError | undefined {
+  if (bytes <= MAX_MESSAGE_BYTES || history.log.live + bytes <= quota * HISTORY_SHARE) return undefined;
+  return new StoreError(
+    "ErrNoSpace",
+    `the store has no room to copy the ${bytes} bytes that a transaction keeps: divide it`,
+  );
 }

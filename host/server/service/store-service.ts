@@ -46,7 +46,7 @@ import {
   DEFAULT_WATCH_PROGRESS_MS,
   memoryBusy,
 } from "./limits.js";
-import { checkSpace } from "./quota.js";
+import { checkCopies, checkSpace } from "./quota.js";
 import { pinRanges, RangeReader, RESULT_KEY_BYTES } from "./range-reader.js";
 import { Readiness } from "./readiness.js";
 import type { LeaseGrantRequest, RangeOptions, StoreStatus } from "./service-types.js";
@@ -150,7 +150,7 @@ export class StoreService {
     this.access = new Access({ ...authentication, remoteAuthorizer, authStore: () => machine.space.authStore });
     const submitter = new Submitter({
       checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
-      checkSpace: () => this.checkSpace(),
+      checkSpace: (copiedBytes) => this.checkSpace() ?? checkCopies(machine.space, this.#quota, copiedBytes),
       access: this.access,
       catchUp: (limits) => backend.read("linearizable", limits),
       now: () => runtime.now(),

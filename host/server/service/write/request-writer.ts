@@ -9,6 +9,7 @@ import type { TxnRequest } from "../../../kv/types.js";
 import type { CallOptions } from "../../auth/access-control.js";
 import { requiredPermissions } from "../../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
+import { MAX_MESSAGE_BYTES } from "../message-length.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
 import type { Submitter, Write } from "./submitter.js";
 import { checkCost, countCopiedBytes, countVisits } from "./txn-cost.js";
@@ -39,11 +40,13 @@ export class RequestWriter {
         const txn = txnToEstimate(request);
         if (txn === undefined) return this.#ask(request, revision, limits);
         const { history } = machine.space.whole();
-        const queued = { txn, copiedBytes: countCopiedBytes(txn, history), visits: countVisits(txn, history) };
+        // A write in flight may create a missing key.
+        const copiedBytes = countCopiedBytes(txn, history, MAX_MESSAGE_BYTES);
         // After the permission: the estimate takes time, and its error tells how many keys there are.
-        return queue.run(queued, limits, async () => {
-          submitter.expectSpace(write);
-          await slicer.finish(checkCost(txn, machine.space.whole()));
+        return queue.run({ txn, copiedBytes, visits: countVisits(txn, history) }, limits, async () => {
+          const space = machine.space.whole();
+          submitter.expectSpace(write, countCopiedBytes(txn, space.history));
+          await slicer.finish(checkCost(txn, space));
           return this.#ask(request, revision, limits);
         });
       },

@@ -31,7 +31,7 @@ export interface SubmitterOptions {
   /** Throws or rejects with a {@link StoreError} if not all members have this version. Waits if they may in a moment. */
   readonly checkVersion: (version: number, deadline: number) => Promise<void> | undefined;
   /** Why the store may not grow; undefined if it may. */
-  readonly checkSpace: () => StoreError | undefined;
+  readonly checkSpace: (copiedBytes: number) => StoreError | undefined;
   readonly access: AccessControl;
   /** Resolves when this node has applied all that is committed. */
   readonly catchUp: (limits: CallLimits) => Promise<void>;
@@ -50,10 +50,11 @@ export class Submitter {
 
   /**
    * Call it again for a write that has waited for others.
+   * @param copiedBytes of the values that its puts keep
    * @throws {StoreError} if the quota leaves no room for it
    */
-  expectSpace({ grows }: Pick<Write<unknown>, "grows">): void {
-    const full = grows ? this.options.checkSpace() : undefined;
+  expectSpace({ grows }: Pick<Write<unknown>, "grows">, copiedBytes = 0): void {
+    const full = grows ? this.options.checkSpace(copiedBytes) : undefined;
     if (full !== undefined) throw full;
   }
 

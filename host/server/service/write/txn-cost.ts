@@ -11,7 +11,6 @@ import { type Address, HEADER_BYTES } from "../../../kv/mvcc/record-log.js";
 import { type ScanStep, scanStep } from "../../../kv/mvcc/scan-step.js";
 import { needsAll } from "../../../kv/range-read.js";
 import type { Compare, KeyRange, PutRequest, RangeRequest, TxnOperation, TxnRequest } from "../../../kv/types.js";
-import { MAX_MESSAGE_BYTES } from "../message-length.js";
 import { isIn, nameOf } from "./checks.js";
 
 /** How many keys a transaction may visit, besides each key of the store twice. */
@@ -51,13 +50,15 @@ export function countVisits(txn: TxnRequest, history: KeyHistory): number {
   });
 }
 
-/** How many bytes a transaction stores again, for the puts that keep their values. */
-export function countCopiedBytes(txn: TxnRequest, history: KeyHistory): number {
+/**
+ * How many bytes a transaction stores again, for the puts that keep their values.
+ * @param missingBytes the estimate for a key that does not exist
+ */
+export function countCopiedBytes(txn: TxnRequest, history: KeyHistory, missingBytes = 0): number {
   return dearer(txn, (operation) => {
     if (operation.kind !== "put" || operation.request.ignoreValue !== true) return 0;
     const address = history.find(operation.request.key);
-    // A write in flight may create the key.
-    return address === 0 ? MAX_MESSAGE_BYTES : history.log.dataBytes(address);
+    return address === 0 ? missingBytes : history.log.dataBytes(address);
   });
 }
 

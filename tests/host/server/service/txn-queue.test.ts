@@ -57,6 +57,20 @@ test.each(["put", "txn"])("concurrent calls of %s that keep a long value stop at
   expect(errors.length).toBeLessThanOrEqual(80);
 });
 
+test("one transaction that keeps many long values cannot double a store near its quota", async () => {
+  const { store } = await new Nodes(await freeNodePorts(1)).start(1, { quotaBytes: 16 << 20 });
+  const options = { deadline: performance.now() + 60_000 };
+  const keysOf = (name: string, length: number) => Array.from({ length }, (_, at) => Buffer.from(`${name}/${at}`));
+  const keep = (keys: Buffer[]) => {
+    const requests = keys.map((key) => ({ key, value: new Uint8Array(0), ignoreValue: true }));
+    return store.txn(txnOf(requests.map((request) => ({ kind: "put", request }))), options);
+  };
+  for (const key of keysOf("long", 15)) await store.put({ key, value: new Uint8Array(1_000_000) }, options);
+  await expect(keep(keysOf("long", 15))).rejects.toMatchObject({ code: "ErrNoSpace" });
+  await expect(keep(keysOf("missing", 15))).rejects.toMatchObject({ code: "ErrKeyNotFound" });
+  await expect(keep(keysOf("long", 4))).resolves.toMatchObject({ succeeded: true });
+});
+
 test("a small write passes a burst of transactions that each have few ranges, but visit many keys together", async () => {
   const { store } = await new Nodes(await freeNodePorts(1)).start(1);
   const options = { deadline: performance.now() + 60_000 };
