@@ -46,6 +46,12 @@ export function readMirrored(file: string, read: (file: string) => string | unde
   return { text: isFromCopy ? copy : found, isFromCopy, isIntact: false };
 }
 
+/** Whether a file is as an earlier release wrote it: JSON without a checksum, and no intact copy says anything else. */
+export function lacksChecksum(file: string, read: (file: string) => string | undefined): boolean {
+  const text = read(file) ?? "";
+  return isJson(text) && !SEALED.test(text) && (unseal(readCopy(file, read)) ?? text) === text;
+}
+
 /**
  * Like {@link replaceFile}.
  * @param text a JSON object with at least one field; anything else gets no checksum

@@ -4,7 +4,7 @@ import type { OwnerNote } from "../../traits/storage.js";
 import { readSectors } from "./bad-sectors.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
 import type { FileSystem } from "./file-system.js";
-import { readMirrored, writeMirrored } from "./mirrored-file.js";
+import { lacksChecksum, readMirrored, writeMirrored } from "./mirrored-file.js";
 import { replaceFile } from "./replace-file.js";
 
 export const OWNER_NAME = "owner.json";
@@ -31,9 +31,10 @@ export class OwnerFile implements OwnerNote {
 
   async repair(): Promise<boolean> {
     const { isFromCopy, isIntact, text } = this.#read();
-    // A note without a right checksum is left as it is: it may be damaged.
-    const isSealed = text !== undefined && (isFromCopy || text !== this.#readFile(this.#file));
-    if (isSealed && !isIntact) await this.write(text);
+    if (text === undefined || isIntact) return false;
+    // A note with a wrong checksum and no intact copy is left as it is: it may be damaged.
+    const isSealed = isFromCopy || text !== this.#readFile(this.#file);
+    if (isSealed || lacksChecksum(this.#file, (file) => this.#readFile(file))) await this.write(text);
     return isFromCopy;
   }
 

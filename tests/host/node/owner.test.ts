@@ -1,6 +1,6 @@
 /** The owner record that a node writes at its first start: its id, and the initial members. */
 
-import { writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterEach, expect, test } from "vitest";
 import { DiskSnapshotStore, RealTimers, StorageError, WalStorage } from "../../../host/index.js";
 import { MemoryCluster, text, until } from "../../support/memory-cluster.js";
@@ -87,4 +87,21 @@ test("a node refuses the log of another node, and of another cluster", async () 
   await expect(it.start(1, { cluster: 78n, storage })).rejects.toThrow(StorageError);
   for (const name of ["owner.json", "owner.json.copy"]) writeFileSync(`${directory}/${name}`, "{");
   await expect(it.start(1, { storage })).rejects.toThrow("owner.json");
+});
+
+test.each([
+  ["without a copy", ["owner.json.copy"]],
+  ["whose copy was written before a crash", []],
+])("an earlier release's note %s survives a flipped bit after one start", async (_, missing) => {
+  const { commands, directory, it } = await alone();
+  const file = `${directory}/owner.json`;
+  writeFileSync(file, '{"cluster":"77","group":0,"id":1,"members":[1]}');
+  for (const name of missing) rmSync(`${directory}/${name}`);
+  const start = () => it.start(1, { members: members(1), ...inDirectory(directory), onNotice: () => undefined });
+  expect((await start()).node.health.repairs).toBe(0);
+  await it.stop(1);
+  writeFileSync(file, readFileSync(file, "utf8").replace('"id":1', '"id":3'));
+  const { machine, node } = await start();
+  await until(() => machine.applied.length === commands.length);
+  expect(node.health.repairs).toBe(1);
 });
