@@ -61,8 +61,8 @@ export class StartupRepair {
   salvaged: Salvaged | undefined;
   readonly #options: StartupRepairOptions;
   #reported = "";
-  /** The records that were mended in place, for the report. */
-  readonly #mended: string[] = [];
+  /** The mended records and fetched snapshots so far, for the report. */
+  readonly #received: string[] = [];
 
   constructor(options: StartupRepairOptions) {
     this.#options = options;
@@ -150,7 +150,7 @@ export class StartupRepair {
       const first = Math.min(region.first, ...copies.map((copy) => copy.first));
       if (!(await region.mend(first < region.first ? await from(first) : copies))) continue;
       isMended = true;
-      this.#mended.push(`the record of entry ${region.first} from node ${peers.join(" or ")}`);
+      this.#received.push(`the record of entry ${region.first} from node ${peers.join(" or ")}`);
     }
     return isMended;
   }
@@ -193,6 +193,7 @@ export class StartupRepair {
     try {
       for await (const chunk of client.snapshot(snapshot.from, snapshot, witnesses)) await writer.write(chunk);
       await writer.commit();
+      this.#received.push(`the snapshot of index ${snapshot.index} from node ${snapshot.from}`);
     } catch (error) {
       await writer.abort();
       throw error;
@@ -207,11 +208,8 @@ export class StartupRepair {
   ): Promise<void> {
     const { client, id, notice, salvage, store } = this.#options;
     const witnesses = isWitness(id, inventories.values());
-    const sources = [...this.#mended];
-    if (snapshot !== undefined && snapshot.from !== id) {
-      await this.#fetchSnapshot(snapshot, witnesses);
-      sources.push(`the snapshot of index ${snapshot.index} from node ${snapshot.from}`);
-    }
+    if (snapshot !== undefined && snapshot.from !== id) await this.#fetchSnapshot(snapshot, witnesses);
+    const sources = [...new Set(this.#received)];
     async function* entries() {
       for (const fetch of fetches) yield* fetch.from === id ? salvaged.read(fetch) : client.entries(fetch, witnesses);
     }

@@ -125,3 +125,17 @@ test("entries of overwritten terms fill no gap", () => {
     "3-3@4 peer",
   ]);
 });
+
+test("the notice of a repair names a snapshot that was copied while the node waited", async () => {
+  const cluster = await DiskCluster.with(10);
+  await cluster.snapshot(2);
+  await cluster.write(1);
+  await cluster.snapshot(2);
+  await cluster.stop(1, 2, 3);
+  cluster.remove(1, /\.log$|checkpoint$|last-batch$/);
+  await cluster.start(2, 1);
+  await cluster.until(() => cluster.files(1, SNAPSHOT).length > 0);
+  await cluster.start(3);
+  await cluster.converged();
+  expect(cluster.said(1, "repaired")).toEqual([expect.stringMatching(/the snapshot of index \d+ from node 2/)]);
+});
