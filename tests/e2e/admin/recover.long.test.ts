@@ -24,10 +24,18 @@ async function get(cluster: ServeCluster, id: number, key: string) {
 /** Three nodes with data, of which none runs any more. */
 async function lostCluster(flags: readonly string[]): Promise<ServeCluster> {
   const cluster = await ServeCluster.growing(flags);
+  const snapshotAfter = (index: number) =>
+    eventually("a snapshot", async () => {
+      const { snapshotIndex = 0 } = (await cluster.status(1)) ?? {};
+      return snapshotIndex > index ? snapshotIndex : undefined;
+    });
   for (const id of [1, 2, 3]) await cluster.start(id);
+  // A new cluster takes a snapshot, which must not cover the keys.
+  const first = await snapshotAfter(0);
   await cluster.done("add", cluster.member(2), cluster.member(3));
   for (let n = 0; n < KEYS; n++) expect(await put(cluster, 1 + (n % 3), `key/${n}`, `value ${n}`)).toBe(200);
   await cluster.settled([1, 2, 3]);
+  if (flags.length > 0) await snapshotAfter(first);
   for (const id of [1, 2, 3]) await cluster.end(id, "SIGKILL");
   return cluster;
 }
@@ -92,7 +100,8 @@ describe.each([
 test("a newest snapshot that is damaged is left aside, if the one before it and the log say the same", async () => {
   const cluster = await lostCluster(SNAPSHOTS);
   const snapshots = readdirSync(cluster.data(1)).filter((name) => name.endsWith(".snap"));
-  expect(snapshots).toHaveLength(2);
+  // The node may have been killed before it removed a third one.
+  expect(snapshots.length).toBeGreaterThanOrEqual(2);
   damage(join(cluster.data(1), snapshots.toSorted().at(-1) ?? ""));
   const { code, stderr } = await recover(cluster, "--yes");
   expect({ code, stderr }).toMatchObject({ code: 0 });

@@ -21,6 +21,8 @@ async function stoppedCluster(): Promise<Nodes> {
   const servers = await Promise.all(IDS.map((id) => nodes.start(id)));
   const leader = servers[(await nodes.leader()) - 1] as Server;
   await eventually("identities", () => servers.every(({ identity }) => identity !== 0n) || undefined);
+  // Each member of a new cluster takes a snapshot, which must not cover the keys.
+  await eventually("snapshots", () => servers.every(({ status }) => status.snapshotIndex > 0) || undefined);
   for (const id of IDS)
     expect((await leader.handle({ method: "PUT", url: `/v1/kv/${id}`, body: `value-${id}` })).status).toBe(200);
   for (const server of servers) expect(await get(server, "/v1/kv/3")).toBe("200 value-3");

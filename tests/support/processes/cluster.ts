@@ -39,6 +39,8 @@ export interface Status {
   readonly commit: number;
   readonly applied: number;
   readonly lastIndex: number;
+  /** Only from a server. */
+  readonly snapshotIndex?: number;
   readonly keys: number;
   /** A number from a board, and hexadecimal from a server. */
   readonly identity?: number | string;
