@@ -66,10 +66,13 @@ export class Batch {
     const view = new DataView(entries.buffer, entries.byteOffset, entries.byteLength);
     const count = countEntries(view);
     this.reserve(count * RECORD_HEADER_BYTES + entries.length);
+    // The run goes behind the room for all headers, and each entry moves down into its record. That allocates no view for each.
+    const run = this.end + count * RECORD_HEADER_BYTES;
+    this.bytes.set(entries, run);
     for (let at = 0, index = first; at < entries.length; index++) {
       const size = entrySizeAt(view, at);
       this.index.push(index, this.end);
-      this.bytes.set(entries.subarray(at, at + size), this.add(RecordKind.entries, size, index));
+      this.bytes.copyWithin(this.add(RecordKind.entries, size, index), run + at, run + at + size);
       this.lastTerm = getInteger(view, at + Entry.term);
       if (entries[at + Entry.kind] === EntryKind.CONFIGURATION) this.configuration = { index, term: this.lastTerm };
       at += size;
