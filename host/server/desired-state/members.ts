@@ -158,7 +158,7 @@ function ask(what: string, request: AdminRequest): Step {
 function target(found: MembersBody, keep: (member: MemberBody) => boolean, voter?: number): AdminRequest {
   const kept = found.members.filter((member) => keep(member) && member.role !== "outgoing");
   const members = kept.map(({ id }) => (id === voter ? { id, role: "voter" } : { id }));
-  return { method: "PUT", path: MEMBERS_PATH, body: { members }, base: found.index };
+  return { method: "PUT", path: MEMBERS_PATH, body: { members } };
 }
 
 function catchingUp(member: MemberBody, found: MembersBody): Step {

@@ -76,7 +76,8 @@ export async function reconcile(client: AdminClient, desired: DesiredState, atte
     else if (step.kind === "ask") {
       const left = attempts.remaining(MIN_WRITE_MS);
       attempts.begins(step.what);
-      const obstacle = await ask(client, step.request, left);
+      // Without its base, a delayed request could undo a later change.
+      const obstacle = await ask(client, { ...step.request, base: found.index }, left);
       if (obstacle === undefined) changes += 1;
       else await attempts.failed(obstacle);
     } else if (found.committed && !found.joint) return { members: found, changes };

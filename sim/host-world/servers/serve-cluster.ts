@@ -3,6 +3,7 @@
 import { UsageError } from "../../../host/base/usage-error.js";
 import { MEMBERS_PATH, type NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
+import { BASE_HEADER } from "../../../host/client/headers.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
@@ -77,8 +78,10 @@ export class ServeCluster extends SimCluster {
     await this.until(() => hosts.every(({ up }) => up !== undefined));
     // The leader asks each new node for its release before it adds it.
     hosts[0]?.pause(world.queue.now + root.random.below(MAX_LEARNER_PAUSE));
+    // As the commands do: a request without a base may take effect after the removal below.
+    const headers = { [BASE_HEADER]: `${this.leader?.up?.node.configuration().index ?? 0}` };
     const add = async (learner: NewMember) => {
-      const outcome = await root.request("POST", MEMBERS_PATH, { body: JSON.stringify(learner) });
+      const outcome = await root.request("POST", MEMBERS_PATH, { headers, body: JSON.stringify(learner) });
       return outcome.kind === "answer" && outcome.response.status === 200 ? [learner.id] : [];
     };
     const added = (await Promise.all(learners.map(add))).flat();

@@ -2,7 +2,7 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { AdminClient } from "../../../../host/client/admin-client.js";
 import { BusyError, ChangePendingError, NotCaughtUpError, NoVoterError } from "../../../../host/node/errors.js";
 import { absent, present } from "../../../../host/server/desired-state/members.js";
@@ -49,6 +49,18 @@ test("one of the nodes that are named is enough, and is asked first from then on
   expect(changes).toBe(1);
   expect(node.changes).toHaveLength(1);
   expect(removed.requests).toEqual(["GET /v1/members"]);
+});
+
+test("a late copy of a request does not add a member again that has been removed since", async () => {
+  const { node, port } = await startService({ members: THREE });
+  const client = new AdminClient([{ host: HOST, port }]);
+  const send = vi.spyOn(client, "send");
+  await reconcile(client, present([FOURTH]), new Retrier(SECONDS));
+  await reconcile(client, absent([FOURTH.id]), new Retrier(SECONDS));
+  const additions = send.mock.calls.filter(([{ method }]) => method === "POST");
+  const replies = await Promise.all(additions.map(([request]) => client.send(request)));
+  expect(replies).toMatchObject([{ kind: "refused", body: { error: "change pending" } }]);
+  expect(node.changes).toHaveLength(2);
 });
 
 test("a new voter that lags is waited for, and nobody is told to do what the command does", async () => {

@@ -106,7 +106,7 @@ export class FakeNode implements ServedNode<KvResult>, AdministeredNode {
 
   configuration() {
     const { joint, members, pending } = this;
-    return { members, joint, autoLeave: joint, index: 0, pending };
+    return { members, joint, autoLeave: joint, index: this.changes.length, pending };
   }
 
   propose(command: Uint8Array): Promise<KvResult> {
