@@ -33,16 +33,11 @@ export {
 } from "./kv/command.js";
 export { KvMachine, type KvResult } from "./kv/machine.js";
 export type { KvEntry, KvStoreResult } from "./kv/store.js";
-export { MachineFileError } from "./machine/layout.js";
-export { MachineTrapError, type WasmProgram } from "./machine/program.js";
-export {
-  type Data,
-  loadMachine,
-  type SameKind,
-  type WasmMachine,
-  type WasmState,
-  wasmMachine,
-} from "./machine/wasm-machine.js";
+export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
+export type { CommandContext, Commands, Machine, Queries } from "./machine/machine.js";
+export { defineMachine, type MachineDefinition } from "./machine/plain.js";
+export { DataError } from "./machine/plain-data.js";
+export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite.js";
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
@@ -75,11 +70,6 @@ export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
 export { LostDataError } from "./replica/cluster/roster.js";
 export type { ChangeEvent, LeaderEvent, ReplicaEvents, ReplicaNotice } from "./replica/events.js";
-export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./replica/machine/durable.js";
-export type { CommandContext, Commands, Machine, Queries } from "./replica/machine/machine.js";
-export { defineMachine, type MachineDefinition } from "./replica/machine/plain.js";
-export { DataError } from "./replica/machine/plain-data.js";
-export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./replica/machine/sqlite.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
 export { ClientSession } from "./session/client.js";
@@ -150,3 +140,13 @@ export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transpor
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
 export type { UdpStats } from "./transport/udp/udp-options.js";
+export { MachineFileError } from "./wasm-machine/layout.js";
+export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
+export {
+  type Data,
+  loadMachine,
+  type SameKind,
+  type WasmMachine,
+  type WasmState,
+  wasmMachine,
+} from "./wasm-machine/wasm-machine.js";

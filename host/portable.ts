@@ -1,6 +1,6 @@
 /** The library in a browser or in workerd: the parts of index.ts that need neither files nor sockets. */
 
-import type { Machine } from "./replica/machine/machine.js";
+import type { Machine } from "./machine/machine.js";
 import { type ReplicaOptions, startOn } from "./replica/start.js";
 
 export * as abi from "./core/abi.js";
@@ -9,13 +9,13 @@ export { shippedCore } from "./core/embedded.js";
 export { CoreInstance } from "./core/instance.js";
 export { CoreError, CoreNode } from "./core/node.js";
 export { MICRO_CAPACITY, SERVER_CAPACITY } from "./core/plan.js";
+export { defineDurableMachine } from "./machine/durable.js";
+export { defineMachine } from "./machine/plain.js";
+export { DataError } from "./machine/plain-data.js";
 export * from "./node/errors.js";
 export { RaftNode } from "./node/raft-node.js";
 export { NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
 export { LostDataError } from "./replica/cluster/roster.js";
-export { defineDurableMachine } from "./replica/machine/durable.js";
-export { defineMachine } from "./replica/machine/plain.js";
-export { DataError } from "./replica/machine/plain-data.js";
 export { MemoryStorage } from "./storage/memory.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
 export { ManualTimers } from "./timer/manual.js";

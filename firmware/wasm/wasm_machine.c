@@ -1,5 +1,5 @@
 /*
- * A .wasm file as a machine (docs/guide/wasm-machines.md). host/machine/wasm-machine.ts is the same on V8, and layout.ts has the layout.
+ * A .wasm file as a machine (docs/guide/wasm-machines.md). host/wasm-machine/wasm-machine.ts is the same on V8, and layout.ts has the layout.
  *
  * The file checks its own bounds and counts its own steps, so it traps at the same instruction on every engine. A copy of the
  * state is kept beside it: a query and a command that traps are undone from the copy, and a snapshot is the copy.

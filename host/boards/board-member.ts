@@ -7,9 +7,6 @@ import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
 import { StatusCode } from "../core/abi.js";
-import { MAX_INPUT_BYTES } from "../machine/layout.js";
-import { CallCode, MachineTrapError, type WasmProgram } from "../machine/program.js";
-import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../machine/wasm-machine.js";
 import {
   BusyError,
   CorruptError,
@@ -32,6 +29,9 @@ import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
 import { RpcKind, RpcStatus } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
+import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
+import { CallCode, MachineTrapError, type WasmProgram } from "../wasm-machine/program.js";
+import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../wasm-machine/wasm-machine.js";
 import { BoardIdentityFile } from "./identity-file.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";

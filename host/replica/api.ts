@@ -1,5 +1,6 @@
 /** A running replica, as a program sees it. The types of its commands and queries follow from the machine's definition. */
 
+import type { Machine } from "../machine/machine.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import type { CallOptions } from "./calls/limits.js";
@@ -7,7 +8,6 @@ import type { QueryOptions } from "./calls/queries.js";
 import type { LeaderWork } from "./cluster/leadership.js";
 import type { Member } from "./cluster/membership.js";
 import type { Listener, ReplicaEvents } from "./events.js";
-import type { Machine } from "./machine/machine.js";
 
 /** For each handler, a function that takes its input and resolves with its result. */
 export type Callers<Handlers, Options> = {

@@ -2,6 +2,7 @@
 
 import type { CoreModule } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
+import type { Machine } from "../machine/machine.js";
 import type { RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import type { Observer } from "../traits/observer.js";
@@ -11,7 +12,6 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
 import type { ReplicaRecord } from "./cluster/record.js";
 import type { Events } from "./events.js";
-import type { Machine } from "./machine/machine.js";
 import type { ReplicaRuntime } from "./runtime.js";
 import type { StateObserver } from "./state/interpreter.js";
 

@@ -1,8 +1,8 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
+import type { Machine } from "../machine/machine.js";
 import type { Replica } from "./api.js";
 import { openDataDirectory } from "./data-directory.js";
-import type { Machine } from "./machine/machine.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
 

@@ -1,6 +1,7 @@
 /** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
+import { expectKnownFields, expectMachine, type Machine } from "../machine/machine.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import { RealTimers } from "../timer/real.js";
@@ -12,7 +13,6 @@ import { checkSignal, checkTimeout } from "./calls/limits.js";
 import type { Member } from "./cluster/membership.js";
 import { ReplicaRecord } from "./cluster/record.js";
 import { Events, type ReplicaNotice } from "./events.js";
-import { expectKnownFields, expectMachine, type Machine } from "./machine/machine.js";
 import { clusterOf, fullNameOf, type ReplicaData, type ReplicaParts, type ReplicaSettings } from "./parts.js";
 import { openReplica } from "./replica.js";
 import { PROCESS_RUNTIME } from "./runtime.js";

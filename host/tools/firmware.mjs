@@ -228,7 +228,7 @@ export function wasMoved(directory) {
 
 /** Builds the machines with the command, unless they are newer than all that they are made from. */
 async function buildMachines() {
-  const tools = ["host/machine", "firmware/wasm/assembly"].flatMap((directory) =>
+  const tools = ["host/wasm-machine", "firmware/wasm/assembly"].flatMap((directory) =>
     readdirSync(join(ROOT, directory)).map((name) => `${directory}/${name}`),
   );
   const changed = Math.max(...[...MACHINES, ...tools].map((file) => statSync(join(ROOT, file)).mtimeMs));

@@ -10,8 +10,8 @@ import {
   type Machine,
   type MaybePromise,
   type StateStore,
-} from "../../host/replica/machine/machine.js";
-import { checkState } from "../../host/replica/machine/state-codec.js";
+} from "../../host/machine/machine.js";
+import { checkState } from "../../host/machine/state-codec.js";
 import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 import { findDifference, show } from "./difference.js";

@@ -1,6 +1,6 @@
 /** Checks that `initial` gives every member the same state, and each one a state of its own. */
 
-import type { Machine } from "../../host/replica/machine/machine.js";
+import type { Machine } from "../../host/machine/machine.js";
 import { findDifference } from "./difference.js";
 import type { Finding } from "./history.js";
 import { type Outside, withOutside } from "./outside-reads.js";

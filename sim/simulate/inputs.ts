@@ -1,7 +1,7 @@
 /** Draws inputs from the user's generators: functions, or arbitraries of fast-check. */
 
 import { reasonOf } from "../../host/base/fs-errors.js";
-import { copyData } from "../../host/replica/machine/codec.js";
+import { copyData } from "../../host/machine/codec.js";
 import type { Random } from "../base/random.js";
 import type { Generator } from "./options.js";
 import { type Outside, withOutside } from "./outside-reads.js";

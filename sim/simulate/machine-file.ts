@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
-import type { Machine } from "../../host/replica/machine/machine.js";
+import type { Machine } from "../../host/machine/machine.js";
 import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
 
 const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";

@@ -1,6 +1,6 @@
 /** Chains work that may be asynchronous. */
 
-import { isPromise, type MaybePromise } from "../../host/replica/machine/machine.js";
+import { isPromise, type MaybePromise } from "../../host/machine/machine.js";
 
 /** Stays synchronous unless the value is a promise: some stores allow no `await` in a transaction. */
 export function andThen<Value, Result>(

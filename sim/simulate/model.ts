@@ -5,8 +5,8 @@
  */
 
 import { TimeSlicer } from "../../host/base/time-slicer.js";
-import { decodeData, encodeData } from "../../host/replica/machine/codec.js";
-import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../host/replica/machine/machine.js";
+import { decodeData, encodeData } from "../../host/machine/codec.js";
+import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../host/machine/machine.js";
 import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
 import { type CheckContext, CheckedMachine, type Envelope } from "./checked-machine.js";
 import { type Completion, causeOf, differenceOfOutcomes, line } from "./history.js";

@@ -1,7 +1,7 @@
 /** The options of `simulate`, and their checks. */
 
 import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
-import { expectKnownFields, expectMachine, type Machine } from "../../host/replica/machine/machine.js";
+import { expectKnownFields, expectMachine, type Machine } from "../../host/machine/machine.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
 import type { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js";

@@ -1,7 +1,7 @@
 /** The plan of a run: the cluster, and what clients and operators do at which time. It follows from the seed. */
 
 import type { Capacity } from "../../host/core/plan.js";
-import { encodeData } from "../../host/replica/machine/codec.js";
+import { encodeData } from "../../host/machine/codec.js";
 import { Random } from "../base/random.js";
 import type { Injection } from "../host-world/kernel/script.js";
 import type { ReplicaWorldSettings } from "../host-world/replicas/context.js";

@@ -4,7 +4,7 @@
  * replays fail at the command that puts it into the state.
  */
 
-import { dataKindOf } from "../../host/replica/machine/plain-data.js";
+import { dataKindOf } from "../../host/machine/plain-data.js";
 import { isObject, propertyStep, show } from "./difference.js";
 import type { Finding } from "./history.js";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { shellWord } from "../../host/cli/process/shell-word.js";
-import type { Machine } from "../../host/replica/machine/machine.js";
+import type { Machine } from "../../host/machine/machine.js";
 import type { FailureFile } from "./failure-file.js";
 import { seedOfRun } from "./focus.js";
 import type { Finding } from "./history.js";

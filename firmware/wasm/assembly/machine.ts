@@ -1,6 +1,6 @@
 /**
  * "metalraft/machine": the input and the output of a .wasm machine, in AssemblyScript (docs/guide/wasm-machines.md). The addresses are
- * those of host/machine/layout.ts. Nothing here allocates.
+ * those of host/wasm-machine/layout.ts. Nothing here allocates.
  */
 
 const INDEX: usize = 8;

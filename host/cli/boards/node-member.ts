@@ -3,8 +3,8 @@
 import { join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
-import { loadMachine } from "../../machine/wasm-machine.js";
 import { RaftError } from "../../node/errors.js";
+import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";

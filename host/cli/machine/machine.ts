@@ -5,9 +5,9 @@ import { readFile, writeFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
-import { compileMachine } from "../../machine/compile.js";
-import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES } from "../../machine/layout.js";
-import { verifyMachine } from "../../machine/verify.js";
+import { compileMachine } from "../../wasm-machine/compile.js";
+import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES } from "../../wasm-machine/layout.js";
+import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 
 const HELP = `

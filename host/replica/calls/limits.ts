@@ -1,8 +1,8 @@
 /** The limits of commands and queries: their deadlines, their signals, and how many may be pending. */
 
 import { expectObject, expectTime, kindOf } from "../../base/checks.js";
+import { expectKnownFields } from "../../machine/machine.js";
 import { RaftError } from "../../node/errors.js";
-import { expectKnownFields } from "../machine/machine.js";
 import type { ReplicaRuntime } from "../runtime.js";
 
 /** The limit on the inputs of all pending calls. */

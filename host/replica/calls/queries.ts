@@ -1,11 +1,11 @@
 /** Runs queries on this replica's own state, after the node has confirmed that it is up to date. */
 
 import { kindOf } from "../../base/checks.js";
+import { checkData, copyData, decodeData, encodeData } from "../../machine/codec.js";
+import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import { asyncError } from "../../machine/plain.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { checkData, copyData, decodeData, encodeData } from "../machine/codec.js";
-import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../machine/machine.js";
-import { asyncError } from "../machine/plain.js";
 import type { ReplicaRuntime } from "../runtime.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";

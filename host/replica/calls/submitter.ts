@@ -9,10 +9,10 @@
  *                     ^ #head                  ^ #cursor
  */
 
+import { checkData, encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
-import { checkData, encodeData } from "../machine/codec.js";
 import type { ReplicaRuntime } from "../runtime.js";
 import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
 import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";

@@ -1,8 +1,8 @@
 /** The context that a replica's cluster components share. */
 
+import { decodeData, encodeData } from "../../machine/codec.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
-import { decodeData, encodeData } from "../machine/codec.js";
 import type { ReplicaRuntime } from "../runtime.js";
 import type { GatedTransport } from "./gate.js";
 import type { ReplicaRecord } from "./record.js";

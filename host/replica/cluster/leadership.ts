@@ -1,7 +1,7 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
+import { encodeData } from "../../machine/codec.js";
 import type { Forwarding } from "../calls/forwarding.js";
-import { encodeData } from "../machine/codec.js";
 import { pause } from "../runtime.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import type { QueuedMachine } from "../state/queued-machine.js";

@@ -14,7 +14,7 @@
  *         44        the command's name in UTF-8, then the body in CBOR
  */
 
-import type { CommandContext } from "../machine/machine.js";
+import type { CommandContext } from "../../machine/machine.js";
 
 const MARK = 0xa7;
 const FORMAT = 1;

@@ -6,11 +6,8 @@
  */
 
 import { FieldReader } from "../../base/bytes.js";
-import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
-import { SessionTable } from "../../session/session-table.js";
-import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { concat } from "../machine/byte-stream.js";
-import { decodeData, encodeData } from "../machine/codec.js";
+import { concat } from "../../machine/byte-stream.js";
+import { decodeData, encodeData } from "../../machine/codec.js";
 import {
   type CommandContext,
   handlerOf,
@@ -18,8 +15,11 @@ import {
   type Machine,
   type MaybePromise,
   type StateStore,
-} from "../machine/machine.js";
-import { asyncError } from "../machine/plain.js";
+} from "../../machine/machine.js";
+import { asyncError } from "../../machine/plain.js";
+import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
+import { SessionTable } from "../../session/session-table.js";
+import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
 import { decodeOutcome, detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
 import { type Activation, type SavedVersions, Versions } from "./versions.js";

@@ -1,6 +1,6 @@
 /** The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`. */
 
-import { checkData, decodeData, encodeData } from "../machine/codec.js";
+import { checkData, decodeData, encodeData } from "../../machine/codec.js";
 
 const RETURNED = 0;
 const THREW = 1;

@@ -6,9 +6,9 @@
 
 import { FieldWriter } from "../../base/bytes.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
+import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
+import { isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
-import { BytePipe, ByteReader } from "../machine/byte-stream.js";
-import { isPromise, type MaybePromise, type StateStore } from "../machine/machine.js";
 import type { Interpreter } from "./interpreter.js";
 
 /** Entries in one step, which is one transaction of a durable store. */

@@ -3,7 +3,7 @@
  * so all of them change code and migrate the state at the same index. A member that meets a version which it lacks stops.
  */
 
-import { isPromise, type Machine, type MaybePromise, type StateStore } from "../machine/machine.js";
+import { isPromise, type Machine, type MaybePromise, type StateStore } from "../../machine/machine.js";
 
 /** A version of a machine, as members compare it. */
 export interface Release {

@@ -1,7 +1,7 @@
 /** The interfaces between the parts of a world of replicas: the world, its hosts, and the workload that uses and checks them. */
 
 import type { Capacity } from "../../../host/core/plan.js";
-import type { Machine } from "../../../host/replica/machine/machine.js";
+import type { Machine } from "../../../host/machine/machine.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { StateObserver } from "../../../host/replica/state/interpreter.js";
 import type { World, WorldSettings } from "../kernel/world.js";

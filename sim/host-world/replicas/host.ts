@@ -1,11 +1,11 @@
 /** A member's machine: its disk, and the processes that run on it one after the other, each a production replica. */
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
+import type { Machine, StateStore } from "../../../host/machine/machine.js";
 import { RaftError } from "../../../host/node/errors.js";
 import { LostDataError } from "../../../host/replica/cluster/roster.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { Events } from "../../../host/replica/events.js";
-import type { Machine, StateStore } from "../../../host/replica/machine/machine.js";
 import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";
 import { DIRECTORY } from "../disk/directory.js";
 import { isSimulated } from "../disk/errors.js";

@@ -1,6 +1,6 @@
 /** A durable machine's store in a simulated process. Each call is real work, and none reaches the store after a crash. */
 
-import { type Durability, isPromise, type StateStore } from "../../../host/replica/machine/machine.js";
+import { type Durability, isPromise, type StateStore } from "../../../host/machine/machine.js";
 import type { RealWork } from "./real-work.js";
 
 export interface StoreContext {

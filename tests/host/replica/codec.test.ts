@@ -5,9 +5,9 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
-import { ByteReader, concat } from "../../../host/replica/machine/byte-stream.js";
-import { copyData, decodeData, encodeData } from "../../../host/replica/machine/codec.js";
-import { checkState, decodeState, encodeState } from "../../../host/replica/machine/state-codec.js";
+import { ByteReader, concat } from "../../../host/machine/byte-stream.js";
+import { copyData, decodeData, encodeData } from "../../../host/machine/codec.js";
+import { checkState, decodeState, encodeState } from "../../../host/machine/state-codec.js";
 import { contextOf, decodeEntry, encodeEntry, stamp } from "../../../host/replica/state/entry.js";
 import { VirtualCluster } from "./virtual-cluster.js";
 

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { CorruptError, DiskSnapshotStore, defineMachine, type Machine, WalStorage } from "../../../host/index.js";
-import { compileMachine } from "../../../host/machine/compile.js";
-import { type WasmState, wasmMachine } from "../../../host/machine/wasm-machine.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
+import { compileMachine } from "../../../host/wasm-machine/compile.js";
+import { type WasmState, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";
 import { durableJournal, type Ledger, ledgers } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";

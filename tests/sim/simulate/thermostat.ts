@@ -3,8 +3,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { compileMachine } from "../../../host/machine/compile.js";
-import { type WasmMachine, type WasmState, wasmMachine } from "../../../host/machine/wasm-machine.js";
+import { compileMachine } from "../../../host/wasm-machine/compile.js";
+import { type WasmMachine, type WasmState, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { simulate } from "../../../sim/index.js";
 import type { Subject } from "./machines.js";
 

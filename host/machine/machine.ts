@@ -3,8 +3,8 @@
  * WebAssembly. A kind differs only in its {@link StateStore}; commands and queries are functions of the store's state in all of them.
  */
 
-import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
-import type { TimeSlicer } from "../../base/time-slicer.js";
+import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
+import type { TimeSlicer } from "../base/time-slicer.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 

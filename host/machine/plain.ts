@@ -1,6 +1,6 @@
 /** Machines whose state is plain data in memory. Their snapshots are automatic. */
 
-import type { TimeSlicer } from "../../base/time-slicer.js";
+import type { TimeSlicer } from "../base/time-slicer.js";
 import { ByteReader, concat } from "./byte-stream.js";
 import {
   type BaseDefinition,

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MemoryNetwork, startReplica } from "../../../host/index.js";
-import { bytesOf, Op } from "../../../host/machine/binary.js";
-import { compileMachine } from "../../../host/machine/compile.js";
-import { meter } from "../../../host/machine/guards.js";
-import { MachineFileError } from "../../../host/machine/layout.js";
-import { verifyMachine } from "../../../host/machine/verify.js";
-import { loadMachine, wasmMachine } from "../../../host/machine/wasm-machine.js";
+import { bytesOf, Op } from "../../../host/wasm-machine/binary.js";
+import { compileMachine } from "../../../host/wasm-machine/compile.js";
+import { meter } from "../../../host/wasm-machine/guards.js";
+import { MachineFileError } from "../../../host/wasm-machine/layout.js";
+import { verifyMachine } from "../../../host/wasm-machine/verify.js";
+import { loadMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { simulate } from "../../../sim/index.js";
 
 /** The compiler takes seconds to load. */

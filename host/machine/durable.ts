@@ -1,6 +1,6 @@
 /** Machines that keep their state in a store of their own, such as a database. */
 
-import { expectWhole, isBytes } from "../../base/checks.js";
+import { expectWhole, isBytes } from "../base/checks.js";
 import { checkData, encodeData } from "./codec.js";
 import {
   type BaseDefinition,

@@ -1,6 +1,6 @@
 /** Streams of bytes, as asynchronous iterables: joining their pieces, reading fields from them, and feeding one from outside. */
 
-import { concat, FieldReader } from "../../base/bytes.js";
+import { concat, FieldReader } from "../base/bytes.js";
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 

@@ -10,7 +10,7 @@
  */
 
 import * as cbor from "#included/cborg";
-import { FieldWriter } from "../../base/bytes.js";
+import { FieldWriter } from "../base/bytes.js";
 import type { ByteReader } from "./byte-stream.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";

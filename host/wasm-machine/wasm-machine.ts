@@ -3,8 +3,8 @@
 import { readFile } from "node:fs/promises";
 import { isBytes, kindOf } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
-import type { CommandContext, Machine } from "../replica/machine/machine.js";
-import { defineMachine } from "../replica/machine/plain.js";
+import type { CommandContext, Machine } from "../machine/machine.js";
+import { defineMachine } from "../machine/plain.js";
 import { MachineFileError } from "./layout.js";
 import { WasmProgram } from "./program.js";
 
