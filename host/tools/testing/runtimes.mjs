@@ -1,4 +1,4 @@
-/** The other JavaScript runtimes on which the library is tested, and better-sqlite3. npm installs them in build/runtimes/. */
+/** The other JavaScript runtimes on which the library is tested, and packages that users combine it with. npm installs them in build/runtimes/. */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,12 +13,15 @@ const MANIFEST = JSON.stringify({
   private: true,
   dependencies: {
     "@types/better-sqlite3": "9.6.0",
+    arktype: "3.0.7",
     "better-sqlite3": "12.6.2",
     bun: "1.5.0",
     deno: "2.9.6",
+    luxon: "3.7.2",
     "node-22": `${NODE}@22.24.0`,
     "node-24": `${NODE}@24.23.0`,
     workerd: "1.20261211.1",
+    zod: "4.6.7",
   },
 });
 
@@ -40,7 +43,7 @@ export async function missing() {
   if (existsSync(STAMP) && readFileSync(STAMP, "utf8") === STAMPED) return undefined;
   const line = "npm run test:all -- runtimes";
   if (!mayInstall()) return line;
-  progress("installing Node 22 and 24, Bun, Deno, workerd and better-sqlite3 (npm)");
+  progress("installing Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages (npm)");
   mkdirSync(RUNTIMES_DIRECTORY, { recursive: true });
   writeFileSync(join(RUNTIMES_DIRECTORY, "package.json"), MANIFEST);
   const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_DIRECTORY], { capture: true });
