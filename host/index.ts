@@ -1,7 +1,6 @@
 /** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
 
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
-export { BoardIdentityFile } from "./boards/identity-file.js";
 export * as abi from "./core/abi.js";
 export {
   type ConfigurationInfo,
@@ -38,6 +37,8 @@ export type { CommandContext, Commands, Machine, Queries } from "./machine/machi
 export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite.js";
+export { BoardIdentityFile } from "./member/directory/identity-file.js";
+export { LostDataError } from "./member/roster.js";
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
@@ -68,7 +69,6 @@ export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/ca
 export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
-export { LostDataError } from "./replica/cluster/roster.js";
 export type { ChangeEvent, LeaderEvent, ReplicaEvents, ReplicaNotice } from "./replica/events.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";

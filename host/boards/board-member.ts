@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
 import { StatusCode } from "../core/abi.js";
+import { BoardIdentityFile } from "../member/directory/identity-file.js";
 import {
   BusyError,
   CorruptError,
@@ -32,7 +33,6 @@ import { UdpTransport } from "../transport/udp/udp.js";
 import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
 import { CallCode, MachineTrapError, type WasmProgram } from "../wasm-machine/program.js";
 import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../wasm-machine/wasm-machine.js";
-import { BoardIdentityFile } from "./identity-file.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";
 

@@ -1,6 +1,7 @@
 /** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
 
 import type { Machine } from "../machine/machine.js";
+import { RECORD_FILE, ReplicaRecord } from "../member/directory/replica-record.js";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
@@ -8,7 +9,6 @@ import { OwnerFile } from "../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
-import { RECORD_FILE, ReplicaRecord } from "./cluster/record.js";
 import { fullNameOf, type ReplicaData } from "./parts.js";
 
 /** Locks the directory first, so that a second process does not even open the machine's store. */

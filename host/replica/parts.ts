@@ -3,6 +3,8 @@
 import type { CoreModule } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
 import type { Machine } from "../machine/machine.js";
+import type { ReplicaRecord } from "../member/directory/replica-record.js";
+import type { MemberRuntime } from "../member/runtime.js";
 import type { RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import type { Observer } from "../traits/observer.js";
@@ -10,9 +12,7 @@ import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
-import type { ReplicaRecord } from "./cluster/record.js";
 import type { Events } from "./events.js";
-import type { ReplicaRuntime } from "./runtime.js";
 import type { StateObserver } from "./state/interpreter.js";
 
 export const DEFAULT_TIMEOUT = 30_000;
@@ -64,7 +64,7 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   /** See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
   readonly timers: Timers;
-  readonly runtime: ReplicaRuntime;
+  readonly runtime: MemberRuntime;
   /** Has the listeners that must miss nothing. */
   readonly events?: Events;
   readonly stateObserver?: StateObserver;

@@ -6,6 +6,10 @@ import { TimeSlicer } from "../base/time-slicer.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
 import { encodeData } from "../machine/codec.js";
 import type { Commands, Machine, Queries, StateStore } from "../machine/machine.js";
+import type { ClusterContext } from "../member/context.js";
+import { RECORD_FILE } from "../member/directory/replica-record.js";
+import { GatedTransport } from "../member/gate.js";
+import { LostDataError, Roster } from "../member/roster.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
@@ -16,19 +20,15 @@ import { Forwarding } from "./calls/forwarding.js";
 import { CallLimits, type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
 import { type QueryOptions, QueryRunner } from "./calls/queries.js";
 import { Submitter } from "./calls/submitter.js";
-import type { ClusterContext } from "./cluster/context.js";
-import { GatedTransport } from "./cluster/gate.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
-import { type Member, Membership } from "./cluster/membership.js";
-import { RECORD_FILE } from "./cluster/record.js";
-import { LostDataError, Roster } from "./cluster/roster.js";
+import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
 import { type AppliedCommand, Interpreter } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
-import { releaseOf } from "./state/versions.js";
+import { type Release, releaseOf } from "./state/versions.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
 export async function openReplica(machine: Machine, parts: ReplicaParts): Promise<Replica> {
@@ -66,8 +66,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #queue: QueuedMachine;
   readonly #submitter: Submitter;
   readonly #queryRunner: QueryRunner;
-  readonly #roster: Roster;
-  readonly #membership: Membership;
+  readonly #roster: Roster<Release>;
+  readonly #membership: MemberChanges;
   readonly #leadership: Leadership;
   readonly #identity: IdentityMonitor;
   readonly #timers: SkippingTimers;
@@ -125,7 +125,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const release = releaseOf(machine);
     this.#context = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal: this.#running.signal };
     this.#roster = new Roster(this.#context, release);
-    this.#membership = new Membership(this.#context, versions);
+    this.#membership = new MemberChanges(this.#context, versions);
     this.#leadership = new Leadership(this.#context, { queue, forwarding, roster: this.#roster, versions, release });
     this.#identity = this.#identityMonitor(forwarding);
     if (Symbol.asyncDispose !== undefined)

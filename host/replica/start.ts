@@ -2,6 +2,8 @@
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import { expectKnownFields, expectMachine, type Machine } from "../machine/machine.js";
+import { ReplicaRecord } from "../member/directory/replica-record.js";
+import { PROCESS_RUNTIME } from "../member/runtime.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import { RealTimers } from "../timer/real.js";
@@ -11,11 +13,9 @@ import type { CredentialFiles, CredentialSource } from "../transport/tls/credent
 import type { Replica } from "./api.js";
 import { checkSignal, checkTimeout } from "./calls/limits.js";
 import type { Member } from "./cluster/membership.js";
-import { ReplicaRecord } from "./cluster/record.js";
 import { Events, type ReplicaNotice } from "./events.js";
 import { clusterOf, fullNameOf, type ReplicaData, type ReplicaParts, type ReplicaSettings } from "./parts.js";
 import { openReplica } from "./replica.js";
-import { PROCESS_RUNTIME } from "./runtime.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
 import { expectObject, expectText } from "../base/checks.js";
+import { PROCESS_RUNTIME, sleep } from "../member/runtime.js";
 import { type NodeId, TransportError } from "../traits/transport.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
 import type { Notice } from "../transport/notice.js";
@@ -12,7 +13,6 @@ import { TcpTransport } from "../transport/tcp/tcp.js";
 import { type CredentialSource, Credentials } from "../transport/tls/credentials.js";
 import type { Events } from "./events.js";
 import { clusterOf, DEFAULT_TIMEOUT } from "./parts.js";
-import { PROCESS_RUNTIME, pause } from "./runtime.js";
 import type { Connection, ConnectionRequest, ReplicaOptions } from "./start.js";
 
 /** ms between two attempts to reach the cluster. */
@@ -68,7 +68,7 @@ async function reachCluster(
   const { signal = new AbortController().signal, timeout = DEFAULT_TIMEOUT } = options;
   const cluster = clusterOf(machine);
   const cannot = `member ${id} cannot join at ${address}`;
-  for (const deadline = PROCESS_RUNTIME.now() + timeout; ; await pause(PROCESS_RUNTIME, RETRY_MS, signal)) {
+  for (const deadline = PROCESS_RUNTIME.now() + timeout; ; await sleep(PROCESS_RUNTIME, RETRY_MS, signal)) {
     signal.throwIfAborted();
     const greeting = await greet(parseAddress(address), { id, cluster, tls }).catch(
       (error: NodeJS.ErrnoException) => error,

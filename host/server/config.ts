@@ -9,7 +9,7 @@ import type { CredentialFiles } from "../transport/tls/credentials.js";
 import type { Passwords } from "./auth/passwords.js";
 import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
-import type { NodeIdentity } from "./lifecycle/data-dir.js";
+import type { NodeRecord } from "./lifecycle/data-dir.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
 import type { NodeTracing } from "./net/tracer.js";
 import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
@@ -24,7 +24,7 @@ export interface ServerConfig extends Partial<ServerTuning> {
   /** The data directory. Without one, log and snapshots are in memory, and end with the server. */
   readonly data: string | undefined;
   /** Whether the node is one of the initial members, or is added later. */
-  readonly origin: NodeIdentity["origin"];
+  readonly origin: NodeRecord["origin"];
   /** The initial members; none for a node that is added later. */
   readonly members: readonly MemberSpec[];
   /** The new addresses, if all members have moved. */

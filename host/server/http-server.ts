@@ -5,6 +5,7 @@
  */
 
 import type { KvResult } from "../kv/machine.js";
+import { sleep } from "../member/runtime.js";
 import { StoppedError } from "../node/errors.js";
 import type { SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
@@ -27,7 +28,7 @@ import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "./cluster/error-codec
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
-import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
 import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
 import { HttpError, type HttpErrorName } from "./net/http/http-error.js";

@@ -18,10 +18,10 @@ import { formatMember } from "./lifecycle/cluster-spec.js";
 import {
   checkDirectory,
   hasNodeFile,
-  isIdentityLost,
-  type NodeIdentity,
+  isNodeRecordLost,
+  type NodeRecord,
   type NodeStart,
-  readIdentity,
+  readNodeRecord,
 } from "./lifecycle/data-dir.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
@@ -106,7 +106,7 @@ export function openPersistence(
       checkDirectory(data, identity, fileSystem);
       hasRun = hasNodeFile(data, fileSystem);
       record.load(config.identity);
-      if (isIdentityLost(data, fileSystem)) {
+      if (isNodeRecordLost(data, fileSystem)) {
         log.warn(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
         );
@@ -119,7 +119,7 @@ export function openPersistence(
         if (lost !== undefined) log.warn(lost);
       } catch (error) {
         // A directory that already names its owner only lacks a convenience.
-        if (readIdentity(data, fileSystem) === undefined) throw error;
+        if (readNodeRecord(data, fileSystem) === undefined) throw error;
         log.warn({ err: error }, "could not save how this node was started: repeat all flags the next time");
       }
     },
@@ -154,7 +154,7 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
 }
 
 /** The contents of node.json. */
-function identityOf(config: ServerConfig, kind: ClusterKind): NodeIdentity {
+function identityOf(config: ServerConfig, kind: ClusterKind): NodeRecord {
   const { cluster, id, listen, origin } = config;
   return {
     cluster: `0x${cluster.toString(16)}`,

@@ -3,12 +3,13 @@
 import { pino } from "#included/pino";
 import { expectFunction, expectNodeId, expectObject, expectText, expectTime, expectWhole } from "../base/checks.js";
 import { StoreError } from "../kv/errors.js";
+import { sleep } from "../member/runtime.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
 import { checkHostPattern } from "./auth/host-check.js";
 import { Passwords } from "./auth/passwords.js";
 import { isWitness } from "./cluster/served-node.js";
 import { type ServerConfig, tuningOf } from "./config.js";
-import { SYSTEM_RUNTIME, sleep } from "./environment/runtime.js";
+import { SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { checkMember, type MemberSpec, memberInfo, parseClusterName } from "./lifecycle/cluster-spec.js";
 import { THIS_NODE } from "./net/caller.js";
 import { Server } from "./server.js";

@@ -7,12 +7,12 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
+import { RECORD_FILE } from "../../member/directory/replica-record.js";
 import { describeRanges } from "../../node/repair/inventory.js";
 import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
-import { RECORD_FILE } from "../../replica/cluster/record.js";
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
-import { readIdentity, writeIdentity } from "../../server/lifecycle/data-dir.js";
+import { readNodeRecord, writeNodeRecord } from "../../server/lifecycle/data-dir.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import { drawFinalIdentity } from "../../transport/udp/identity.js";
 import { clusterId, directoryPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
@@ -106,7 +106,7 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
 
 /** The id of the node that owns the directory. */
 function ownId({ data, id, members }: RecoverFlags): number {
-  const said = readIdentity(data)?.id;
+  const said = readNodeRecord(data)?.id;
   if (said !== undefined && id !== undefined && said !== id) {
     throw new UsageError(`${data} holds the data of node ${said}, not of node ${id}`);
   }
@@ -119,7 +119,7 @@ function ownId({ data, id, members }: RecoverFlags): number {
 
 function checkAddresses({ data, members }: RecoverFlags): void {
   const bare = members.find(({ isBare }) => isBare);
-  if (bare === undefined || readIdentity(data) === undefined) return;
+  if (bare === undefined || readNodeRecord(data) === undefined) return;
   throw new UsageError(
     `${data} is the folder of a server, so node ${bare.id} needs an HTTP address: write ${bare.id}=${bare.raft},http=host:port, ` +
       `or ${bare.id}=${bare.raft},board for a board`,
@@ -143,7 +143,7 @@ function checkMembers(members: readonly MemberFlag[], own: number, { configurati
 
 /** Has the directory say what is so from now on: `serve` starts from that. */
 async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before: StoppedState): Promise<void> {
-  const identity = readIdentity(data);
+  const identity = readNodeRecord(data);
   const own = members.find(({ id }) => id === identity?.id);
   if (identity === undefined || own?.http === undefined) return;
   const name = cluster === undefined ? identity.cluster : `0x${cluster.toString(16)}`;
@@ -157,7 +157,7 @@ async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before:
   // The lost nodes keep the old identity, and so can never reach this cluster.
   const drawn = identity.identity && formatCluster(drawIdentity(randomBytes));
   const boardIdentity = identity.transport === "udp" ? drawFinalIdentity(Math.random) : undefined;
-  await writeIdentity(data, { ...identity, cluster: name, identity: drawn, boardIdentity, start: common });
+  await writeNodeRecord(data, { ...identity, cluster: name, identity: drawn, boardIdentity, start: common });
 }
 
 function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, snapshotIndex, term }: StoppedState) {

@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { shippedCore } from "../../core/module.js";
-import { readIdentity } from "../../server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../server/lifecycle/data-dir.js";
 import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { CLIENT, filesOf, makeCertificates } from "../certs/certs-directory.js";
@@ -65,7 +65,7 @@ async function runCluster(flags: ClusterFlags): Promise<void> {
     const plan = await settlePlan({ directory, nodes, httpPort, raftPort });
     // Nodes that spoke TLS go on with it.
     const spokeTls = plan.nodes.some(
-      ({ id }) => readIdentity(storageDirectory(directory, id))?.start?.tls !== undefined,
+      ({ id }) => readNodeRecord(storageDirectory(directory, id))?.start?.tls !== undefined,
     );
     const certs = flags.tls === true || spokeTls ? join(directory, "certs") : undefined;
     if (certs !== undefined) {

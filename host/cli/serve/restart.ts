@@ -1,6 +1,6 @@
 /** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
-import { hasLog, type NodeIdentity, type NodeStart } from "../../server/lifecycle/data-dir.js";
+import { hasLog, type NodeRecord, type NodeStart } from "../../server/lifecycle/data-dir.js";
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";
@@ -22,7 +22,7 @@ export interface IdentityFlags extends Partial<TransportFlags>, TlsFlags, Tracin
  * The node's identity, by its flags and else by its directory.
  * @throws {UsageError} when neither says it
  */
-export function identify(flags: IdentityFlags, said?: NodeIdentity) {
+export function identify(flags: IdentityFlags, said?: NodeRecord) {
   const { cluster, data, id, datagramKey, maxDatagram, metrics, otlp, otlpRatio, storeBytes, transport } = flags;
   const missing = [...(id === undefined ? ["--id"] : []), ...(cluster === undefined ? ["--cluster"] : [])];
   if (said === undefined && missing.length > 0) {
@@ -83,7 +83,7 @@ export interface StartPlan extends ServePlan {
 export function planStart(
   flags: ServeAddressFlags & { readonly moved?: boolean },
   directory: string,
-  said?: NodeIdentity,
+  said?: NodeRecord,
 ): StartPlan {
   const again = planAgain(flags, directory, said);
   const plan = again ?? planServe(flags);
@@ -118,7 +118,7 @@ function initialMembersIn(members: readonly string[]): MemberFlag[] {
 
 /** How it was started the last time, at other addresses if flags say so; undefined when the flags say all of it anew.
  * @throws {UsageError} when the directory lacks it */
-function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeIdentity): ServePlan | undefined {
+function planAgain(flags: ServeAddressFlags, directory: string, said?: NodeRecord): ServePlan | undefined {
   const { bootstrap, http, join, listen, member: members } = flags;
   if (said === undefined || bootstrap === true || join !== undefined || members !== undefined) return undefined;
   const { origin, start } = said;

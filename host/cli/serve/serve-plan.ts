@@ -1,7 +1,7 @@
 /** A node's origin and addresses, from the flags: an initial member, the only initial member, or a node that is added later. */
 
 import { formatMemberAddress } from "../../server/cluster/member-address.js";
-import type { NodeIdentity } from "../../server/lifecycle/data-dir.js";
+import type { NodeRecord } from "../../server/lifecycle/data-dir.js";
 import { formatAddress, parseAddress, type SocketAddress } from "../../transport/address.js";
 import { type MemberFlag, member, type ServiceAddress } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
@@ -22,7 +22,7 @@ export interface ServeAddressFlags {
 }
 
 export interface ServePlan {
-  readonly origin: NodeIdentity["origin"];
+  readonly origin: NodeRecord["origin"];
   /** The first members of the cluster; none for a node that is added later. */
   readonly members: readonly MemberFlag[];
   /** HTTP addresses of members, for a node that does not know any yet. */

@@ -2,7 +2,7 @@
 
 import { Command } from "#included/commander";
 import { logInAs } from "../../client/admin-client.js";
-import { readIdentity } from "../../server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../server/lifecycle/data-dir.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import { addConfigFlag } from "../flags/configuration.js";
 import {
@@ -123,7 +123,7 @@ function joining(text: string, earlier: readonly ServiceAddress[] = []): readonl
 async function runServe({ join: joins, transport, ...given }: ServeFlags, command: Command): Promise<void> {
   checkNodeFlags(given);
   const join = joins === true ? [] : joins;
-  const said = readIdentity(given.data);
+  const said = readNodeRecord(given.data);
   const isDefault = command.getOptionValueSource("transport") === "default";
   const flags = { ...given, ...identify({ ...given, ...(isDefault ? {} : { transport }) }, said) };
   checkTracingFlags(flags);

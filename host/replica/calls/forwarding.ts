@@ -8,10 +8,10 @@
  */
 
 import { FieldReader, FieldWriter } from "../../base/bytes.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import type { ReplicaRuntime } from "../runtime.js";
 import { isEntry, stamp } from "../state/entry.js";
 
 /** The bytes of a request besides its entries, and those of an entry besides its own. */
@@ -20,11 +20,11 @@ export const ENTRY_OVERHEAD = 4;
 
 export class Forwarding {
   readonly #node: RaftNode<void>;
-  readonly #runtime: ReplicaRuntime;
+  readonly #runtime: MemberRuntime;
   readonly #timeout: number;
 
   /** @param timeout of a request, in ms */
-  constructor(node: RaftNode<void>, runtime: ReplicaRuntime, timeout: number) {
+  constructor(node: RaftNode<void>, runtime: MemberRuntime, timeout: number) {
     this.#node = node;
     this.#runtime = runtime;
     this.#timeout = timeout;

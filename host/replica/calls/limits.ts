@@ -2,8 +2,8 @@
 
 import { expectObject, expectTime, kindOf } from "../../base/checks.js";
 import { expectKnownFields } from "../../machine/machine.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
-import type { ReplicaRuntime } from "../runtime.js";
 
 /** The limit on the inputs of all pending calls. */
 const MAX_PENDING_BYTES = 64 << 20;
@@ -42,14 +42,14 @@ interface Subscription {
 }
 
 export class CallLimits {
-  readonly #runtime: ReplicaRuntime;
+  readonly #runtime: MemberRuntime;
   readonly #signals = new Map<AbortSignal, Subscription>();
   readonly #timeout: number;
   readonly #maxPending: number;
   #pending = 0;
   #pendingBytes = 0;
 
-  constructor(runtime: ReplicaRuntime, timeout: number, maxPending: number) {
+  constructor(runtime: MemberRuntime, timeout: number, maxPending: number) {
     this.#runtime = runtime;
     this.#timeout = timeout;
     this.#maxPending = maxPending;

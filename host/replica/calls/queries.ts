@@ -4,9 +4,9 @@ import { kindOf } from "../../base/checks.js";
 import { checkData, copyData, decodeData, encodeData } from "../../machine/codec.js";
 import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import type { ReplicaRuntime } from "../runtime.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
@@ -43,7 +43,7 @@ export interface QueriesOptions {
   /** Whether the program has the code of several versions. */
   readonly hasPrevious: boolean;
   readonly limits: CallLimits;
-  readonly runtime: ReplicaRuntime;
+  readonly runtime: MemberRuntime;
 }
 
 export class QueryRunner {

@@ -10,10 +10,10 @@
  */
 
 import { checkData, encodeData } from "../../machine/codec.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
-import type { ReplicaRuntime } from "../runtime.js";
 import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
 import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
@@ -43,7 +43,7 @@ export interface SubmitterOptions {
   readonly forwarding: Forwarding;
   readonly versions: Versions;
   readonly limits: CallLimits;
-  readonly runtime: ReplicaRuntime;
+  readonly runtime: MemberRuntime;
 }
 
 export class Submitter implements SessionClient {

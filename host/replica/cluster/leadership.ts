@@ -1,13 +1,13 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
 import { encodeData } from "../../machine/codec.js";
+import type { ClusterContext } from "../../member/context.js";
+import type { Roster } from "../../member/roster.js";
+import { sleep } from "../../member/runtime.js";
 import type { Forwarding } from "../calls/forwarding.js";
-import { pause } from "../runtime.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { type Release, supports, type Versions } from "../state/versions.js";
-import type { ClusterContext } from "./context.js";
-import type { Roster } from "./roster.js";
 
 /**
  * @param signal aborted when this replica learns that it no longer leads, or stops
@@ -19,7 +19,7 @@ export type LeaderWork = (signal: AbortSignal, token: number) => unknown;
 export interface LeadershipOptions {
   readonly queue: QueuedMachine;
   readonly forwarding: Forwarding;
-  readonly roster: Roster;
+  readonly roster: Roster<Release>;
   readonly versions: Versions;
   /** The release of this program. */
   readonly release: Release;
@@ -124,7 +124,7 @@ export class Leadership {
       } catch {
         // The leader is not ready yet, or is no leader any more.
       }
-      await pause(runtime, ms, signal);
+      await sleep(runtime, ms, signal);
     }
   }
 

@@ -6,6 +6,8 @@
  */
 
 import { MemberRole } from "../../core/abi.js";
+import { ask, type ClusterContext, serve } from "../../member/context.js";
+import { sleep } from "../../member/runtime.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -15,9 +17,7 @@ import {
 } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { pause } from "../runtime.js";
 import { type Release, supports, type Versions } from "../state/versions.js";
-import { ask, type ClusterContext, serve } from "./context.js";
 
 export interface Member {
   readonly id: NodeId;
@@ -52,7 +52,7 @@ export interface ChangeLimits {
   readonly signal: AbortSignal | undefined;
 }
 
-export class Membership {
+export class MemberChanges {
   readonly #context: ClusterContext;
   readonly #versions: Versions;
 
@@ -122,7 +122,7 @@ export class Membership {
       base = response?.base ?? base;
       if (response?.error !== undefined) throw new BadChangeError(`member ${id} cannot ${verb}: ${response.error}`);
       if (response?.isDone === true) deadline = runtime.now() + timeout;
-      await pause(runtime, heartbeat / 2, this.#context.signal);
+      await sleep(runtime, heartbeat / 2, this.#context.signal);
       if (this.#context.signal.aborted)
         throw new StoppedError(`the replica has stopped: it may or may not ${verb}`, false);
       if (signal?.aborted === true || runtime.now() >= deadline) {

@@ -14,6 +14,7 @@ import type { Capacity } from "../../core/plan.js";
 import type { KvCommand } from "../../kv/command.js";
 import type { KvResult } from "../../kv/machine.js";
 import type { KvStoreResult } from "../../kv/store.js";
+import { sleep } from "../../member/runtime.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -31,7 +32,7 @@ import { plainErrorOf } from "../../node/status-errors.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
 import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
-import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ClusterError, outcomeUnknown } from "./cluster-error.js";
 
 /**

@@ -13,7 +13,8 @@ import {
   failureOf,
   MIN_WRITE_MS,
 } from "../../client/admin-client.js";
-import { type ServerRuntime, SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
+import { sleep } from "../../member/runtime.js";
+import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 
 /** ms between two checks: doubles from the first to the second. */
 const PAUSE_MIN_MS = 10;

@@ -5,13 +5,9 @@
 
 import { randomBytes } from "node:crypto";
 import { TIME_SLICER, type TimeSlicer } from "../../base/time-slicer.js";
-import { EVENT_LOOP, type Runtime } from "../../node/runtime.js";
+import { type MemberRuntime, PROCESS_RUNTIME } from "../../member/runtime.js";
 
-export interface ServerRuntime extends Runtime {
-  /** The monotonic clock, in ms. It starts with the process, so its values mean nothing to another process. */
-  now(): number;
-  /** The time of day, in ms since 1970. It can jump in both directions: never measure a duration with it. */
-  timeOfDay(): number;
+export interface ServerRuntime extends MemberRuntime {
   /**
    * Runs a task every `ms` ms, without keeping the process alive.
    * @returns a function that cancels it
@@ -24,9 +20,7 @@ export interface ServerRuntime extends Runtime {
 
 /** The runtime of this process. */
 export const SYSTEM_RUNTIME: ServerRuntime = {
-  ...EVENT_LOOP,
-  now: () => performance.now(),
-  timeOfDay: () => Date.now(),
+  ...PROCESS_RUNTIME,
   every: (ms, task) => {
     const timer = setInterval(task, ms).unref();
     return () => clearInterval(timer);
@@ -34,17 +28,3 @@ export const SYSTEM_RUNTIME: ServerRuntime = {
   randomBytes: (length) => randomBytes(length),
   turns: TIME_SLICER,
 };
-
-/** Resolves after `ms` ms, or as soon as the signal is aborted. Never rejects. */
-export function sleep(runtime: Pick<Runtime, "after">, ms: number, signal?: AbortSignal): Promise<void> {
-  if (signal?.aborted === true) return Promise.resolve();
-  return new Promise((resolve) => {
-    const wake = () => {
-      cancel();
-      signal?.removeEventListener("abort", wake);
-      resolve();
-    };
-    const cancel = runtime.after(ms, wake);
-    signal?.addEventListener("abort", wake);
-  });
-}

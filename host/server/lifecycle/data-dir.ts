@@ -52,7 +52,7 @@ const hexadecimal = v.pipe(v.string(), v.regex(/^0x[0-9a-f]{1,16}$/));
  */
 const BARRIER = "; the cluster has been upgraded, so start the newer release again and leave this file as it is";
 
-const identitySchema = v.object({
+const recordSchema = v.object({
   /** The id made from the cluster's name. */
   cluster: hexadecimal,
   /** The cluster's drawn identity; left out until the node has learned it. */
@@ -80,7 +80,7 @@ const identitySchema = v.object({
 const unfinishedSchema = v.object({ unfinished: v.string() });
 
 /** The node that owns the directory. */
-export type NodeIdentity = v.InferOutput<typeof identitySchema>;
+export type NodeRecord = v.InferOutput<typeof recordSchema>;
 
 /** The contents of a file that existed when power failed but was not on disk yet. Earlier versions could leave
  * node.json like that. It counts as missing. */
@@ -90,7 +90,7 @@ const isEmptied = (bytes: Uint8Array) => bytes.every((byte) => byte === 0);
  * Undefined if the directory does not exist or does not say.
  * @throws {UsageError} if the file cannot be read.
  */
-export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): NodeIdentity | undefined {
+export function readNodeRecord(directory: string, fileSystem = SYSTEM_FILES): NodeRecord | undefined {
   const file = join(directory, FILE);
   const { isFromCopy, text = "" } = readCopies(file, fileSystem);
   const bytes = isFromCopy ? new TextEncoder().encode(text) : readIfThere(file, fileSystem);
@@ -99,7 +99,7 @@ export function readIdentity(directory: string, fileSystem = SYSTEM_FILES): Node
     const found: unknown = JSON.parse(decodeText(bytes, file));
     const unfinished = v.safeParse(unfinishedSchema, found);
     if (unfinished.success) return refuseUnfinished(directory, unfinished.output.unfinished);
-    return v.parse(identitySchema, found);
+    return v.parse(recordSchema, found);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     // An earlier release kept no copy. Like an emptied file, the flags replace it.
@@ -147,15 +147,15 @@ export async function markUnfinished(directory: string, command: string, fileSys
 }
 
 /** Whether a power failure or damage took what node.json said. */
-export function isIdentityLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
-  return hasNodeFile(directory, fileSystem) && readIdentity(directory, fileSystem) === undefined;
+export function isNodeRecordLost(directory: string, fileSystem = SYSTEM_FILES): boolean {
+  return hasNodeFile(directory, fileSystem) && readNodeRecord(directory, fileSystem) === undefined;
 }
 
 /** Durable when it resolves. If the file already has these contents, nothing is written, so a full disk does not
  * matter. */
-export async function writeIdentity(
+export async function writeNodeRecord(
   directory: string,
-  identity: NodeIdentity,
+  identity: NodeRecord,
   fileSystem = SYSTEM_FILES,
 ): Promise<void> {
   const file = join(directory, FILE);
@@ -207,8 +207,8 @@ function isMissing(error: unknown): boolean {
 }
 
 /** @throws {UsageError} if the directory belongs to another node. */
-export function checkDirectory(directory: string, own: NodeIdentity, fileSystem = SYSTEM_FILES): void {
-  const found = readIdentity(directory, fileSystem);
+export function checkDirectory(directory: string, own: NodeRecord, fileSystem = SYSTEM_FILES): void {
+  const found = readNodeRecord(directory, fileSystem);
   if (found === undefined) return;
   if (found.id !== own.id) {
     throw new UsageError(`${directory} holds the data of node ${found.id}: leave --id out, or give another --data`);

@@ -7,10 +7,11 @@ import type { Logger } from "#included/pino";
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { AdminClient, type AdminTransport, failureOf, parseBody } from "../../client/admin-client.js";
+import { sleep } from "../../member/runtime.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
-import { SYSTEM_RUNTIME, sleep } from "../environment/runtime.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 
 const POLL_INTERVAL_MS = 250;
 const REQUEST_TIMEOUT_MS = 2000;

@@ -6,9 +6,9 @@ import type { FileSystem } from "../../storage/fs/file-system.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { finalOrNone } from "../../transport/udp/identity.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
-import { type NodeIdentity, readIdentity, writeIdentity } from "./data-dir.js";
+import { type NodeRecord, readNodeRecord, writeNodeRecord } from "./data-dir.js";
 
-type Recorded = Pick<NodeIdentity, "identity" | "boardIdentity" | "clusterVersion">;
+type Recorded = Pick<NodeRecord, "identity" | "boardIdentity" | "clusterVersion">;
 
 export class NodeFile implements ClusterRecord {
   #recorded: Recorded = {};
@@ -18,7 +18,7 @@ export class NodeFile implements ClusterRecord {
   constructor(
     private readonly directory: string,
     private readonly fileSystem: FileSystem,
-    private readonly own: NodeIdentity,
+    private readonly own: NodeRecord,
   ) {}
 
   get identity(): bigint {
@@ -35,7 +35,7 @@ export class NodeFile implements ClusterRecord {
    * @throws {UsageError} if the cluster has a version that this release lacks
    */
   load(expected = NO_IDENTITY): void {
-    const { boardIdentity, clusterVersion, identity } = readIdentity(this.directory, this.fileSystem) ?? {};
+    const { boardIdentity, clusterVersion, identity } = readNodeRecord(this.directory, this.fileSystem) ?? {};
     if (clusterVersion !== undefined && clusterVersion > CLUSTER_VERSION) {
       const versions = `cluster version ${clusterVersion}, and this release knows up to ${CLUSTER_VERSION}`;
       throw new UsageError(`the node in ${this.directory} has ${versions}: start the newer release again`);
@@ -70,7 +70,7 @@ export class NodeFile implements ClusterRecord {
         boardIdentity: change.boardIdentity ?? this.#recorded.boardIdentity,
         clusterVersion: version === 0 ? undefined : version,
       };
-      await writeIdentity(this.directory, { ...this.own, ...recorded }, this.fileSystem);
+      await writeNodeRecord(this.directory, { ...this.own, ...recorded }, this.fileSystem);
       this.#recorded = recorded;
     });
     this.#writes = write.catch(() => undefined);

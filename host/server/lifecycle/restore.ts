@@ -7,7 +7,7 @@ import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import { formatMember, type MemberSpec, memberInfo } from "./cluster-spec.js";
-import { markUnfinished, type NodeStart, writeIdentity } from "./data-dir.js";
+import { markUnfinished, type NodeStart, writeNodeRecord } from "./data-dir.js";
 
 export interface RestoreTarget {
   /** The directory, which must exist and be empty. */
@@ -46,7 +46,7 @@ export async function restoreDirectory(
   const random = () => Buffer.from(randomBytes(4)).readUInt32LE();
   await foundDirectory(data, id, members.map(memberInfo), { info, pieces: () => pieces }, { fileSystem, random });
   const start = { listen: raft, http, members: members.map(formatMember), join: [], ...(tls && { tls }) };
-  await writeIdentity(
+  await writeNodeRecord(
     data,
     {
       cluster: `0x${cluster.toString(16)}`,

@@ -12,13 +12,14 @@ import { UsageError } from "../../base/usage-error.js";
 import type { MembersBody, NewMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
+import { sleep } from "../../member/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { parseMemberAddress } from "../cluster/member-address.js";
 import { httpAddressIn } from "../cluster/served-node.js";
 import { absent, present, replaced } from "../desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../desired-state/reconcile.js";
-import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { Server } from "../server.js";
 import type { ClusterMarker } from "./cluster-marker.js";
 import {

@@ -8,10 +8,11 @@
 import type { Logger } from "#included/pino";
 import { UsageError } from "../../base/usage-error.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
+import { sleep } from "../../member/runtime.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ServerConfig } from "../config.js";
-import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { MemberSpec } from "../lifecycle/cluster-spec.js";
 import type { ClusterMarker } from "./cluster-marker.js";
 import { Discovery, type DiscoveryOptions, nameOf } from "./discovery.js";

@@ -17,11 +17,11 @@ import {
   hasLog,
   hasNodeFile,
   hasSnapshot,
-  isIdentityLost,
   isNodeFile,
-  type NodeIdentity,
-  readIdentity,
+  isNodeRecordLost,
+  type NodeRecord,
   readIfThere,
+  readNodeRecord,
   UnfinishedDirectoryError,
 } from "../lifecycle/data-dir.js";
 
@@ -43,7 +43,7 @@ export interface PodVolumeOptions {
 export interface StoredNode {
   readonly id: number;
   readonly data: string;
-  readonly origin: NodeIdentity["origin"];
+  readonly origin: NodeRecord["origin"];
   /** The identity of its cluster, if it has learned one. */
   readonly identity: bigint;
   /** The HTTP addresses of the other pods at its last start. */
@@ -73,7 +73,7 @@ export class PodVolume {
     return this.#ids()
       .filter((id) => id >= MIN_DRAWN_ID && id <= MAX_ID && this.#read(id) === undefined)
       .map((id) => ({ id, data: this.#directory(id) }))
-      .filter(({ data }) => readIdentity(data, fileSystem) === undefined)
+      .filter(({ data }) => readNodeRecord(data, fileSystem) === undefined)
       .filter(({ data }) => hasLog(data, fileSystem) || hasSnapshot(data, fileSystem))
       .sort((a, b) => createdAt(b.data) - createdAt(a.data))[0];
   }
@@ -84,7 +84,7 @@ export class PodVolume {
     // A first start that was interrupted leaves a log without node.json.
     const isDamaged = (directory: string) =>
       hasLog(directory, fileSystem) && hasNodeFile(directory, fileSystem)
-        ? isIdentityLost(directory, fileSystem)
+        ? isNodeRecordLost(directory, fileSystem)
         : hasSnapshot(directory, fileSystem);
     return this.#ids()
       .filter((id) => this.#read(id) === undefined)
@@ -133,7 +133,7 @@ export class PodVolume {
   #read(id: number): StoredNode | "unfinished" | undefined {
     const data = this.#directory(id);
     try {
-      const found = readIdentity(data, this.options.fileSystem);
+      const found = readNodeRecord(data, this.options.fileSystem);
       if (found?.id !== id) return undefined;
       const others = found.start?.join.map(parseAddress) ?? [];
       return { id, data, origin: found.origin, identity: BigInt(found.identity ?? NO_IDENTITY), others };

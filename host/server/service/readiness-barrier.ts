@@ -3,7 +3,8 @@
  * knows the cluster version. Clients would take an earlier error as final, and lose their watches.
  */
 
-import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import { sleep } from "../../member/runtime.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 
 /** ms that this node may take to catch up before it is asked again. */

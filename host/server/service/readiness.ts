@@ -4,8 +4,9 @@
  */
 
 import { StoreError } from "../../kv/errors.js";
+import { sleep } from "../../member/runtime.js";
 import { CorruptError } from "../../node/errors.js";
-import { type ServerRuntime, sleep } from "../environment/runtime.js";
+import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 import { ReadinessBarrier } from "./readiness-barrier.js";
 

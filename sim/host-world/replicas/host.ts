@@ -2,8 +2,8 @@
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
 import type { Machine, StateStore } from "../../../host/machine/machine.js";
+import { LostDataError } from "../../../host/member/roster.js";
 import { RaftError } from "../../../host/node/errors.js";
-import { LostDataError } from "../../../host/replica/cluster/roster.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { Events } from "../../../host/replica/events.js";
 import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import * as v from "#included/valibot";
 import { settlePlan } from "../../../host/cli/cluster/cluster-directory.js";
-import { readIdentity } from "../../../host/server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../../host/server/lifecycle/data-dir.js";
 import { readReports } from "../../../sim/cli/reports.js";
 import { formatHostTrace, readHostTrace, recordHostRun } from "../../../sim/host-world/index.js";
 import { formatTrace, readTrace, recordRun } from "../../../sim/trace/index.js";
@@ -33,7 +33,7 @@ const plan = { cluster: "0xff", nodes: [{ id: 1, raft: 8201, http: 8101 }] };
 test.each(FORMS)("node.json %s", (_, save) => {
   const directory = temporaryDirectory();
   writeFileSync(join(directory, "node.json"), save(`${JSON.stringify(identity, undefined, 2)}\n`));
-  expect(readIdentity(directory)).toEqual(identity);
+  expect(readNodeRecord(directory)).toEqual(identity);
 });
 
 test.each(FORMS)("cluster.json %s", async (_, save) => {

@@ -11,11 +11,11 @@ import {
   type Transport,
   type TransportEvents,
 } from "../../../host/index.js";
-import { ReplicaRecord } from "../../../host/replica/cluster/record.js";
+import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
+import type { MemberRuntime } from "../../../host/member/runtime.js";
 import { Events } from "../../../host/replica/events.js";
 import { fullNameOf, type ReplicaParts } from "../../../host/replica/parts.js";
 import { openReplica } from "../../../host/replica/replica.js";
-import type { ReplicaRuntime } from "../../../host/replica/runtime.js";
 import { Random } from "../../../sim/base/random.js";
 import { VirtualClock } from "../../support/clocks.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
@@ -38,7 +38,7 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
   /** Drops the messages for which it returns true. */
   drops: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   readonly #stations = new Map<number, TransportEvents>();
-  readonly #runtime: ReplicaRuntime;
+  readonly #runtime: MemberRuntime;
 
   constructor(size: number, seed = 1) {
     super(size, new VirtualClock(5));

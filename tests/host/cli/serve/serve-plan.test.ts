@@ -9,10 +9,10 @@ import { identify, planStart } from "../../../../host/cli/serve/restart.js";
 import { planServe } from "../../../../host/cli/serve/serve-plan.js";
 import {
   checkDirectory,
-  isIdentityLost,
-  type NodeIdentity,
-  readIdentity,
-  writeIdentity,
+  isNodeRecordLost,
+  type NodeRecord,
+  readNodeRecord,
+  writeNodeRecord,
 } from "../../../../host/server/lifecycle/data-dir.js";
 
 const LISTEN = { host: "10.0.0.1", port: 8201 };
@@ -80,11 +80,11 @@ describe("a directory", () => {
 
   test("says whose data it holds", async () => {
     const data = directory();
-    expect(readIdentity(data)).toBeUndefined();
-    expect(readIdentity(join(data, "absent"))).toBeUndefined();
+    expect(readNodeRecord(data)).toBeUndefined();
+    expect(readNodeRecord(join(data, "absent"))).toBeUndefined();
     checkDirectory(data, own);
-    await writeIdentity(data, own);
-    expect(readIdentity(data)).toEqual(own);
+    await writeNodeRecord(data, own);
+    expect(readNodeRecord(data)).toEqual(own);
     checkDirectory(data, { ...own, cluster: "0x00ab" });
   });
 
@@ -95,13 +95,13 @@ describe("a directory", () => {
     [{ ...own, transport: "udp" as const }, "start it with --transport tcp"],
   ])("is not given to %j", async (other, message) => {
     const data = directory();
-    await writeIdentity(data, own);
+    await writeNodeRecord(data, own);
     expect(() => checkDirectory(data, other)).toThrow(message);
   });
 
   test("of a node that was added never bootstraps a cluster", async () => {
     const data = directory();
-    await writeIdentity(data, { ...own, origin: "joined" });
+    await writeNodeRecord(data, { ...own, origin: "joined" });
     expect(() => checkDirectory(data, own)).toThrow("would start a second cluster");
   });
 
@@ -110,20 +110,20 @@ describe("a directory", () => {
     async (left) => {
       const data = directory();
       writeFileSync(join(data, "node.json"), left);
-      expect(isIdentityLost(data)).toBe(true);
+      expect(isNodeRecordLost(data)).toBe(true);
       checkDirectory(data, own);
-      await writeIdentity(data, own);
-      expect(isIdentityLost(data)).toBe(false);
-      expect(readIdentity(data)).toEqual(own);
+      await writeNodeRecord(data, own);
+      expect(isNodeRecordLost(data)).toBe(false);
+      expect(readNodeRecord(data)).toEqual(own);
     },
   );
 
   test("that has lost node.json takes the copy", async () => {
     const data = directory();
-    await writeIdentity(data, own);
+    await writeNodeRecord(data, own);
     rmSync(join(data, "node.json"));
-    expect(readIdentity(data)).toEqual(own);
-    await writeIdentity(data, own);
+    expect(readNodeRecord(data)).toEqual(own);
+    await writeNodeRecord(data, own);
     expect(readFileSync(join(data, "node.json"))).toEqual(readFileSync(join(data, "node.json.copy")));
   });
 
@@ -230,7 +230,7 @@ describe("a node that has run before", () => {
       listen: { host: "10.0.0.4", port: 8201 },
       http: { host: "10.0.0.4", port: 8101 },
     });
-    const added: NodeIdentity = {
+    const added: NodeRecord = {
       ...said,
       id: 2,
       origin: "joined",

@@ -1,7 +1,7 @@
 /** The messages about edits of node.json that a server undoes. */
 
 import { expect, test } from "vitest";
-import { type NodeIdentity, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
+import { type NodeRecord, writeNodeRecord } from "../../../../host/server/lifecycle/data-dir.js";
 import { NodeFileChanges } from "../../../../host/server/lifecycle/node-file-changes.js";
 import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";
@@ -9,7 +9,7 @@ import { FaultyDisk } from "../../storage/faulty-disk.js";
 const DIRECTORY = "/node";
 const FILE = `${DIRECTORY}/node.json`;
 
-function identity(http: string): NodeIdentity {
+function identity(http: string): NodeRecord {
   return {
     cluster: "0x1",
     id: 1,
@@ -23,10 +23,10 @@ function identity(http: string): NodeIdentity {
 async function messageAfter(edit: (text: string) => string, http: string): Promise<string | undefined> {
   const disk = new FaultyDisk();
   const fs = disk.mount();
-  await writeIdentity(DIRECTORY, identity("h:8101"), fs);
+  await writeNodeRecord(DIRECTORY, identity("h:8101"), fs);
   await replaceFile(FILE, edit(new TextDecoder().decode(disk.contents().get(FILE))), fs);
   const changes = new NodeFileChanges(DIRECTORY, fs);
-  await writeIdentity(DIRECTORY, identity(http), fs);
+  await writeNodeRecord(DIRECTORY, identity(http), fs);
   return changes.isFromCopy ? changes.describeRepair() : changes.describeLostEdits();
 }
 

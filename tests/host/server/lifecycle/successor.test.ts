@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
+import { successor } from "../../../../host/node/membership/successor.js";
 import type { NodeReport } from "../../../../host/node/raft-node.js";
-import { successor } from "../../../../host/server/lifecycle/successor.js";
 
 const COMMIT = 10;
 

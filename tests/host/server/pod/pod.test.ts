@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
+import { writeNodeRecord } from "../../../../host/server/lifecycle/data-dir.js";
 import { Pod, type PodOptions } from "../../../../host/server/pod/pod.js";
 import { StatefulSet } from "../../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
@@ -54,7 +54,7 @@ test.each([{ "wal-1.log": "" }, { "wal-1.log": "", "node.json": "" }, { "snapsho
 
 test.each(["node.json", "node.json.copy"])("a pod that has only %s stays the same node", async (name) => {
   const source = temporaryDirectory();
-  await writeIdentity(source, { cluster: "0x1", identity: "0x7", id: 3141592653, origin: "first", transport: "tcp" });
+  await writeNodeRecord(source, { cluster: "0x1", identity: "0x7", id: 3141592653, origin: "first", transport: "tcp" });
   const node = await chooseNode({ [name]: readFileSync(join(source, name), "utf8") });
   expect(node).toMatchObject({ id: 3141592653, identity: 7n });
 });

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { markUnfinished, writeIdentity } from "../../../../host/server/lifecycle/data-dir.js";
+import { markUnfinished, writeNodeRecord } from "../../../../host/server/lifecycle/data-dir.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
@@ -17,7 +17,7 @@ function newVolume() {
   const addNode = async () => {
     const { data, id } = volume.draw(randomBytes);
     mkdirSync(data);
-    await writeIdentity(data, { cluster: "0x1", id, origin: "first", transport: "tcp" });
+    await writeNodeRecord(data, { cluster: "0x1", id, origin: "first", transport: "tcp" });
     return id;
   };
   return { path, volume, addNode };

@@ -7,19 +7,18 @@
  * noticed at once if any member that knows is up, and otherwise when the first of them returns.
  */
 
-import type { NodeId } from "../../traits/transport.js";
-import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { pause } from "../runtime.js";
-import type { Release } from "../state/versions.js";
+import type { NodeId } from "../traits/transport.js";
+import { RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
-import type { Facts } from "./record.js";
+import type { Facts } from "./directory/replica-record.js";
+import { sleep } from "./runtime.js";
 
 /** Storage ids in one ms. Ids rise with the time of day, so that the older of two is known. */
 const IDS_PER_MS = 1024;
 
 type Storages = Facts["storages"];
 
-interface Description {
+interface Description<Release> {
   readonly storages: Storages;
   readonly release: Release;
 }
@@ -35,7 +34,7 @@ export class LostDataError extends Error {
   }
 }
 
-export class Roster {
+export class Roster<Release> {
   readonly #context: ClusterContext;
   /** The members that have stored this replica's storage id. */
   readonly #confirmed = new Set<NodeId>();
@@ -52,7 +51,7 @@ export class Roster {
       this.#wake.abort();
       void this.#noteLog();
     });
-    serve<Storages, Description>(context, RequestKind.DESCRIBE, async (storages, from) => {
+    serve<Storages, Description<Release>>(context, RequestKind.DESCRIBE, async (storages, from) => {
       await this.#merge(storages, from);
       if (!this.#confirmed.has(from)) this.#wake.abort();
       return { storages: context.record.facts.storages, release };
@@ -98,7 +97,7 @@ export class Roster {
       if (signal.aborted) return;
       await this.#noteLog();
       if (record.facts.hasLog && this.peers().every((peer) => this.#confirmed.has(peer))) return;
-      await pause(runtime, ms, this.#wake.signal);
+      await sleep(runtime, ms, this.#wake.signal);
     }
   }
 
@@ -110,7 +109,7 @@ export class Roster {
 
   /** The release that a member runs; undefined if it does not respond. */
   async releaseOf(peer: NodeId): Promise<Release | undefined> {
-    return (await ask<Description>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
+    return (await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
   }
 
   async #noteLog(): Promise<void> {
@@ -122,7 +121,7 @@ export class Roster {
     const { id, record, signal } = this.#context;
     const controller = new AbortController();
     this.#asking.set(peer, controller);
-    const response = await ask<Description>(
+    const response = await ask<Description<Release>>(
       this.#context,
       peer,
       RequestKind.DESCRIBE,

@@ -4,7 +4,7 @@
  */
 
 import { MemberRole } from "../../core/abi.js";
-import type { NodeReport } from "../../node/raft-node.js";
+import type { NodeReport } from "../raft-node.js";
 
 /**
  * @param connected the members with a connection.

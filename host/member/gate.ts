@@ -1,7 +1,7 @@
 /** A transport that passes no Raft messages until it is opened, in either direction. Peer requests always pass. */
 
-import type { NodeId, Transport, TransportEvents } from "../../traits/transport.js";
-import { isPacket } from "../../transport/requests/format.js";
+import type { NodeId, Transport, TransportEvents } from "../traits/transport.js";
+import { isPacket } from "../transport/requests/format.js";
 
 export class GatedTransport implements Transport {
   isOpen = false;

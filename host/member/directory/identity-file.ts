@@ -1,9 +1,9 @@
 /** The file in which a Node member among boards keeps its cluster's identity. Servers keep theirs in node.json. */
 
 import { join } from "node:path";
-import { readIfThere } from "../base/text-file.js";
-import { readMirrored, writeMirrored } from "../storage/fs/mirrored-file.js";
-import { type BoardIdentityStore, MAX_BOARD_IDENTITY } from "../transport/udp/identity.js";
+import { readIfThere } from "../../base/text-file.js";
+import { readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
+import { type BoardIdentityStore, MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 
 /**
  * The file `identity.json` in a data directory, with a copy against damage.

@@ -1,18 +1,18 @@
 /** The context that a replica's cluster components share. */
 
-import { decodeData, encodeData } from "../../machine/codec.js";
-import type { RaftNode } from "../../node/raft-node.js";
-import type { NodeId } from "../../traits/transport.js";
-import type { ReplicaRuntime } from "../runtime.js";
+import { decodeData, encodeData } from "../machine/codec.js";
+import type { RaftNode } from "../node/raft-node.js";
+import type { NodeId } from "../traits/transport.js";
+import type { ReplicaRecord } from "./directory/replica-record.js";
 import type { GatedTransport } from "./gate.js";
-import type { ReplicaRecord } from "./record.js";
+import type { MemberRuntime } from "./runtime.js";
 
 export interface ClusterContext {
   readonly id: NodeId;
   readonly node: RaftNode<void>;
   readonly transport: GatedTransport;
   readonly record: ReplicaRecord;
-  readonly runtime: ReplicaRuntime;
+  readonly runtime: MemberRuntime;
   /** In ms. The first is also the time limit of a request. */
   readonly electionTimeout: number;
   readonly heartbeat: number;
