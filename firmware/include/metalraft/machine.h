@@ -37,6 +37,48 @@ typedef struct metalraft_reader {
   uint32_t length;
 } metalraft_reader;
 
+/*
+ * A node puts an envelope before each command of a typed .wasm machine. Little-endian:
+ *
+ *   | u32 magic | u32 member | u64 time | u64 id | u64 floor |
+ */
+#define METALRAFT_ENVELOPE_MAGIC 0x32524dffu
+enum {
+  METALRAFT_ENVELOPE_MEMBER = 4,
+  METALRAFT_ENVELOPE_TIME = 8,
+  METALRAFT_ENVELOPE_ID = 16,
+  METALRAFT_ENVELOPE_FLOOR = 24,
+  METALRAFT_ENVELOPE_BYTES = 32
+};
+
+/* The command has not run, because the member's last command is above its floor. */
+#define METALRAFT_CODE_STALE 4
+/* This copy of the command has not run. An earlier one may have: the member's session has given way to another. */
+#define METALRAFT_CODE_FORGOTTEN 5
+
+/* The length of the entry at which members switch to the next machine. */
+#define METALRAFT_SWITCH_BYTES 48u
+
+/* Current after each `start`, `apply` and `restore`. */
+typedef struct metalraft_machine_status {
+  /* Whether commands need an envelope. */
+  int is_typed;
+  /* The name that the machine has after its switch; NULL if there is no switch ahead. */
+  const char *next;
+  /* The time of the last command, and the time at which a timer is due; UINT64_MAX if none is. In ms. */
+  uint64_t time;
+  uint64_t due;
+} metalraft_machine_status;
+
+/* Sessions, time and upgrades, which .wasm machines have. */
+typedef struct metalraft_machine_extension {
+  const metalraft_machine_status *status;
+  /* Returns a positive code if this member must not submit the command, which has no envelope yet. */
+  int32_t (*admit)(void *context, const uint8_t *command, uint32_t length);
+  /* Tries the migration and undoes it. If that returns 0, `entry` makes the switch, provided that it is appended at `index`. */
+  int32_t (*rehearse)(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]);
+} metalraft_machine_extension;
+
 typedef struct metalraft_machine {
   /* Members refuse each other unless their machines have the same name. Put a version in it, such as "thermostat 2". */
   const char *name;
@@ -65,6 +107,8 @@ typedef struct metalraft_machine {
   int32_t (*check)(void *context, const uint8_t *command, uint32_t length, const char **hint);
   /* The number of items in the state, which `status` shows as "keys". */
   uint32_t (*count)(void *context);
+  /* With this, `apply` and `restore` may change the text of `name`. */
+  const metalraft_machine_extension *extension;
 } metalraft_machine;
 
 /* The name of the key-value store, the only machine that members without a hello run (node/hello.c). */
