@@ -13,6 +13,7 @@ import * as cbor from "#included/cborg";
 import { FieldWriter } from "../base/bytes.js";
 import type { ByteReader } from "./byte-stream.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
+import { sortedItemsOf } from "./equality.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
 
 /** Private. */
@@ -119,12 +120,6 @@ export async function decodeState(reader: ByteReader, pause: () => Promise<void>
     await pause();
   }
   return root[0];
-}
-
-function sortedItemsOf(object: object): unknown[] {
-  const items: unknown[] = [];
-  for (const key of Object.keys(object).sort()) items.push(key, Reflect.get(object, key));
-  return items;
 }
 
 function sizeOf(object: object, kind: DataKind): number {
