@@ -5,6 +5,7 @@ import type { ClusterContext } from "../../member/context.js";
 import type { Roster } from "../../member/roster.js";
 import { sleep } from "../../member/runtime.js";
 import type { Forwarding } from "../calls/forwarding.js";
+import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { type Release, supports, type Versions } from "../state/versions.js";
@@ -111,14 +112,16 @@ export class Leadership {
       try {
         await node.read("index");
         await queue.drained();
+        if (roster.peers().length === 0) await this.#raiseClusterVersion();
         // The founding needs only a majority, and a member that is alone has nobody to wait for.
         if (versions.version === 0 || roster.peers().length === 0) await this.#activate(signal);
         tenure.isReady = true;
         this.#wake();
-        if (supports(versions.active, release)) return;
+        if (supports(versions.active, release) && versions.clusterVersion === NEWEST_CLUSTER_VERSION) return;
         const peers = roster.peers();
         const releases = await Promise.all(peers.map((peer) => roster.releaseOf(peer)));
         const hasAll = roster.peers().every((peer) => peers.includes(peer));
+        if (hasAll && releases.every((other) => other?.clusterVersion !== undefined)) await this.#raiseClusterVersion();
         if (hasAll && releases.every((other) => other !== undefined && supports(other, release)))
           await this.#activate(signal);
       } catch {
@@ -126,6 +129,13 @@ export class Leadership {
       }
       await sleep(runtime, ms, signal);
     }
+  }
+
+  async #raiseClusterVersion(): Promise<void> {
+    const { forwarding, queue, versions } = this.#options;
+    if (versions.clusterVersion === NEWEST_CLUSTER_VERSION) return;
+    await forwarding.propose(encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(NEWEST_CLUSTER_VERSION)));
+    await queue.drained();
   }
 
   async #activate(signal: AbortSignal): Promise<void> {

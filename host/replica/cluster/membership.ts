@@ -17,7 +17,7 @@ import {
 } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import { type Release, supports, type Versions } from "../state/versions.js";
+import type { Release, Versions } from "../state/versions.js";
 
 export interface Member {
   readonly id: NodeId;
@@ -165,12 +165,8 @@ export class MemberChanges {
   async #add(id: NodeId, { address, release }: JoinRequest): Promise<Response> {
     const { node } = this.#context;
     if (node.roles(id) !== 0) return { isDone: true };
-    const { active } = this.#versions;
-    if (!supports(release, active)) {
-      return {
-        error: `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`,
-      };
-    }
+    const error = this.#versions.checkJoin(release);
+    if (error !== undefined) return { error };
     const other = node.members().find((member) => member.address === address && address !== "");
     if (other !== undefined) {
       return {

@@ -39,6 +39,8 @@ export const EntryKind = {
   ACTIVATE: 3,
   /** Sets the cluster's identity. Body: the new one, and the one that it replaces. */
   IDENTIFY: 4,
+  /** Raises the cluster version (cluster-version.ts). Body: the version. */
+  CLUSTER_VERSION: 5,
 } as const;
 
 export interface Entry {

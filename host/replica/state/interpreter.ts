@@ -20,11 +20,10 @@ import { asyncError } from "../../machine/plain.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { checkClusterVersion } from "./cluster-version.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
 import { decodeOutcome, detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
 import { type Activation, type SavedVersions, Versions } from "./versions.js";
-
-const SNAPSHOT_FORMAT = 1;
 
 /** Commands of one replica that may be in the log without an outcome. */
 export const SESSION_WINDOW = 4096;
@@ -86,6 +85,7 @@ export interface InterpreterOptions {
 }
 
 interface SnapshotHead {
+  /** The cluster version. */
   readonly format: number;
   readonly index: number;
   readonly time: number;
@@ -137,6 +137,9 @@ export class Interpreter {
     } else if (entry.kind === EntryKind.IDENTIFY) {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
+    } else if (entry.kind === EntryKind.CLUSTER_VERSION) {
+      this.versions.clusterVersion = Math.max(this.versions.clusterVersion, checkClusterVersion(body as number));
+      this.#notifications.push(() => this.client?.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
 
@@ -152,7 +155,7 @@ export class Interpreter {
   snapshotHead(): Uint8Array {
     if (this.index < this.#storedIndex) throw new Error("the machine's store is still ahead of the log");
     const head: SnapshotHead = {
-      format: SNAPSHOT_FORMAT,
+      format: this.versions.clusterVersion,
       index: this.index,
       time: this.#time,
       identity: this.identity,
@@ -166,8 +169,7 @@ export class Interpreter {
   async restore(headBytes: Uint8Array, state: AsyncIterable<Uint8Array>): Promise<void> {
     const { store } = this.#options;
     const head = decodeData(headBytes) as SnapshotHead;
-    if (head.format !== SNAPSHOT_FORMAT)
-      throw new Error(`the snapshot has format ${head.format}: upgrade metalraft on this member`);
+    checkClusterVersion(head.format);
     const sessions = new SessionTable(LIMITS);
     const reader = new FieldReader(head.sessions);
     sessions.read(reader, head.time);
@@ -177,6 +179,7 @@ export class Interpreter {
       if (isNeeded) await this.#restoreStore(head.index, state);
     });
     this.index = head.index;
+    this.versions.clusterVersion = head.format;
     this.identity = head.identity;
     this.#time = head.time;
     this.#sessions = sessions;

@@ -4,12 +4,15 @@
  */
 
 import { isPromise, type Machine, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 
 /** A version of a machine, as members compare it. */
 export interface Release {
   readonly version: number;
   /** A program may gain commands without a new version. They, too, wait until all members have them. */
   readonly commands: readonly string[];
+  /** In a member's description: the newest cluster version that its library has. */
+  readonly clusterVersion?: number;
 }
 
 export interface Activation extends Release {
@@ -24,7 +27,7 @@ export interface SavedVersions extends Release {
 }
 
 export function releaseOf({ commands, version }: Machine): Release {
-  return { version, commands: Object.keys(commands) };
+  return { version, commands: Object.keys(commands), clusterVersion: NEWEST_CLUSTER_VERSION };
 }
 
 /** Whether a member with one release can apply all commands of another. */
@@ -34,6 +37,8 @@ export function supports(own: Release, other: Release): boolean {
 }
 
 export class Versions {
+  /** A {@link ClusterVersion}. */
+  clusterVersion: number = ClusterVersion.V0_2;
   /** Newest first. */
   readonly #machines: Machine[] = [];
   readonly #store: StateStore;
@@ -63,6 +68,15 @@ export class Versions {
 
   hasCommand(name: string): boolean {
     return this.#commands.has(name);
+  }
+
+  /** @returns why a member with this release cannot join */
+  checkJoin(release: Release): string | undefined {
+    const { active } = this;
+    if ((release.clusterVersion ?? ClusterVersion.V0_2) < this.clusterVersion)
+      return "all members run a later release of metalraft: upgrade it";
+    if (supports(release, active)) return undefined;
+    return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;
   }
 
   /** The entry with which a leader activates its release. */
