@@ -2,6 +2,7 @@
 
 import type { Capacity } from "../../../host/core/plan.js";
 import type { Machine } from "../../../host/machine/machine.js";
+import type { MemberRuntime } from "../../../host/member/runtime.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { StateObserver } from "../../../host/replica/state/interpreter.js";
 import type { World, WorldSettings } from "../kernel/world.js";
@@ -29,6 +30,8 @@ export interface MemberProcess {
 export interface Program {
   readonly machine: Machine;
   readonly observer: StateObserver;
+  /** The replica takes calls. Code that waits on `runtime` pauses and dies with the process. */
+  started?(replica: RunningReplica, runtime: MemberRuntime): void;
 }
 
 export type ProgramFactory = (process: MemberProcess) => Program;

@@ -156,7 +156,12 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     const { id, isUpgraded, world } = this;
     const { capacity, members, snapshotEntries } = world.settings;
     const { incarnation } = process;
-    const { machine, observer } = world.programOf({ id, isRestart, isUpgraded, isAlive: () => incarnation.alive });
+    const { machine, observer, started } = world.programOf({
+      id,
+      isRestart,
+      isUpgraded,
+      isAlive: () => incarnation.alive,
+    });
     const data = await openDataDirectory(DIRECTORY, machine, id, {
       fileSystem: new Mount(this.volume, incarnation),
       segmentBytes: SEGMENT_BYTES,
@@ -191,6 +196,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
       events,
     });
     await process.replica.start();
+    if (incarnation.alive) started?.(process.replica, incarnation);
   }
 
   #withSimulatedStore(machine: Machine, process: Process): Machine {
