@@ -12,6 +12,8 @@ export interface Pool<Report> {
   /** A worker's workerData. */
   dataOf(worker: number): unknown;
   onReport(report: Report): void;
+  /** Stops all workers at once. */
+  readonly signal?: AbortSignal;
   /**
    * A worker has ended with an error, or because it ran out of memory.
    * @returns whether a new one replaces it
@@ -26,6 +28,11 @@ export interface Pool<Report> {
 export async function runWorkers<Report>(pool: Pool<Report>): Promise<void> {
   const running = new Set<Worker>();
   let isOver = false;
+  const stop = () => {
+    isOver = true;
+    return Promise.all([...running].map((worker) => worker.terminate()));
+  };
+  pool.signal?.addEventListener("abort", () => void stop(), { once: true });
   const keepRunning = async (slot: number) => {
     for (;;) {
       const worker = new Worker(pool.script, { workerData: pool.dataOf(slot) });
@@ -38,8 +45,7 @@ export async function runWorkers<Report>(pool: Pool<Report>): Promise<void> {
   try {
     await Promise.all(Array.from({ length: pool.jobs }, (_, slot) => keepRunning(slot)));
   } finally {
-    isOver = true;
-    await Promise.all([...running].map((worker) => worker.terminate()));
+    await stop();
   }
 }
 

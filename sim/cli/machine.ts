@@ -2,12 +2,12 @@
 
 import { mkdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { Worker } from "node:worker_threads";
 import type { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { readTextFile } from "../../host/base/text-file.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
+import { runWorkers } from "../campaign/pool.js";
 import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
 import { plural } from "../simulate/report.js";
 import { addSummary, emptySummary, type Failure, type SimulationSummary, writeFailure } from "../simulate/simulate.js";
@@ -59,7 +59,7 @@ export async function simulateMachine(
   const task = { file, overrides, seed: flags.seed + flags.share, runs, deadline: Date.now() + budget, taken };
   const summary = emptySummary();
   const progress = new Progress();
-  const failure = await runWorkers(
+  const failure = await searchInWorkers(
     task,
     Math.min(runs, isGiven("jobs") ? flags.jobs : availableParallelism()),
     (more) => {
@@ -129,25 +129,26 @@ function saveFailure(failure: Failure, directory: string): string | undefined {
 }
 
 /** Runs workers until all have ended, or one has a failure. */
-async function runWorkers(
+async function searchInWorkers(
   task: WorkerTask,
   jobs: number,
   onRun: (summary: SimulationSummary) => void,
 ): Promise<Failure | undefined> {
-  const script = new URL("../simulate/worker.js", import.meta.url);
-  const workers = Array.from({ length: jobs }, () => new Worker(script, { workerData: task }));
-  try {
-    return await new Promise((resolve, reject) => {
-      let running = jobs;
-      for (const worker of workers) {
-        worker.on("error", reject).on("exit", () => --running === 0 && resolve(undefined));
-        worker.on("message", ({ failure, summary }: WorkerReport) => {
-          onRun(summary);
-          if (failure !== undefined) resolve(failure);
-        });
-      }
-    });
-  } finally {
-    await Promise.all(workers.map((worker) => worker.terminate()));
-  }
+  const found = new AbortController();
+  let first: Failure | undefined;
+  await runWorkers<WorkerReport>({
+    script: new URL("../simulate/worker.js", import.meta.url),
+    jobs,
+    signal: found.signal,
+    dataOf: () => task,
+    onReport({ failure, summary }) {
+      onRun(summary);
+      first ??= failure;
+      if (failure !== undefined) found.abort();
+    },
+    onDeath(_, error) {
+      throw error;
+    },
+  });
+  return first;
 }
