@@ -2,12 +2,12 @@
 
 import { inspect } from "node:util";
 import type { Injection } from "../host-world/kernel/script.js";
-import { show } from "./difference.js";
+import { show } from "./checks/difference.js";
+import { type Finding, showOutcome } from "./cluster/history.js";
+import type { Step } from "./cluster/plan.js";
+import type { RunResult } from "./cluster/run.js";
+import { msOf } from "./cluster/shrink.js";
 import type { FailureFile } from "./failure-file.js";
-import { type Finding, showOutcome } from "./history.js";
-import type { Step } from "./plan.js";
-import type { RunResult } from "./run.js";
-import { msOf } from "./shrink.js";
 
 type Listed = FailureFile["steps"][number];
 

@@ -6,14 +6,14 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
+import { seedOfRun } from "./cluster/focus.js";
+import type { Finding } from "./cluster/history.js";
+import { drawPlan } from "./cluster/plan.js";
+import { type RunResult, runPlan } from "./cluster/run.js";
+import { shrinkRun } from "./cluster/shrink.js";
 import type { FailureFile } from "./failure-file.js";
-import { seedOfRun } from "./focus.js";
-import type { Finding } from "./history.js";
 import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
-import { drawPlan } from "./plan.js";
 import { explain, failureFileOf } from "./report.js";
-import { type RunResult, runPlan } from "./run.js";
-import { shrinkRun } from "./shrink.js";
 
 const DEFAULT_RUNS = 20;
 /** Later runs focus on the kinds of faults that have not occurred yet. */

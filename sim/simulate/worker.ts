@@ -1,7 +1,7 @@
 /** A worker of `metalraft sim --machine`. It takes the next run that no other has taken, and reports each. */
 
 import { parentPort, workerData } from "node:worker_threads";
-import { seedOfRun } from "./focus.js";
+import { seedOfRun } from "./cluster/focus.js";
 import { loadSimulation } from "./machine-file.js";
 import type { SimulateOptions } from "./options.js";
 import { emptySummary, type Failure, runSeed, type SimulationSummary } from "./simulate.js";

@@ -4,9 +4,9 @@
  * replays fail at the command that puts it into the state.
  */
 
-import { dataKindOf } from "../../host/machine/plain-data.js";
+import { dataKindOf } from "../../../host/machine/plain-data.js";
+import type { Finding } from "../cluster/history.js";
 import { isObject, propertyStep, show } from "./difference.js";
-import type { Finding } from "./history.js";
 
 export const SHARING_RULE = "members share nothing";
 

@@ -3,9 +3,9 @@
  * may have a focus: one kind of fault that its run makes likely. A simulation picks such seeds for the kinds that it has not met yet.
  */
 
-import type { FaultMix } from "../base/fault-list.js";
-import { Random } from "../base/random.js";
-import { MACHINE_FAULTS, type MachineFault } from "./options.js";
+import type { FaultMix } from "../../base/fault-list.js";
+import { Random } from "../../base/random.js";
+import { MACHINE_FAULTS, type MachineFault } from "../options.js";
 
 /** One seed in this many has a focus. */
 const FOCUSED_SEEDS = 3;

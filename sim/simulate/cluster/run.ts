@@ -1,16 +1,16 @@
 /** One run: a plan in a world of replicas, with all checks, and a record of what happened. */
 
-import { reasonOf } from "../../host/base/fs-errors.js";
-import { EventLabel } from "../host-world/kernel/event-queue.js";
-import { type Injection, Script } from "../host-world/kernel/script.js";
-import type { MemberProcess, Program } from "../host-world/replicas/context.js";
-import { ReplicaWorld } from "../host-world/replicas/replica-world.js";
-import { type CheckContext, CheckedMachine, type Observation } from "./checked-machine.js";
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { EventLabel } from "../../host-world/kernel/event-queue.js";
+import { type Injection, Script } from "../../host-world/kernel/script.js";
+import type { MemberProcess, Program } from "../../host-world/replicas/context.js";
+import { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
+import type { Simulation } from "../options.js";
+import { interceptOutsideReads } from "../outside-reads.js";
 import { Clients } from "./clients.js";
 import { type Completion, type Finding, History } from "./history.js";
 import { runModels } from "./model.js";
-import type { Simulation } from "./options.js";
-import { interceptOutsideReads } from "./outside-reads.js";
+import { type CheckContext, type Observation, ObservedMachine } from "./observed-machine.js";
 import { type Call, isCall, type Plan, type Step } from "./plan.js";
 
 export interface Moment extends Observation {
@@ -125,7 +125,7 @@ class Run {
 
   #programOf(process: MemberProcess): Program {
     const { machine, previous } = this.simulation;
-    const checked = new CheckedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
+    const checked = new ObservedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
     const replaced = (index: number, state: unknown, version: number) => {
       this.#isFounded = true;
       void checked.replaced(index, state, version);

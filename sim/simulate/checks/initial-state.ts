@@ -1,9 +1,9 @@
 /** Checks that `initial` gives every member the same state, and each one a state of its own. */
 
-import type { Machine } from "../../host/machine/machine.js";
+import type { Machine } from "../../../host/machine/machine.js";
+import type { Finding } from "../cluster/history.js";
+import { type Outside, withOutside } from "../outside-reads.js";
 import { findDifference } from "./difference.js";
-import type { Finding } from "./history.js";
-import { type Outside, withOutside } from "./outside-reads.js";
 import { isConstant, pathsOf } from "./shared-objects.js";
 
 /** @param machine one whose state is plain data */

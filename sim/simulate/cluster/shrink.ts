@@ -1,11 +1,11 @@
 /** Makes a failing run as small as possible: first without faults, then with fewer kinds of them, then step by step. */
 
-import { DeltaDebugging, runSearchAsync, type Search } from "../base/delta-debugging.js";
-import type { Injection } from "../host-world/kernel/script.js";
-import type { Simulation } from "./options.js";
+import { DeltaDebugging, runSearchAsync, type Search } from "../../base/delta-debugging.js";
+import type { Injection } from "../../host-world/kernel/script.js";
+import { findSharedObject, SHARING_RULE } from "../checks/shared-objects.js";
+import type { Simulation } from "../options.js";
 import { FIRST_CALL, isCall, type Plan, type Step } from "./plan.js";
 import { type RunResult, runPlan } from "./run.js";
-import { findSharedObject, SHARING_RULE } from "./shared-objects.js";
 
 /** Events of all replays together: some seconds. */
 const MAX_EVENTS = 300_000;

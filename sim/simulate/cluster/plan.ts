@@ -1,15 +1,15 @@
 /** The plan of a run: the cluster, and what clients and operators do at which time. It follows from the seed. */
 
-import type { Capacity } from "../../host/core/plan.js";
-import { encodeData } from "../../host/machine/codec.js";
-import { Random } from "../base/random.js";
-import type { Injection } from "../host-world/kernel/script.js";
-import type { ReplicaWorldSettings } from "../host-world/replicas/context.js";
-import { HOST_CAPACITY } from "../host-world/settings.js";
+import type { Capacity } from "../../../host/core/plan.js";
+import { encodeData } from "../../../host/machine/codec.js";
+import { Random } from "../../base/random.js";
+import type { Injection } from "../../host-world/kernel/script.js";
+import type { ReplicaWorldSettings } from "../../host-world/replicas/context.js";
+import { HOST_CAPACITY } from "../../host-world/settings.js";
+import { drawInput } from "../inputs.js";
+import type { Simulation } from "../options.js";
+import { interceptOutsideReads } from "../outside-reads.js";
 import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
-import { drawInput } from "./inputs.js";
-import type { Simulation } from "./options.js";
-import { interceptOutsideReads } from "./outside-reads.js";
 
 /** A client calls a member. */
 export interface Call {

@@ -3,25 +3,25 @@
  * followed by the user's input, which the replica encodes as it would any other.
  */
 
-import { reasonOf } from "../../host/base/fs-errors.js";
+import { reasonOf } from "../../../host/base/fs-errors.js";
 import {
   type CommandContext,
   isPromise,
   type Machine,
   type MaybePromise,
   type StateStore,
-} from "../../host/machine/machine.js";
-import { checkState } from "../../host/machine/state-codec.js";
-import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../host/replica/state/outcome.js";
-import { Random } from "../base/random.js";
-import { findDifference, show } from "./difference.js";
+} from "../../../host/machine/machine.js";
+import { checkState } from "../../../host/machine/state-codec.js";
+import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../../host/replica/state/outcome.js";
+import { Random } from "../../base/random.js";
+import { findDifference, show } from "../checks/difference.js";
+import { checkInitial } from "../checks/initial-state.js";
+import { checkSharing } from "../checks/shared-objects.js";
+import { andThen, settle } from "../maybe-async.js";
+import type { Simulation } from "../options.js";
+import { type Outside, withOutside } from "../outside-reads.js";
 import { type Completion, causeOf, describe, type Finding, type History, line, type Runner } from "./history.js";
-import { checkInitial } from "./initial-state.js";
-import { andThen, settle } from "./maybe-async.js";
-import type { Simulation } from "./options.js";
-import { type Outside, withOutside } from "./outside-reads.js";
 import type { Call } from "./plan.js";
-import { checkSharing } from "./shared-objects.js";
 
 export type Envelope = readonly [id: number, input: unknown, padding?: Uint8Array];
 
@@ -64,7 +64,7 @@ const CLOCK_ERROR = 1009;
 /** The time of day for a query that reads it. */
 const SOME_TIME = Date.UTC(2030, 0, 1);
 
-export class CheckedMachine {
+export class ObservedMachine {
   readonly machine: Machine;
   #runner: Runner;
   #store: StateStore | undefined;

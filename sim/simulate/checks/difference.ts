@@ -1,7 +1,7 @@
 /** Compares plain data by value. The order of keys, and of the entries of maps and sets, does not count. */
 
 import { inspect } from "node:util";
-import { dataKindOf } from "../../host/machine/plain-data.js";
+import { dataKindOf } from "../../../host/machine/plain-data.js";
 
 /** The first path at which two values differ, and both values there, as text. */
 export interface Difference {

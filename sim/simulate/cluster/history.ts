@@ -3,8 +3,8 @@
  * first member to apply a command writes it down. Every later one is compared with that, also after a restart or a snapshot.
  */
 
-import type { Outcome } from "../../host/replica/state/outcome.js";
-import { type Difference, findDifference, show } from "./difference.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import { type Difference, findDifference, show } from "../checks/difference.js";
 import type { Call } from "./plan.js";
 
 /** A broken rule. */

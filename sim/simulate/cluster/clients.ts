@@ -3,11 +3,11 @@
  * so no search is needed: a call must take effect after everything that any client had seen when it began.
  */
 
-import { RaftError } from "../../host/node/errors.js";
-import type { Outcome } from "../../host/replica/state/outcome.js";
-import type { ReplicaWorld } from "../host-world/replicas/replica-world.js";
-import type { Envelope } from "./checked-machine.js";
+import { RaftError } from "../../../host/node/errors.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
 import { type Completion, differenceOfOutcomes, type Finding, type History } from "./history.js";
+import type { Envelope } from "./observed-machine.js";
 import type { Call } from "./plan.js";
 
 /** Time until a client tries again if no member is up, in ms. */

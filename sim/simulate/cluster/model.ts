@@ -4,13 +4,13 @@
  * or crashes inside a transaction of its durable store.
  */
 
-import { TimeSlicer } from "../../host/base/time-slicer.js";
-import { decodeData, encodeData } from "../../host/machine/codec.js";
-import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../host/machine/machine.js";
-import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
-import { type CheckContext, CheckedMachine, type Envelope } from "./checked-machine.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
+import { decodeData, encodeData } from "../../../host/machine/codec.js";
+import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../../host/machine/machine.js";
+import { MachineDirectory } from "../../host-world/replicas/machine-directory.js";
+import { andThen, settle } from "../maybe-async.js";
 import { type Completion, causeOf, differenceOfOutcomes, line } from "./history.js";
-import { andThen, settle } from "./maybe-async.js";
+import { type CheckContext, type Envelope, ObservedMachine } from "./observed-machine.js";
 import type { Call } from "./plan.js";
 
 /** One call in this many has a snapshot, and one a crash. Its id decides, which does not change when a run is shrunk. */
@@ -30,7 +30,7 @@ export async function runModels(run: CheckContext, responses: readonly Completio
 
 class Model {
   readonly #process = { id: 0, isRestart: false, isAlive: () => true };
-  readonly #checked: CheckedMachine;
+  readonly #checked: ObservedMachine;
   #directory = new MachineDirectory();
   #store: StateStore | undefined;
   /** The member's response to the query that runs. */
@@ -41,7 +41,7 @@ class Model {
     private readonly responses: readonly Completion[],
   ) {
     const { machine, previous } = run.simulation;
-    this.#checked = new CheckedMachine(previous ?? machine, this.#process, {
+    this.#checked = new ObservedMachine(previous ?? machine, this.#process, {
       ...run,
       queried: (response) => this.#compare(response),
     });
