@@ -72,8 +72,8 @@ export interface ServerOptions extends Partial<ServerTuning> {
   /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
   readonly allowedHosts?: readonly string[];
   /**
-   * Whether a restarted member that reaches no majority shows its status, members and metrics to everybody, as with
-   * `--status-without-quorum`. It cannot know then whether users were turned on while it was down.
+   * Whether a node that has restarted without a majority serves its status and local reads, unless users are on record. Default: true.
+   * Such a node cannot know whether users were turned on while it was down.
    */
   readonly statusWithoutQuorum?: boolean;
   /** Receives each line of the log, a JSON object as `metalraft serve` writes it. By default nothing is logged. */
@@ -181,7 +181,7 @@ function configOf(options: ServerOptions): ServerConfig {
     expectObject("tls", tls);
     for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
   }
-  const { allowedHosts = [], statusWithoutQuorum = false } = options;
+  const { allowedHosts = [], statusWithoutQuorum = true } = options;
   if (typeof statusWithoutQuorum !== "boolean") throw new TypeError("statusWithoutQuorum is true or false");
   if (!Array.isArray(allowedHosts)) throw new TypeError("allowedHosts is an array of host names");
   const problem = allowedHosts.map(checkHostPattern).find((one) => one !== undefined);

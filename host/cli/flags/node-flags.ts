@@ -90,8 +90,9 @@ export function addNodeFlags(command: Command): Command {
     )
     .option(
       "--status-without-quorum",
-      "after a restart without a majority, show status, members and metrics to everybody, although users may have been turned on meanwhile",
+      "after a restart without a majority, serve status, members, metrics and local reads, unless users are on record (default)",
     )
+    .option("--no-status-without-quorum", "refuse them: users may have been turned on while the node was down")
     .option("--no-explorer", "do not serve the explorer, the page at / that shows the cluster and its keys")
     .option("--log-level <level>", LOG_LEVELS.join(", "), logLevel, "info");
 }
@@ -130,7 +131,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--log-level", flags.logLevel],
     ...(flags.explorer ? [] : ["--no-explorer"]),
     ...(flags.allowedHosts === undefined ? [] : ["--allowed-hosts", flags.allowedHosts.join()]),
-    ...(flags.statusWithoutQuorum === true ? ["--status-without-quorum"] : []),
+    ...(flags.statusWithoutQuorum === false ? ["--no-status-without-quorum"] : []),
     ...tracingArguments(flags),
   ];
 }

@@ -2,8 +2,10 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
-import type { AdminFlags } from "../admin/flags.js";
-import { say, sayJson, UsageError } from "../process/output.js";
+import { AdminClient } from "../../client/admin-client.js";
+import { CLUSTER_PATH, clusterSchema } from "../../server/cluster/cluster-body.js";
+import { type AdminFlags, nodesOf } from "../admin/flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { askAuth, changeAuth } from "./auth-client.js";
 import { nestedCommand, sayDone, withFlags } from "./nested.js";
 
@@ -29,6 +31,7 @@ export function authCommand(): Command {
 }
 
 async function enable(flags: AdminFlags): Promise<void> {
+  const unreachable = await unreachableMembers(flags);
   try {
     await changeAuth(flags, "enable");
   } catch (error) {
@@ -38,7 +41,19 @@ async function enable(flags: AdminFlags): Promise<void> {
     await changeAuth(flags, "user/grant", { user: ROOT, role: ROOT });
     await changeAuth(flags, "enable");
   }
-  sayDone(flags, { enabled: true }, "users have to log in now");
+  for (const id of unreachable) {
+    tell(
+      `node ${id} is unreachable. Until it reaches another member, it serves its status and its old keys without a login: start or remove it`,
+    );
+  }
+  sayDone(flags, { enabled: true, ...(unreachable.length > 0 ? { unreachable } : {}) }, "users have to log in now");
+}
+
+/** The members that will miss the activation. Afterwards, the question would need a login. */
+async function unreachableMembers(flags: AdminFlags): Promise<number[]> {
+  const reply = await new AdminClient(nodesOf(flags)).send({ method: "GET", path: CLUSTER_PATH }, flags.timeout * 1000);
+  const cluster = v.safeParse(clusterSchema, reply.kind === "done" ? reply.body : undefined);
+  return cluster.success ? cluster.output.members.filter(({ status }) => status === null).map(({ id }) => id) : [];
 }
 
 async function disable(flags: AdminFlags): Promise<void> {

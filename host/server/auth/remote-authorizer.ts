@@ -2,8 +2,9 @@
  * Authorization on a node whose auth store may be out of date: a witness, a node that joins, one that has started and
  * not caught up yet, and one that was removed. The members with a current auth store decide for it.
  *
- * If none of them can, the node refuses: it may have been down while users were turned on. It shows its status, and nothing else, once it has
- * been told that there are no users, by a member with a leader or by a majority (users-poll.ts).
+ * If none of them can, a node without a record of users serves its status and local reads (ADR R37). It may have been down while users were
+ * turned on, but then its state is one that everybody could read. With `statusWithoutQuorum: false`, it serves only its status, and only once a
+ * member with a leader or a majority (users-poll.ts) has said that there are no users.
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -29,7 +30,7 @@ export interface RemoteAuthorizerOptions {
   readonly memory: Pick<UsersMemory, "hasUsers" | "keep">;
   readonly activation: Pick<AuthActivation, "learnFrom" | "settle">;
   readonly poll: Pick<UsersPoll, "run">;
-  /** Whether a node without a record of users shows its status although nobody has told it that there are none. */
+  /** Whether a node without a record of users serves its status and local reads before it is told that there are none. Default: true. */
   readonly statusWithoutQuorum?: boolean | undefined;
   /** The HTTP addresses to ask while this node has no configuration. */
   readonly join?: readonly SocketAddress[] | undefined;
@@ -132,6 +133,7 @@ export class RemoteAuthorizer {
       if (decision !== undefined && (isExact || decision.code !== "ErrPermissionDenied")) throw decision;
       await polled;
       if (isStatus && this.#showsStatus()) return;
+      if (permissions.every(isReadOnly) && this.#servesLocalReads()) return;
       await this.#catchUpUntil(deadline);
       if (!this.isDoubtful) return;
       // The status waits for the end of this node's start, and administration for an election.
@@ -167,9 +169,16 @@ export class RemoteAuthorizer {
 
   /** A node with an empty log has nothing to show. */
   #showsStatus(): boolean {
-    const { node, statusWithoutQuorum = false } = this.options;
+    const { node, statusWithoutQuorum = true } = this.options;
     const { lastIndex, running } = node.status;
     return !this.#hasRecord() && (this.#wasToldOpen || statusWithoutQuorum || (running && lastIndex === 0));
+  }
+
+  /** A node with a leader catches up instead. */
+  #servesLocalReads(): boolean {
+    const { node, statusWithoutQuorum = true } = this.options;
+    const isAlone = this.#hasStarted && !this.#wasRemoved && keepsState(node) && node.status.leader === 0;
+    return statusWithoutQuorum && isAlone && !this.#hasRecord();
   }
 
   /** Strangers read it, so it says no more about this node than `/readyz`. */
@@ -269,6 +278,10 @@ export class RemoteAuthorizer {
     const { message } = decodeError(outcome.response);
     return new StoreError(status === 401 ? "ErrInvalidAuthToken" : "ErrPermissionDenied", message);
   }
+}
+
+function isReadOnly({ kind }: RequiredPermission): boolean {
+  return kind === "read" || kind === "login";
 }
 
 function notCaughtUp(): StoreError {

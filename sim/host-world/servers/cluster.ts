@@ -9,7 +9,7 @@ import type { Operation } from "../../checkers/history.js";
 import { ALL_KEYS, APP, ApiClient, fromBase64, ROOT, revisionOf } from "./api-client.js";
 import { type Backup, takeBackup } from "./backup.js";
 import { Flooder } from "./clients/flooder.js";
-import { Intruder, LOCAL } from "./clients/intruder.js";
+import { Intruder, isServedAlone, LOCAL } from "./clients/intruder.js";
 import { LeaseClient, LockClient } from "./clients/lease-clients.js";
 import { PasswordGuesser } from "./clients/password-guesser.js";
 import { RegisterClient, registerKeys } from "./clients/register-client.js";
@@ -267,7 +267,7 @@ export abstract class SimCluster {
     });
   }
 
-  /** A majority turns users on. The member that was down then starts alone, and may show a stranger nothing. */
+  /** A majority turns users on. The member that was down then starts alone, and takes no orders from a stranger. */
   async #enableWithoutMember(): Promise<void> {
     await this.until(() => this.checkMembership() === undefined && this.wanted.every(({ up }) => up?.store.isReady));
     const { wanted, world } = this;
@@ -284,7 +284,7 @@ export abstract class SimCluster {
     const stranger = new ApiClient(world, () => [absent], undefined);
     for (const [method, target, body = ""] of LOCAL) {
       const outcome = await stranger.request(method, target, { body });
-      if (outcome.kind === "answer" && outcome.response.status !== 503)
+      if (outcome.kind === "answer" && outcome.response.status !== 503 && !isServedAlone(absent.id, target))
         world.violate("users", `node ${absent.id} is alone, and answers ${method} ${target} without a login`);
     }
     world.probe("members that missed the users");

@@ -17,7 +17,7 @@ import type { Addressee, Endpoint, Resolver, ServerContext } from "./context.js"
 import { simulatedMemberClient } from "./http.js";
 import { SimRaftTransport } from "./raft-transport.js";
 import { simulatedRuntime } from "./runtime.js";
-import { CLIENT_BYTES, CLUSTER_NAME, HTTP_PORT, RAFT_PORT, REQUEST_TIMEOUT_MS } from "./settings.js";
+import { CLIENT_BYTES, CLUSTER_NAME, HTTP_PORT, isStrict, RAFT_PORT, REQUEST_TIMEOUT_MS } from "./settings.js";
 
 /** Cheap hashes: the simulation has no secrets. */
 const PASSWORD_COST = { ln: 4, r: 1, p: 1 };
@@ -152,6 +152,7 @@ export class ServerProcess {
       requestTimeout: REQUEST_TIMEOUT_MS,
       quotaBytes: QUOTA_BYTES,
       clientRate: 0,
+      statusWithoutQuorum: !isStrict(host.id),
       clientBytes: CLIENT_BYTES,
       passwords: new Passwords(PASSWORD_COST, { randomBytes: runtime.randomBytes, isSynchronous: true }),
       log,

@@ -47,3 +47,8 @@ export const HTTP_PORT = 8101;
 export const CLUSTER_NAME = 0x4d52n;
 /** Where a machine's volume is mounted. */
 export const VOLUME_PATH = "/data";
+
+/** Whether a node runs with `--no-status-without-quorum`. Clusters have nodes of both kinds. */
+export function isStrict(id: number): boolean {
+  return id % 2 === 1;
+}

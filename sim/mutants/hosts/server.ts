@@ -55,7 +55,7 @@ export const SERVER_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "server-lone-member-shows-its-status",
-    rule: "A member that may have missed the users shows nothing.",
+    rule: "A strict member that may have missed the users shows nothing.",
     file: "host/server/auth/remote-authorizer.ts",
     text: "(this.#wasToldOpen || statusWithoutQuorum || (running && lastIndex === 0));",
     instead: "(this.#wasToldOpen || statusWithoutQuorum || running);",

@@ -43,7 +43,7 @@ test("servers heal their logs and node.json, and count it", async () => {
   change(`${nodes.directory}/1/node.json`, '"id": 1', '"id": 3');
   const first = await nodes.start(1);
   expect(await get(first, "/readyz")).toBe("503 this node waits for the repair of its disk\n");
-  expect(await get(first, "/metrics")).toMatch(/^503 .*waits for the repair of its disk, and reaches no majority/);
+  expect(await get(first, "/metrics")).toContain("\nmetalraft_disk_damaged 1\n");
   expect(readFileSync(`${nodes.directory}/1/node.json`, "utf8")).toBe(intact);
   for (const server of [first, await nodes.start(2), await nodes.start(3)]) {
     await server.node.repaired();
@@ -113,7 +113,7 @@ test.each([{ origin: "joined", members: [] } as const, {}])(
 test("a majority that waits for its repair shows its status and metrics", async () => {
   const nodes = await stoppedCluster();
   for (const id of [1, 2]) change(`${nodes.directory}/${id}/wal-0000000001.log`, "value-1", "V");
-  for (const server of await Promise.all([1, 2].map((id) => nodes.start(id)))) {
+  for (const server of await Promise.all([1, 2].map((id) => nodes.start(id, { statusWithoutQuorum: false })))) {
     await eventually("its status", async () => (await get(server, "/v1/status")).startsWith("200") || undefined);
     expect(await get(server, "/metrics")).toContain("\nmetalraft_disk_damaged 1\n");
     expect(await get(server, "/readyz")).toBe("503 this node waits for the repair of its disk\n");

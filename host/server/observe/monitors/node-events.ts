@@ -88,7 +88,7 @@ export class NodeEvents {
   }
 
   usersUnrecorded(members: readonly number[]): void {
-    const consequence = "one that runs and is cut off stays open to everybody until it has a leader again";
+    const consequence = "each serves its old state to everybody until it reaches another member";
     this.#say("warn", "users-unrecorded", { members }, `turning users on without these members: ${consequence}`);
   }
 

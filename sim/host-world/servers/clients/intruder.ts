@@ -2,6 +2,7 @@
 
 import { base64 } from "../api-client.js";
 import type { Addressee, Endpoint } from "../context.js";
+import { isStrict } from "../settings.js";
 import { Workload, type WorkloadParts } from "./workload.js";
 
 /** Requests that only the cluster as a whole can answer. */
@@ -18,7 +19,7 @@ const AGREED: readonly [string, string, string?][] = [
   ],
   ["POST", "/v1/transfer", "{}"],
 ];
-/** Requests that a member answers alone, and never before it knows that there are no users. */
+/** Requests that a member answers alone. */
 export const LOCAL: readonly [string, string, string?][] = [
   ["GET", "/v1/kv/k0?consistency=local"],
   ["POST", "/v1/snapshot"],
@@ -28,6 +29,13 @@ export const LOCAL: readonly [string, string, string?][] = [
   ["GET", "/v1/cluster"],
   ["POST", "/v3/maintenance/status", "{}"],
 ];
+
+const ADMINISTRATION = ["/v1/snapshot", "/v3/maintenance/hash"];
+
+/** Whether a restarted member that has missed the users may serve one of those requests. */
+export function isServedAlone(id: number, target: string): boolean {
+  return !isStrict(id) && !ADMINISTRATION.includes(target);
+}
 
 export class Intruder extends Workload {
   /** The servers that have refused it, and so know that there are users. */
@@ -55,7 +63,8 @@ export class Intruder extends Workload {
     const [method, target, body = ""] = requests[this.random.below(requests.length)] as (typeof requests)[number];
     // A new leader may not have applied the users yet, and a node with an empty log has nothing to show.
     const { applied, lastIndex } = endpoint.server.status;
-    const hasCause = lastIndex > 0 && (applied >= this.enabledAt || !this.#earlier.has(endpoint));
+    const mayHaveMissed = this.#earlier.has(endpoint) || isServedAlone(host.id, target);
+    const hasCause = lastIndex > 0 && (applied >= this.enabledAt || !mayHaveMissed);
     const mustKnow = !isLocal || hasCause || this.#informed.has(endpoint);
     const outcome = await this.api.request(method, target, { host, body });
     if (outcome.kind !== "answer") return;

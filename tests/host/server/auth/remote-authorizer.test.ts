@@ -94,7 +94,7 @@ test("a node that starts again without the others shows callers without a login 
   expect(await ask(port, "GET", path)).toMatchObject({ status: 200, text: "secret" });
 });
 
-test("a node that starts alone trusts neither the rules of its snapshot, nor their absence", async () => {
+test("a strict node that starts alone trusts neither the rules of its snapshot, nor their absence", async () => {
   const members = await freeNodePorts(3);
   const nodes = new Nodes(members);
   for (const { id } of members) await nodes.start(id);
@@ -107,7 +107,7 @@ test("a node that starts alone trusts neither the rules of its snapshot, nor the
     await nodes.stop(1);
     await change();
     for (const id of [2, 3]) await nodes.stop(id);
-    await nodes.start(1);
+    await nodes.start(1, { statusWithoutQuorum: false });
   };
   expect((await fetch(`http://127.0.0.1:${port}/v1/kv/a`, { method: "PUT", body: "secret" })).status).toBe(200);
   await Promise.all(
@@ -169,7 +169,7 @@ test("after a failed attempt to turn users on, a member deletes its record", asy
   await expect(enabling).rejects.toMatchObject({ code: "ErrRootUserNotExist" });
   await eventually("the record to go", () => (existsSync(`${nodes.directory}/1/users`) ? undefined : true));
   await nodes.stopAll();
-  await nodes.start(1, { statusWithoutQuorum: true });
+  await nodes.start(1);
   expect(await ask(members[0]?.http ?? 0, "GET", "/v1/status")).toMatchObject({ status: 200 });
 });
 
@@ -259,6 +259,7 @@ test.each([
   } as const;
   const memory = { hasUsers: false, keep: () => undefined };
   const witness = new RemoteAuthorizer({
+    statusWithoutQuorum: false,
     node: {
       status: { id: 2, leader: 0, lastIndex: 7, running: true } as NodeStatus,
       health: { isDamaged: false } as NodeHealth,

@@ -1,4 +1,4 @@
-/** Restarted nodes without a leader show their status once a majority has no record of users. */
+/** Restarted nodes without a leader show their status unless users are on record; strict ones, once a majority has no record. */
 
 import { existsSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -11,12 +11,13 @@ import { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { UsersFile } from "../../../../host/server/lifecycle/users-file.js";
 import type { Server } from "../../../../host/server/server.js";
 import type { RequestHandler } from "../../../../host/transport/requests/peer-requests.js";
-import { eventually } from "../../../support/processes/harness.js";
+import { CliProcess, eventually } from "../../../support/processes/harness.js";
 import { complaintOf } from "../../cli/complaint.js";
 import { AN_HOUR, freeNodePorts, Nodes } from "../service/nodes.js";
 import { ROOT_PASSWORD } from "./served-users.js";
 
 const { LEARNER, OUTGOING, VOTER } = MemberRole;
+const STRICT = { statusWithoutQuorum: false, electionTimeout: AN_HOUR };
 const voters = (...ids: number[]) => ids.map((id) => ({ id }));
 const JOINT = [1, 2, 3, 4, 5].map((id) => ({ id, roles: (id <= 3 ? OUTGOING : 0) | (id >= 3 ? VOTER : 0) }));
 
@@ -69,10 +70,10 @@ async function enableUsers({ store: { users } }: Server): Promise<void> {
   await users.change({ kind: "enable" }, { deadline: performance.now() + 3000 });
 }
 
-test("a restarted node says why it refuses, until a majority is up. It needs no leader, and stays sure", async () => {
+test("a strict node says why it refuses, until a majority is up. It needs no leader, and stays sure", async () => {
   const nodes = await startedCluster(3);
   await nodes.stopAll();
-  const first = await nodes.start(1, { electionTimeout: AN_HOUR });
+  const first = await nodes.start(1, STRICT);
   const error = /this node has restarted, and reaches no majority.*start the other members.*--status-without-quorum/;
   const paths = ["/v1/status", "/metrics", "/v1/cluster", "/v1/members?consistency=local"];
   for (const text of await Promise.all(paths.map((path) => get(first, path)))) {
@@ -88,24 +89,41 @@ test("a restarted node says why it refuses, until a majority is up. It needs no 
   expect(await get(first, "/v1/status")).toMatch(/^200 .*"leader":0/);
 });
 
-test("statusWithoutQuorum shows the status of a lone node, unless it has a record of users", async () => {
-  const nodes = await startedCluster(3);
-  await nodes.stop(3);
+test("a lone node serves its status and local reads, unless it or a member that it reaches has a record of users", async () => {
+  const nodes = await startedCluster(5);
+  await nodes.member(5).handle({ method: "PUT", url: "/v1/kv/a", body: "public" });
+  await get(nodes.member(5), "/v1/kv/a");
+  await nodes.member(5).node.snapshot();
+  await nodes.stop(5);
   const leader = await nodes.leader();
-  await enableUsers(nodes.member(leader));
+  await nodes.member(leader).store.users.change({ kind: "addUser", user: "root", password: ROOT_PASSWORD });
+  const enabling = new CliProcess(["auth", "enable", "--node", `127.0.0.1:${nodes.member(leader).port}`]);
+  await enabling.ended;
+  expect(enabling.stderr).toContain("node 5 is unreachable");
   await nodes.stopAll();
-  const absent = await nodes.start(3, { statusWithoutQuorum: true });
-  expect(await get(absent, "/v1/status")).toMatch(/^200/);
-  expect(await get(absent, "/v1/kv/a?consistency=local")).toMatch(/^503/);
-  await nodes.stop(3);
-  expect(await get(await nodes.start(leader, { statusWithoutQuorum: true }), "/v1/status")).toMatch(/^503/);
+
+  const paths = [
+    "/v1/status",
+    "/metrics",
+    "/v1/cluster",
+    "/v1/members?consistency=local",
+    "/v1/kv/a?consistency=local",
+  ];
+  const absent = await nodes.start(5, { requestTimeout: 500 });
+  for (const path of paths) expect(await get(absent, path), path).toMatch(/^200/);
+  expect(await absent.handle({ method: "POST", url: "/v1/snapshot" })).toMatchObject({ status: 503 });
+  const informed = await nodes.start(leader);
+  await eventually("its record", () => existsSync(`${nodes.directory}/5/users`) || undefined);
+  for (const server of [absent, informed]) {
+    for (const path of paths) expect(await get(server, path), path).toMatch(/^503/);
+  }
 });
 
 test("a member without a leader does not vouch for a restarted one", async () => {
   const nodes = await startedCluster(4);
   await eventually("node 1 to catch up", () => nodes.member(1).store.isReady || undefined);
   await nodes.stop(2, 3, 4);
-  expect(await get(await nodes.start(2), "/v1/status")).toMatch(/^503/);
+  expect(await get(await nodes.start(2, STRICT), "/v1/status")).toMatch(/^503/);
 });
 
 test("users are recorded over Raft where HTTP fails, and stay off if no majority records them", async () => {
@@ -129,6 +147,6 @@ test("members whose cluster has no identity yet do not count: an earlier release
   const servers = await Promise.all(nodes.ids.map((id) => nodes.start(id)));
   await eventually("entries", () => servers.every(({ status }) => status.applied > 0) || undefined);
   await nodes.stopAll();
-  const [first] = await Promise.all([1, 2].map((id) => nodes.start(id, { electionTimeout: AN_HOUR })));
+  const [first] = await Promise.all([1, 2].map((id) => nodes.start(id, STRICT)));
   expect(await get(first as Server, "/v1/status")).toMatch(/^503/);
 });

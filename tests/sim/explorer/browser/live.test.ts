@@ -155,14 +155,14 @@ test("where the cluster has users, the page asks who is there", async () => {
   forgetRefusals(explorer());
 });
 
-test("a node that restarts alone raises the alarm, and asks for no login", async () => {
+test("a strict node that restarts alone raises the alarm, and asks for no login", async () => {
   const data = join(temporaryDirectory(), "data");
   const ports = ["--http-port", `${await freePort(3)}`, "--raft-port", `${await freePort(3)}`];
   const cluster = new CliProcess(["cluster", ...QUICK, "--data", data, ...ports]);
   const url = await eventually("the address", () => /see: {2}(\S+)/.exec(cluster.stdout)?.[1]);
   cluster.kill("SIGINT");
   await cluster.ended;
-  const node = new CliProcess(["serve", "--data", join(data, "node-1")]);
+  const node = new CliProcess(["serve", "--data", join(data, "node-1"), "--no-status-without-quorum"]);
   await eventually("the node", () => fetch(`${url}livez`).catch(() => undefined));
   const page = await explorer().visit(url);
   await page.getByRole("alert").getByText("This node reaches no majority: no quorum").waitFor();
