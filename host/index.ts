@@ -33,9 +33,11 @@ export {
 export { KvMachine, type KvResult } from "./kv/machine.js";
 export type { KvEntry, KvStoreResult } from "./kv/store.js";
 export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
-export type { CommandContext, Commands, Machine, Queries } from "./machine/machine.js";
+export { InputError, type InputIssue } from "./machine/inputs.js";
+export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/machine.js";
 export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
+export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite.js";
 export { BoardIdentityFile } from "./member/directory/identity-file.js";
 export { LostDataError } from "./member/roster.js";

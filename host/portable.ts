@@ -10,6 +10,7 @@ export { CoreInstance } from "./core/instance.js";
 export { CoreError, CoreNode } from "./core/node.js";
 export { MICRO_CAPACITY, SERVER_CAPACITY } from "./core/plan.js";
 export { defineDurableMachine } from "./machine/durable.js";
+export { InputError } from "./machine/inputs.js";
 export { defineMachine } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export { LostDataError } from "./member/roster.js";

@@ -5,13 +5,16 @@ import { checkData, encodeData } from "./codec.js";
 import {
   type BaseDefinition,
   type Commands,
+  type CommandsFor,
   checkDefinition,
   isPromise,
   type Machine,
   type MaybePromise,
   type Queries,
+  type QueriesFor,
   type StateStore,
 } from "./machine.js";
+import type { Inputs, NoInputs, WithInputs } from "./schema.js";
 
 /** The errors of SQLite that are about the file or the process, and not about the statement. */
 const SQLITE_FAILURE = /^SQLITE_(BUSY|CANTOPEN|CORRUPT|FULL|INTERRUPT|IOERR|LOCKED|NOMEM|NOTADB|PROTOCOL|READONLY)/;
@@ -28,7 +31,7 @@ export interface DurableEnvironment {
 }
 
 /** The replica calls one function at a time, and waits for the promise of each. */
-export interface DurableDefinition<Store, C, Q> extends BaseDefinition<C, Q> {
+export interface DurableDefinition<Store, C, Q, I = NoInputs> extends BaseDefinition<C, Q, Store, I> {
   /** Opens the store, or creates it. */
   open(environment: DurableEnvironment): MaybePromise<Store>;
   /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */
@@ -89,8 +92,16 @@ const FUNCTIONS = {
  *   commands: { push: (db, body: string) => db.insert(body) },
  * });
  */
-export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store> = Record<never, never>>(
-  definition: DurableDefinition<Store, C & Commands<Store>, Q & Queries<Store>>,
+export function defineDurableMachine<
+  Store,
+  C extends Commands<Store, never>,
+  Q extends Queries<Store, never> = Record<never, never>,
+  I extends Inputs = NoInputs,
+>(
+  definition: DurableDefinition<Store, C & CommandsFor<Store, NoInfer<I>>, Q & QueriesFor<Store, NoInfer<I>>, I>,
+): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>>;
+export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
+  definition: DurableDefinition<Store, C, Q>,
 ): Machine<Store, C, Q> {
   const base = checkDefinition(definition, FUNCTIONS);
   const machine: Machine<Store, C, Q> = {

@@ -5,6 +5,7 @@
 
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
+import type { Inputs, OutputOf } from "./schema.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 
@@ -19,18 +20,27 @@ export interface CommandContext {
 }
 
 // Declared as methods, so that a handler may give its input a narrower type.
-interface Handlers<State> {
-  command(state: State, input: unknown, context: CommandContext): unknown;
-  query(state: State, input: unknown): unknown;
+interface Handlers<State, Input = unknown> {
+  command(state: State, input: Input, context: CommandContext): unknown;
+  query(state: State, input: Input): unknown;
+  due(state: State): MaybePromise<number | null | undefined>;
 }
 
 /** The commands of a machine, by name. Each may change the state. */
-export type Commands<State> = Readonly<Record<string, Handlers<State>["command"]>>;
+export type Commands<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["command"]>>;
 /** The queries of a machine, by name. None may change the state. */
-export type Queries<State> = Readonly<Record<string, Handlers<State>["query"]>>;
+export type Queries<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["query"]>>;
+/** The timers of a machine, by the name of a command. None may change the state. */
+export type Due<State> = Readonly<Record<string, Handlers<State>["due"]>>;
+
+/** Any name. The intersection keeps the names with a schema from merging into `string`. */
+type NameIn<I> = keyof I | (string & {});
+/** The handlers in a definition with the schemas `I`. */
+export type CommandsFor<State, I> = { readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>>["command"] };
+export type QueriesFor<State, I> = { readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>>["query"] };
 
 /** The fields that the definitions of all kinds share. */
-export interface BaseDefinition<C, Q> {
+export interface BaseDefinition<C, Q, State = never, I = Inputs> {
   /** Members with another name refuse each other. */
   readonly name: string;
   /** A whole number from 1 on; default 1. The cluster moves to a higher version when all members have it. */
@@ -42,6 +52,10 @@ export interface BaseDefinition<C, Q> {
   readonly previous?: Machine;
   readonly commands: C;
   readonly queries?: Q;
+  /** A Standard Schema for the input of each named command or query. It is checked before the log, and never at a replay. */
+  readonly inputs?: I;
+  /** For each named command, the time of day in ms at which the leader runs it, without an input; or undefined. */
+  readonly due?: Due<State>;
 }
 
 /** A definition that has been checked. It holds no state, so any number of replicas can share it. */
@@ -53,6 +67,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly previous: Machine | undefined;
   readonly commands: C;
   readonly queries: Q;
+  readonly inputs?: Inputs | undefined;
+  readonly due?: Due<State> | undefined;
   /**
    * Called when a cluster is bootstrapped with this version.
    * @returns the state from then on
@@ -98,16 +114,19 @@ export interface Durability {
 /** Names are stored with a length of one byte. */
 const MAX_NAME_BYTES = 255;
 const MAX_VERSION = 0xffffffff;
-const BASE_FIELDS = ["name", "version", "previous", "commands", "queries"];
+const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "due"];
 
 /**
  * Checks the fields that all kinds share, and fills in their defaults.
  * @param functions the further fields of this kind, each a function, and whether it is required
  * @throws {TypeError | RangeError} that names the field
  */
-export function checkDefinition<C, Q>(definition: BaseDefinition<C, Q>, functions: Readonly<Record<string, boolean>>) {
+export function checkDefinition<C, Q, State>(
+  definition: BaseDefinition<C, Q, State>,
+  functions: Readonly<Record<string, boolean>>,
+) {
   expectObject("the definition of a machine", definition);
-  const { commands, name, previous, queries = {} as Q, version = 1 } = definition;
+  const { commands, due, inputs, name, previous, queries = {} as Q, version = 1 } = definition;
   expectText("the name of a machine", name);
   const what = `machine "${name}"`;
   expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions)]);
@@ -127,7 +146,12 @@ export function checkDefinition<C, Q>(definition: BaseDefinition<C, Q>, function
   }
   checkHandlers("commands", what, commands);
   checkHandlers("queries", what, queries);
-  return { name, version, previous, commands, queries };
+  if (inputs !== undefined) checkInputs(what, inputs, Object.keys({ ...commands, ...queries } as object));
+  if (due !== undefined) {
+    checkHandlers("due", what, due);
+    expectNames("due", what, due, "command", Object.keys(commands as object));
+  }
+  return { name, version, previous, commands, queries, inputs, due };
 }
 
 /** @throws {TypeError} */
@@ -153,6 +177,23 @@ export function handlerOf<Handler>(handlers: Readonly<Record<string, Handler>>, 
 
 export function isPromise(value: unknown): value is Promise<unknown> {
   return typeof value === "object" && value !== null && typeof (value as Promise<unknown>).then === "function";
+}
+
+function checkInputs(what: string, inputs: Inputs, names: readonly string[]): void {
+  expectObject(`inputs of ${what}`, inputs);
+  expectNames("inputs", what, inputs, "command or query", names);
+  for (const [name, schema] of Object.entries(inputs)) {
+    if (typeof schema?.["~standard"]?.validate === "function") continue;
+    throw new TypeError(
+      `inputs.${name} of ${what} is ${kindOf(schema)}: give a Standard Schema, such as one of zod, valibot or ArkType`,
+    );
+  }
+}
+
+function expectNames(field: string, what: string, value: object, kind: string, names: readonly string[]): void {
+  const unknown = Object.keys(value).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  throw new TypeError(`${field}.${unknown} of ${what} names no ${kind}: there are ${names.join(", ")}`);
 }
 
 function checkHandlers(field: string, what: string, handlers: unknown): void {

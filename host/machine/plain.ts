@@ -5,17 +5,20 @@ import { ByteReader, concat } from "./byte-stream.js";
 import {
   type BaseDefinition,
   type Commands,
+  type CommandsFor,
   checkDefinition,
   type Machine,
   type Queries,
+  type QueriesFor,
   type StateStore,
 } from "./machine.js";
+import type { Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 
 /** Frames are joined to pieces of this size. */
 const PIECE_BYTES = 256 << 10;
 
-export interface MachineDefinition<State, C, Q> extends BaseDefinition<C, Q> {
+export interface MachineDefinition<State, C, Q, I = NoInputs> extends BaseDefinition<C, Q, State, I> {
   /** Makes the state of a new cluster. */
   initial(): State;
   /** Turns the state of an older version into one of this version. */
@@ -33,13 +36,22 @@ export interface MachineDefinition<State, C, Q> extends BaseDefinition<C, Q> {
  *   queries: { count: (state) => state.count },
  * });
  */
-export function defineMachine<State, C extends Commands<State>, Q extends Queries<State> = Record<never, never>>(
-  definition: MachineDefinition<State, C & Commands<State>, Q & Queries<State>>,
+export function defineMachine<
+  State,
+  C extends Commands<State, never>,
+  Q extends Queries<State, never> = Record<never, never>,
+  I extends Inputs = NoInputs,
+>(
+  definition: MachineDefinition<State, C & CommandsFor<State, NoInfer<I>>, Q & QueriesFor<State, NoInfer<I>>, I>,
+): Machine<State, WithInputs<C, I>, WithInputs<Q, I>>;
+export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
+  definition: MachineDefinition<State, C, Q>,
 ): Machine<State, C, Q> {
   const base = checkDefinition(definition, { initial: true, migrate: false });
   const subject = `machine "${base.name}"`;
   refuseAsync("command", subject, base.commands);
   refuseAsync("query", subject, base.queries);
+  refuseAsync("due", subject, base.due ?? {});
   const checked = (state: State, source: string) => {
     if (typeof state !== "object" || state === null) {
       throw new TypeError(
