@@ -38,7 +38,7 @@ export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/
 export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
-export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite.js";
+export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
 export { BoardIdentityFile } from "./member/directory/identity-file.js";
 export { LostDataError } from "./member/roster.js";
 export * from "./node/errors.js";

@@ -3,8 +3,8 @@
 import { type FileHandle, mkdtemp, open, rename, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { NodeFileSystem } from "../storage/fs/node-file-system.js";
-import { type DurableDefinition, isStoreFailure } from "./durable.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { type DurableDefinition, isStoreFailure } from "../durable.js";
 
 const FILE = "state.db";
 const PIECE_BYTES = 1 << 20;
