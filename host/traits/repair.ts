@@ -48,31 +48,6 @@ export interface SuspectRecord {
   withBitCorrected(): Uint8Array | undefined;
 }
 
-/** Bytes of a log that held consecutive entries. Unless they are verified, any may be wrong, and other records may lie between the entries. */
-export interface Fragment {
-  /** The index of the first entry. */
-  readonly first: number;
-  /** The index after the last one, if it is known. */
-  readonly next?: number | undefined;
-  readonly bytes: Uint8Array;
-  readonly isVerified?: boolean | undefined;
-  /** The peer that has sent it; 0 for the entries of a finished repair. Undefined in the node's own log. */
-  readonly source?: number | undefined;
-}
-
-/** A part of a log that no checksum vouches for. */
-export interface DamagedRegion extends Pick<Fragment, "first" | "next"> {
-  /** In bytes. */
-  readonly length: number;
-  read(): Fragment;
-  /**
-   * Rewrites the record at its start, if entries from these fragments give it its checksum.
-   * @param copies of all members, this one included
-   * @returns whether a new survey would find more
-   */
-  mend(copies: readonly Fragment[]): Promise<boolean>;
-}
-
 /** Entries that a damaged node has copied from its peers. They belong to one log. */
 export type PeerCopies = Pick<LogSurvey, "spans" | "configurations" | "read">;
 
@@ -98,8 +73,8 @@ export interface LogSurvey {
   /** The configuration entry that was written last, from a record apart from the entries; index 0 if there was none. Undefined if it is unknown. */
   readonly lastConfiguration?: EntryPosition | undefined;
   readonly suspects: readonly SuspectRecord[];
-  /** In the order of writing. They include the suspects. */
-  readonly regions: readonly DamagedRegion[];
+  /** @deprecated Ignored. */
+  readonly regions?: readonly unknown[];
   /** See {@link Salvage.keepCopies}. */
   readonly copies?: PeerCopies | undefined;
   /**

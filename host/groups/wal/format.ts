@@ -279,24 +279,6 @@ export function rescueRecord(damaged: Uint8Array, carrier: number): GroupRecord 
   return typeof record === "string" ? undefined : record;
 }
 
-/**
- * The header of a carrier of version 1 at the start of unverified bytes. `first` is undefined unless it has entries.
- * @returns undefined unless it is well-formed, and the carrier fits
- */
-export function decodeUnsealedHeader(
-  bytes: Uint8Array,
-): { readonly group: number; readonly first: number | undefined; readonly size: number } | undefined {
-  const view = viewOf(bytes);
-  if (!isCarrier(bytes) || getInteger(view, Entry.term) !== CARRIER_TERM) return undefined;
-  const size = entrySizeAt(view, 0);
-  const kind = view.getUint32(KIND, true);
-  const index = getInteger(view, INDEX);
-  const hasEntries = kind === RecordKind.entries || kind === RecordKind.copied;
-  const isKnown = kind >= RecordKind.hardState && kind <= RecordKind.removed && Number.isSafeInteger(index + size);
-  if (!isKnown || size < BODY || size > bytes.length || (hasEntries && index === 0)) return undefined;
-  return { group: view.getUint32(GROUP, true), first: hasEntries ? index : undefined, size };
-}
-
 /** The offset of the first entry in a carrier that was decoded before. */
 export function entriesOffset(view: DataView): number {
   return isSealedKind(view.getUint32(KIND, true)) ? DIRECTORY + view.getUint32(SEAL_COUNT, true) * SLOT_BYTES : BODY;

@@ -1,6 +1,5 @@
 /** The repair trait of one group's storage. With it, the group's node repairs its log from its peers, as a single node does. */
 
-import { concat } from "../../base/bytes.js";
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
@@ -8,14 +7,12 @@ import type { LogRepair, LogSurvey, PeerCopies, Salvage, Span } from "../../trai
 import { DamageError } from "../../traits/storage.js";
 import { ConfigurationTag, configurationTag } from "../heads/head.js";
 import { type Chunk, sliceEntries, splitEntries } from "./chunk.js";
-import type { Evidence } from "./evidence.js";
 import type { GroupImage } from "./format.js";
 import type { SharedLog } from "./shared-log.js";
 
 /** The part of the shared log that a group's repair uses. */
 export interface RepairOwner {
   readonly fileSystem: FileSystem;
-  readonly evidence: Evidence | undefined;
   /** @throws {StorageError} if the log has failed */
   expectWritable(): SharedLog;
   /** Resolves when everything written so far is durable, and its loss would not pass for a torn write. */
@@ -68,12 +65,9 @@ export class GroupRepair implements LogRepair {
       lossHint: opened.lacksGroups && !opened.has(group) ? recovery + ifNew : recovery,
       survey: async () => {
         const log = owner.expectWritable();
-        const evidence = log.remainsOf(group) && owner.evidence;
-        const survey = surveyImage(log.image(group), evidence?.confirmed(group) ?? []);
         return {
-          ...survey,
+          ...surveyImage(log.image(group)),
           suspects: [],
-          regions: evidence?.regions(group, (survey.spans.at(-1)?.last ?? survey.compacted) + 1) ?? [],
           copies: this.#copies,
           damage: log.isDamaged(group) ? [groupDamage(log, group).message] : [],
         };
@@ -83,9 +77,6 @@ export class GroupRepair implements LogRepair {
         for await (const run of entries) runs.push(Uint8Array.from(run));
         owner.expectWritable().replace({ group, term, vote, compacted }, runs);
         this.#copies = undefined;
-        await owner.evidence?.offer(group, [
-          { first: compacted + 1, bytes: concat(runs), isVerified: true, source: 0 },
-        ]);
         await owner.flush();
       },
       keepCopies: async (runs) => {
@@ -133,13 +124,9 @@ export class GroupRepair implements LogRepair {
   }
 }
 
-/** @param confirmed further intact entries */
-function surveyImage(
-  { chunks, head }: GroupImage,
-  confirmed: readonly Chunk[],
-): Omit<LogSurvey, "damage" | "suspects" | "regions"> {
+function surveyImage({ chunks, head }: GroupImage): Omit<LogSurvey, "damage" | "suspects"> {
   const { compacted, configuration: tag, isVoteKnown, last, lastTerm, term, vote } = head;
-  const { configurations, read, spans } = collect(chunks, confirmed);
+  const { configurations, read, spans } = collect(chunks);
   const tagged = configurations.findLast((entry) => entry.index <= last && configurationTag(entry) === tag);
   return {
     term,
@@ -156,10 +143,10 @@ function surveyImage(
 }
 
 /** Copies the intact entries into memory, because the shared log may move them while the repair waits. */
-function collect(...sources: Iterable<Chunk>[]): PeerCopies {
+function collect(chunks: Iterable<Chunk>): PeerCopies {
   const spans: (Span & { last: number; readonly chunks: Chunk[] })[] = [];
   const configurations: LogSurvey["configurations"][number][] = [];
-  for (const { bytes, ...span } of chain(sources)) {
+  for (const { bytes, ...span } of chunks) {
     if (bytes === undefined) continue;
     const chunk = { ...span, bytes: Uint8Array.from(bytes) };
     const previous = spans.at(-1);
@@ -173,10 +160,6 @@ function collect(...sources: Iterable<Chunk>[]): PeerCopies {
     }
   }
   return { spans, configurations, read: (span, index) => entriesFrom((span as (typeof spans)[number]).chunks, index) };
-}
-
-function* chain<T>(sources: readonly Iterable<T>[]): Generator<T> {
-  for (const source of sources) yield* source;
 }
 
 /** @param chunks consecutive ones, of which one has this index */

@@ -47,8 +47,6 @@ export class GroupSurvey {
   last: number;
   /** Whether a gap, or an earlier one, may hide all records of a group. */
   lacksGroups: boolean;
-  /** Whether entries were read, and all of them had seals. */
-  isSealed: boolean | undefined;
   readonly #options: GroupSurveyOptions;
   readonly #carriers: Carriers;
   readonly #explained: ReadonlyMap<number, Gap>;
@@ -96,7 +94,7 @@ export class GroupSurvey {
   }
 
   /** Whether the group is known to have been removed at this carrier or later. */
-  isRemoved(group: number, carrier: number): boolean {
+  #isRemoved(group: number, carrier: number): boolean {
     return carrier <= (this.#removals.get(group) ?? 0);
   }
 
@@ -105,8 +103,7 @@ export class GroupSurvey {
     this.#skipTo(carrier);
     this.#next++;
     this.last = carrier;
-    if ("isSealed" in record) this.isSealed = record.isSealed && this.isSealed !== false;
-    if (this.isRemoved(group, carrier)) return;
+    if (this.#isRemoved(group, carrier)) return;
     if (record.type === "removed") {
       this.groups.delete(group);
       this.#ends.delete(group);
@@ -164,7 +161,7 @@ export class GroupSurvey {
   #adopt(heads: ReadonlyMap<number, Head>): void {
     for (const group of this.groups.keys()) if (!heads.has(group)) this.groups.delete(group);
     for (const head of heads.values()) {
-      if (!this.isRemoved(head.group, head.origin)) this.#remainsOf(head.group).adopt(head);
+      if (!this.#isRemoved(head.group, head.origin)) this.#remainsOf(head.group).adopt(head);
     }
   }
 

@@ -9,7 +9,6 @@ import { MAX_CARRIER } from "../heads/head.js";
 import type { StoredHeads } from "../heads/head-files.js";
 import { readTombstones } from "../heads/tombstones.js";
 import { foreignLog } from "./errors.js";
-import { keepEvidence } from "./evidence.js";
 import { CARRIER_TERM, isCarrier, LACKS_GROUPS, RecordEncoder } from "./format.js";
 import { surveyGroups } from "./group-survey.js";
 
@@ -36,7 +35,6 @@ export async function rebuild({ directory, fs, salvage, table }: RebuildOptions)
   // The new carriers follow all that another file may name.
   const compacted = Math.max(found.last, table.pending?.carrier ?? table.carrier, tombstones.at(-1)?.carrier ?? 0);
   if (compacted > MAX_CARRIER) throw foreignLog(directory, compacted, "has an impossible index");
-  await keepEvidence(fs, directory, survey, found);
   const encoder = new RecordEncoder();
   function* records() {
     let next = compacted + 1;

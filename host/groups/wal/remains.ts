@@ -34,19 +34,6 @@ export class Remains {
     return this.head.isVoteKnown && this.#chain().isWhole;
   }
 
-  /** Whether these remains tell more about the group than the others do, and nothing less. */
-  isBetterThan(other: Remains): boolean {
-    const theirs = other.#knowledge;
-    const gains = this.#knowledge.map((value, i) => value - (theirs[i] ?? 0));
-    return Math.min(...gains) >= 0 && Math.max(...gains) > 0;
-  }
-
-  get #knowledge(): number[] {
-    const entries = this.#distinctRuns().reduce((sum, { first, last }) => sum + last + 1 - first, 0);
-    const { compacted, isVoteKnown, last } = this.head;
-    return [compacted + entries, Number(isVoteKnown), Number(last !== UNBOUNDED), Number(this.isExact)];
-  }
-
   /** In the order of terms, and then of indexes. */
   *chunks(read: RunReader): Generator<Chunk> {
     const { isWhole, runs } = this.#chain();

@@ -24,7 +24,6 @@ import { type Storage, StorageError, type StorageEvents } from "../../traits/sto
 import { HeadTable } from "../heads/head-table.js";
 import { Tombstones } from "../heads/tombstones.js";
 import { withGroupHint } from "./errors.js";
-import { Evidence } from "./evidence.js";
 import { openLog } from "./open.js";
 import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
@@ -66,7 +65,6 @@ interface Parts {
   readonly lock: DirectoryLock;
   readonly table: HeadTable;
   readonly tombstones: Tombstones;
-  evidence: Evidence | undefined;
   readonly onNotice: (notice: GroupWalNotice) => void;
 }
 
@@ -121,9 +119,12 @@ export class GroupWal implements GroupOwner {
     return this.#parts?.log;
   }
 
-  /** @internal */
-  get evidence(): Evidence | undefined {
-    return this.#parts?.evidence;
+  /**
+   * @deprecated A host keeps no copy of a damaged log.
+   * @internal
+   */
+  get evidence(): undefined {
+    return undefined;
   }
 
   get failure(): Error | undefined {
@@ -186,7 +187,6 @@ export class GroupWal implements GroupOwner {
     if (this.#storages.get(group)?.isOpen === true) throw new Error(`the storage of group ${group} is still open`);
     this.#storages.delete(group);
     log.remove(group);
-    this.evidence?.removed.add(group);
     this.sync();
   }
 
@@ -206,7 +206,7 @@ export class GroupWal implements GroupOwner {
     this.#isClosing = true;
     this.#notifyWatchers();
     await Promise.all([...this.#storages.values()].map((storage) => storage.close()));
-    await Promise.allSettled([this.#scrubbing, this.#healing, parts.evidence?.close()]);
+    await Promise.allSettled([this.#scrubbing, this.#healing]);
     try {
       await this.flush();
       await parts.table.copy({ isFinal: true });
@@ -236,8 +236,7 @@ export class GroupWal implements GroupOwner {
   async flush(): Promise<void> {
     const log = this.expectWritable();
     const removals = log.removals.splice(0);
-    // The evidence has records that the log has not.
-    const compacted = this.evidence === undefined ? log.compacted : 0;
+    const { compacted } = log;
     const { table, tombstones } = this.#parts as Parts;
     const { written } = this.#wal;
     this.sync();
@@ -325,13 +324,8 @@ export class GroupWal implements GroupOwner {
     const onRepaired = (found: string) => this.#reportRepair(found);
     const table = new HeadTable({ fs, directory, lock, slackBytes, onRepaired }, log.takeChanges());
     const tombstones = new Tombstones(fs, directory);
-    const parts: Parts = { log, lock, table, tombstones, evidence: undefined, onNotice };
-    this.#parts = parts;
+    this.#parts = { log, lock, table, tombstones, onNotice };
     if (torn !== undefined) log.restoreVotes(torn);
-    parts.evidence = await Evidence.open(fs, log, (group) => {
-      const message = `a batch of the damaged log in ${directory} was mended with copies of entries of group ${group}`;
-      onNotice({ kind: "repaired", message });
-    });
     // The old table must be gone before the log reuses the carriers of a torn batch.
     await table.write(log.takeChanges());
     await this.flush();
@@ -356,17 +350,7 @@ export class GroupWal implements GroupOwner {
     if (!(await this.#wal.repair.scrub(SCRUB_BYTES))) return false;
     const damage = this.isDamaged ? undefined : await table.verify();
     if (damage !== undefined) this.#heal(damage, () => table.confirm());
-    await this.#discardEvidence();
     return true;
-  }
-
-  /** Unless a group may still need it. */
-  async #discardEvidence(): Promise<void> {
-    const parts = this.#parts;
-    if (parts?.evidence?.isNeeded !== false || !this.#isUsable) return;
-    await this.flush();
-    await parts.evidence.discard();
-    parts.evidence = undefined;
   }
 
   /** One repair runs at a time. Damage that it does not remove is found again by the next pass. */

@@ -146,10 +146,10 @@ export class LiveRepair implements Holdings {
     return this.#options.context.core.rolesOf(peer) !== 0;
   }
 
-  async entries(index: number, term?: number): Promise<Uint8Array> {
+  async entries(index: number, term: number): Promise<Uint8Array> {
     const { context, log, storage } = this.#options;
     await storage.prefetch?.(index, CHUNK_BYTES);
-    const span = log.spans().find((one) => contains(one, index) && (term ?? one.term) === one.term);
+    const span = log.spans().find((one) => contains(one, index) && one.term === term);
     const into = new Uint8Array(Math.max(CHUNK_BYTES, context.core.plan.maxMessage));
     const length = span === undefined ? 0 : storage.read(index, span.last + 1 - index, into);
     if (length <= 0) throw new Error(`entry ${index} is not here`);

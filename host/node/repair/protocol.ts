@@ -1,5 +1,5 @@
 /**
- * The peer requests of a repair, both sides. A request is a JSON object. The response is JSON for an inventory and for fragments, and
+ * The peer requests of a repair, both sides. A request is a JSON object. The response is JSON for an inventory, and
  * otherwise entries in wire form or bytes of a snapshot's image. No request changes anything.
  */
 
@@ -7,7 +7,6 @@ import { concat } from "../../base/bytes.js";
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
-import type { Fragment } from "../../traits/repair.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { Inventory } from "./inventory.js";
@@ -28,7 +27,7 @@ export type Request =
       readonly term: number;
       readonly isWitness: boolean;
     }
-  /** The parts of the log that may have this entry, verified or not. */
+  /** Release 0.2.0 asks for unverified bytes, and gets an empty list. */
   | { readonly get: "fragments"; readonly index: number }
   | { readonly get: "snapshot"; readonly index: number; readonly offset: number; readonly isWitness: boolean };
 
@@ -37,10 +36,8 @@ export interface Holdings {
   inventory(): Promise<Inventory>;
   /** Whether that node may read the data. */
   admits(peer: NodeId): boolean;
-  /** One or more entries from `index` on. Without `term`, they may have any term. */
-  entries(index: number, term?: number): Promise<Uint8Array>;
-  /** The damaged parts of the log that may have this entry. */
-  damagedAt?(index: number): Fragment[];
+  /** One or more entries of this term from `index` on. */
+  entries(index: number, term: number): Promise<Uint8Array>;
   /** A chunk of an image, or only its configuration. Empty at the end. */
   snapshot(index: number, offset: number, isWitness: boolean): Promise<Uint8Array>;
 }
@@ -60,24 +57,11 @@ export async function respond(holdings: Holdings, bytes: Uint8Array, from: NodeI
   const numbers = request.get === "snapshot" ? [request.index, request.offset] : [request.index];
   if (!numbers.every((number) => Number.isSafeInteger(number) && number >= 0)) throw new Error("a malformed request");
   if (request.get === "snapshot") return holdings.snapshot(request.index, request.offset, request.isWitness);
-  if (request.get === "fragments") {
-    const fragments = await fragmentsAt(holdings, request.index);
-    return encodeJson(fragments.map((one) => ({ ...one, bytes: Buffer.from(one.bytes).toString("base64") })));
-  }
+  if (request.get === "fragments") return encodeJson([]);
   if (request.get !== "entries") throw new Error("an unknown request");
   const run = await holdings.entries(request.index, request.term);
   const entries = [...entriesIn(run)].slice(0, request.last + 1 - request.index);
   return concat(request.isWitness ? entries.map(stripCommand) : entries);
-}
-
-/** The verified entries from `index` on, or else the damaged parts that may have that entry. */
-export async function fragmentsAt(holdings: Holdings, index: number): Promise<Fragment[]> {
-  try {
-    const bytes = await holdings.entries(index);
-    return [{ first: index, next: index + [...entriesIn(bytes)].length, bytes, isVerified: true }];
-  } catch {
-    return holdings.damagedAt?.(index) ?? [];
-  }
 }
 
 /** Reads a chunk of a stored snapshot. */
@@ -133,18 +117,6 @@ export class RepairClient {
         throw new PeerRequestError("failed", `node ${from} sent other entries than were asked for`);
       }
       yield run;
-    }
-  }
-
-  /** See {@link fragmentsAt}. None if the peer does not answer. */
-  async fragments(peer: NodeId, index: number): Promise<Fragment[]> {
-    try {
-      const response = await this.#fetch(peer, { get: "fragments", index });
-      const fragments = decodeJson<(Omit<Fragment, "bytes"> & { bytes: string })[]>(response);
-      return fragments.map((one) => ({ ...one, source: peer, bytes: Buffer.from(one.bytes, "base64") }));
-    } catch (error) {
-      if (error instanceof PeerRequestError) return [];
-      throw error;
     }
   }
 

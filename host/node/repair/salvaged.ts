@@ -5,7 +5,7 @@ import { decodeConfiguration, type MemberInfo } from "../../core/configuration.j
 import { entriesIn } from "../../core/entry.js";
 import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
-import type { Fragment, IndexRange, LogSurvey, Salvage, Span } from "../../traits/repair.js";
+import type { IndexRange, LogSurvey, Salvage, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { compare, contains, type Inventory, newest } from "./inventory.js";
 import { CHUNK_BYTES, type Holdings, readChunk } from "./protocol.js";
@@ -104,8 +104,8 @@ export class Salvaged implements Holdings {
     return true;
   }
 
-  async entries(index: number, term?: number): Promise<Uint8Array> {
-    const span = this.log.spans.findLast((one) => contains(one, index) && (term ?? one.term) === one.term);
+  async entries(index: number, term: number): Promise<Uint8Array> {
+    const span = this.log.spans.findLast((one) => contains(one, index) && one.term === term);
     if (span === undefined) throw new Error(`entry ${index} is not here`);
     const runs: Uint8Array[] = [];
     let bytes = 0;
@@ -115,13 +115,6 @@ export class Salvaged implements Holdings {
       if (bytes >= CHUNK_BYTES) break;
     }
     return concat(runs);
-  }
-
-  /** Without such a region, the next one: the entry is lost or compacted here, and later ones may not be. */
-  damagedAt(index: number): Fragment[] {
-    const ahead = this.log.regions.filter(({ length, next = Infinity }) => length > 0 && index < next);
-    const regions = ahead.filter(({ first }) => first <= index);
-    return (regions.length > 0 ? regions : ahead.slice(0, 1)).map((region) => region.read());
   }
 
   /**

@@ -6,13 +6,11 @@
  */
 
 import { shortList } from "../../base/short-list.js";
-import { EntryFrame } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
-import { digestOf } from "../../storage/mending/reassembly.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import { withoutHint } from "../../storage/wal/errors.js";
-import type { DamagedRegion, Fragment, Salvage } from "../../traits/repair.js";
+import type { Salvage } from "../../traits/repair.js";
 import { DamageError, type HardState, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError } from "../../transport/requests/peer-requests.js";
@@ -20,7 +18,7 @@ import type { NodeNotice } from "../options.js";
 import { describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
 import { planRepair, type Recipe, type Verdict } from "./plan.js";
-import { fragmentsAt, type RepairClient } from "./protocol.js";
+import type { RepairClient } from "./protocol.js";
 import { Salvaged } from "./salvaged.js";
 
 /** The pause between two rounds, in election timeouts. */
@@ -61,7 +59,7 @@ export class StartupRepair {
   salvaged: Salvaged | undefined;
   readonly #options: StartupRepairOptions;
   #reported = "";
-  /** The mended records and fetched snapshots so far, for the report. */
+  /** The fetched snapshots so far, for the report. */
   readonly #received: string[] = [];
 
   constructor(options: StartupRepairOptions) {
@@ -82,11 +80,8 @@ export class StartupRepair {
       try {
         if (verdict.kind === "repair")
           return await this.#carryOut(salvaged, verdict.recipe, verdict.hardState, inventories);
-        if (await this.#mend(salvaged, inventories)) salvaged.isStale = true;
-        else {
-          await this.#keepCopies(salvaged, inventories);
-          this.#report(salvaged, verdict, round);
-        }
+        await this.#keepCopies(salvaged, inventories);
+        this.#report(salvaged, verdict, round);
         failures = 0;
       } catch (error) {
         // A peer has gone, or has compacted its log, or more of this disk has gone bad.
@@ -131,28 +126,6 @@ export class StartupRepair {
       verdict = plan();
     }
     return { inventories, verdict };
-  }
-
-  /** @returns whether a damaged record is intact now */
-  async #mend(salvaged: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<boolean> {
-    const { client, id } = this.#options;
-    const peers = [...inventories.keys()].filter((peer) => peer !== id);
-    const sources = [
-      (index: number) => fragmentsAt(salvaged, index),
-      ...peers.map((peer) => (index: number) => client.fragments(peer, index)),
-    ];
-    let isMended = false;
-    for (const region of peers.length === 0 ? [] : salvaged.log.regions) {
-      const from = async (index: number) =>
-        (await Promise.all(sources.map((source) => collect(source, index, region)))).flat();
-      const copies = await from(region.first);
-      // To count the entries of a fragment that begins earlier, the others' copies of them are needed.
-      const first = Math.min(region.first, ...copies.map((copy) => copy.first));
-      if (!(await region.mend(first < region.first ? await from(first) : copies))) continue;
-      isMended = true;
-      this.#received.push(`the record of entry ${region.first} from node ${peers.join(" or ")}`);
-    }
-    return isMended;
   }
 
   /** Stores the entries and the snapshot that the peers can add to this node's intact data. */
@@ -248,21 +221,6 @@ export class StartupRepair {
     this.#reported = message;
     onWaiting();
   }
-}
-
-/** One member's fragments, from an index to the end of a region. */
-async function collect(
-  source: (index: number) => Promise<Fragment[]>,
-  from: number,
-  { first, length, next = first + length / EntryFrame.HEADER }: DamagedRegion,
-): Promise<Fragment[]> {
-  const all = new Map<string, Fragment>();
-  for (let index = from; index <= Math.max(first, next - 1); ) {
-    const fragments = await source(index);
-    for (const fragment of fragments) all.set(digestOf([fragment]), fragment);
-    index = Math.max(index + 1, Math.min(...fragments.map((one) => one.next ?? Infinity)));
-  }
-  return [...all.values()];
 }
 
 /** Whether a lost configuration may have named other members. */

@@ -24,7 +24,6 @@ import {
   RECORD_ALIGNMENT,
   RECORD_HEADER_BYTES,
   RecordKind,
-  recordDurable,
   recordIndex,
   recordKind,
   recordSize,
@@ -37,8 +36,8 @@ import type { LogState } from "./log-state.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
 import { listSegments, segmentFile } from "./segment.js";
-import { type RecordContext, type RecordLocation, Region, readLocation, Suspect } from "./suspect.js";
-import { checkTail, locateRecord, nextRecord, proofOfDurability } from "./tail.js";
+import { type RecordLocation, readLocation, Suspect } from "./suspect.js";
+import { checkTail, locateRecord, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
@@ -49,11 +48,7 @@ interface SurveyedSpan extends Span {
   readonly records: (RecordLocation & { readonly first: number })[];
 }
 
-export async function survey(
-  fs: FileSystem,
-  directory: string,
-  snapshotIndex: number,
-): Promise<Omit<LogSurvey, "regions"> & { readonly regions: readonly Region[] }> {
+export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
   const { checkpoint, lastBatch, termStarts } = readLogEnd(fs, directory);
   const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
@@ -104,7 +99,6 @@ class Survey implements LogSurvey {
   readonly damage: string[] = [];
   readonly configurations: LogSurvey["configurations"][number][] = [];
   readonly suspects: Suspect[] = [];
-  readonly regions: Region[] = [];
   termStarts: readonly TermStart[] = [];
   lastConfiguration: LogSurvey["lastConfiguration"];
   copies: PeerCopies | undefined;
@@ -120,8 +114,6 @@ class Survey implements LogSurvey {
   #isAtSnapshot = false;
   /** No gap follows the last header or checkpoint, so the next entry continues `head`. */
   #isAtReached = false;
-  /** No bad record follows the last entry or header, so `head` has the exact index. */
-  #isCounted = false;
 
   constructor(
     private readonly fs: FileSystem,
@@ -153,7 +145,6 @@ class Survey implements LogSurvey {
   reached(state: LogState, lastTerm = 0): void {
     this.adoptVote(state);
     this.compacted = state.compacted;
-    this.#isCounted = true;
     if (this.#piece.at(-1)?.last === state.last && state.lastIndex > 0) {
       this.#linkToSnapshot();
       return;
@@ -205,18 +196,6 @@ class Survey implements LogSurvey {
     }
   }
 
-  /**
-   * Any bad record, before it is taken as a suspect or a gap.
-   * @param claimed the index in its header, if that is plausible
-   */
-  region(location: RecordLocation, claimed: number | undefined, context: RecordContext): void {
-    const first = this.#isCounted ? this.head.index + 1 : claimed;
-    const previous = this.regions.at(-1);
-    if (first === undefined && previous !== undefined && previous.next === undefined) previous.extend(location);
-    else this.regions.push(new Region(this.fs, location, first ?? 1, context));
-    if (previous !== undefined && first !== undefined) previous.next ??= first;
-  }
-
   /** A record with nothing but entries, which cannot be verified. */
   suspect(suspect: Suspect): void {
     this.suspects.push(suspect);
@@ -251,16 +230,12 @@ class Survey implements LogSurvey {
 
   #interrupt(): void {
     this.#isAtReached = false;
-    this.#isCounted = false;
     this.#piece = [];
     this.#isAtSnapshot = false;
   }
 
   #append(first: number, entries: Uint8Array, location: RecordLocation): void {
-    const region = this.regions.at(-1);
-    if (region !== undefined) region.next ??= first;
     if (first !== this.head.index + 1) this.#interrupt();
-    this.#isCounted = true;
     let index = first;
     for (const entry of entriesIn(entries)) {
       const view = viewOf(entry);
@@ -372,10 +347,6 @@ class SegmentSurvey {
     const durable = checkpoint?.offset ?? 0;
     const bound = checkpoint === undefined ? 0 : (lastBatch?.after.offset ?? 0);
     const tail = { window, size, salt, durable, bound, sectorBytes: fs.sectorBytes };
-    const isSoundAt = (at: number) => locateRecord(window, at, limit, salt) >= 0;
-    const mayBeTorn = (at: number) =>
-      isLast && at >= durable && at < size && !isSoundAt(at) && proofOfDurability(tail, at) === undefined;
-    let lastDurable = SEGMENT_HEADER_BYTES;
     let isInGap = isHeaderBad;
     for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
       if (offset === durable && checkpoint !== undefined) survey.reached(checkpoint.state, checkpoint.lastTerm);
@@ -388,7 +359,6 @@ class SegmentSurvey {
       if (at >= 0) {
         const location = { file, offset, size: recordSize(window.view, at) };
         survey.record(window.bytes.subarray(at, at + location.size), location);
-        lastDurable = recordDurable(window.view, at);
         offset += location.size;
         isInGap = false;
         continue;
@@ -399,8 +369,7 @@ class SegmentSurvey {
       if (!isInGap) survey.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
       const next = nextRecord(window, offset, limit, salt);
       const end = offset < durable ? Math.min(durable, next) : next;
-      const context = { salt, durable: lastDurable, mayBeTorn };
-      isInGap = this.#badRecord({ file, offset, size: end - offset }, context, limit, end < next);
+      isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit, end < next);
       offset = end;
     }
     if (size < Math.max(SEGMENT_HEADER_BYTES, length ?? durable)) {
@@ -414,9 +383,8 @@ class SegmentSurvey {
    * @param spills whether the damage goes on after the record
    * @returns whether it is a gap
    */
-  #badRecord(location: RecordLocation, context: RecordContext, limit: number, spills: boolean): boolean {
+  #badRecord(location: RecordLocation, salt: number, limit: number, spills: boolean): boolean {
     const { fs, survey } = this;
-    const { salt } = context;
     const header = viewOf(this.#window.copy(location.offset, RECORD_HEADER_BYTES, limit));
     const isHeader = location.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, location.offset);
     if (isHeader) {
@@ -428,7 +396,6 @@ class SegmentSurvey {
     }
     const index = isHeader ? recordIndex(header, 0) : 0;
     const first = index > 0 && index <= UNBOUNDED ? index : undefined;
-    survey.region(location, first, context);
     const isEntries =
       first !== undefined &&
       isRecordHeader(header, 0, salt, location.offset) &&

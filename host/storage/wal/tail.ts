@@ -69,7 +69,7 @@ export function locateRecord(window: FileWindow, offset: number, limit: number, 
 }
 
 /** The offset of a record that proves that the bad one was durable. */
-export function proofOfDurability({ salt, size, window }: Tail, bad: number): number | undefined {
+function proofOfDurability({ salt, size, window }: Tail, bad: number): number | undefined {
   for (let next = nextRecord(window, bad, size, salt); next < size; next = nextRecord(window, next, size, salt)) {
     const at = locateRecord(window, next, size, salt);
     if (at >= 0 && recordDurable(window.view, at) > bad) return next;

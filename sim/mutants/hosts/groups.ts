@@ -1,4 +1,4 @@
-/** Mutants of the repair of group hosts: the table of heads, the rebuild, the seals, and the evidence of format 1. */
+/** Mutants of the repair of group hosts: the table of heads, the rebuild, and the seals. */
 
 import type { HostMutant } from "../mutant.js";
 
@@ -135,30 +135,6 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     text: "!record.head.known) this",
     instead: "record.head.last < 0) this",
     tests: DAMAGE,
-  },
-  {
-    name: "equal-entries-count-anywhere",
-    rule: "Equal copies confirm an entry of format 1 only if its record's damage was found elsewhere.",
-    file: `${WAL}/damaged-batch.ts`,
-    text: "raw.runs.map(unlocated)",
-    instead: "raw.runs",
-    tests: FORMAT_1,
-  },
-  {
-    name: "entry-before-damage-counts",
-    rule: "The entry before malformed bytes may be damaged itself.",
-    file: `${WAL}/damaged-batch.ts`,
-    text: "entries.length - Number(isBeforeDamage)",
-    instead: "entries.length - 0 * Number(isBeforeDamage)",
-    tests: FORMAT_1,
-  },
-  {
-    name: "evidence-not-kept",
-    rule: "A rebuild keeps the damaged records of format 1 for the peers to mend.",
-    file: `${WAL}/rebuild.ts`,
-    text: "  await keepEvidence(fs, directory, survey, found);\n",
-    instead: "  void keepEvidence;\n",
-    tests: FORMAT_1,
   },
   {
     name: "shared-log-ends-before-its-table",

@@ -182,14 +182,6 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: STARTS,
   },
   {
-    name: "mended-record-not-verified",
-    rule: "A record that is put together from unverified copies must have its old checksum.",
-    file: "host/storage/wal/suspect.ts",
-    text: "if (view.getUint32(0, true) !== checksum) continue;",
-    instead: "void checksum;",
-    tests: STARTS,
-  },
-  {
     name: "digest-of-a-later-state",
     rule: "Members compare their states at the same index.",
     file: "host/node/repair/state-comparison.ts",

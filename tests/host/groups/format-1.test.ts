@@ -1,4 +1,4 @@
-/** Directories of format 1, in which a batch has one checksum, heal although they are damaged before their first start with this release. */
+/** Directories of format 1, in which a batch has one checksum, that are damaged before their first start with this release. */
 
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { concat } from "../../../host/base/bytes.js";
@@ -70,64 +70,33 @@ async function expectWhole(...lasts: number[]): Promise<void> {
 }
 
 const SHARED_BATCH = [[commands(1, 2, 9), commands(2, 2, 9)]];
+const LATER_BATCH = [commands(1, 10), commands(2, 10), commands(3, 3)];
 
-test("three hosts with a flipped bit in three different entries of their last batch heal", async () => {
-  await write(SHARED_BATCH, (segment, id) => flip(segment, at(segment, 1 + (id % 2), 2 + id) + 20));
-  await cluster.startAll();
-  await expectWhole(9, 9, 2);
-  expect(cluster.told("repaired", 1)).toHaveLength(3);
-  expect(cluster.told("repaired").join()).toContain("was mended with copies");
-});
-
-test("so do hosts with a flipped bit that no copy of an entry can mend", async () => {
-  // In the index of the second carrier.
-  await write(SHARED_BATCH, (segment) => flip(segment, at(segment, 2, 2) - 24));
+test("a flipped bit in the last batch of two hosts heals from the third", async () => {
+  await write(SHARED_BATCH, (segment, id) => id < 3 && flip(segment, at(segment, id, 2 + id) + 20));
   await cluster.startAll();
   await expectWhole(9, 9, 2);
 });
 
-test("wrong bytes in different entries of one batch heal, also after a restart, and so does the idle group", async () => {
-  await write(SHARED_BATCH, (segment, id) => void segment.write("wrong", at(segment, 1 + (id % 2), 2 + id) + 20));
-  for (const id of HOSTS) {
-    await cluster.start(id);
-    await cluster.crash(id);
-  }
+test("a lost sector in the last batch of one host heals, and so does the idle group", async () => {
+  await write(SHARED_BATCH, (segment, id) => id === 1 && wipe(segment, at(segment, 2, 2)));
   await cluster.startAll();
   await expectWhole(9, 9, 2);
-  expect(HOSTS.map((id) => cluster.member(id).host.health.mayLackGroups)).toEqual([false, false, false]);
-  await soon(() => HOSTS.every((id) => ![...cluster.disk(id).names.keys()].join().includes("damaged")));
 });
 
-test("two hosts with the same wrong bytes do not outvote the third one's entry", async () => {
-  await write([...SHARED_BATCH, [commands(1, 10), commands(2, 10), commands(3, 3)]], (segment, id) => {
-    segment.write("wrong", at(segment, 1, id === 3 ? 8 : 4) + 20);
-  });
+test("two hosts with the same wrong bytes wait for the third one's intact batch", async () => {
+  await write([...SHARED_BATCH, LATER_BATCH], (segment, id) => id < 3 && segment.write("wrong", at(segment, 1, 4) + 20));
   for (const id of [1, 2]) await cluster.start(id);
   await soon(() => cluster.told("repair-waits", 1).length >= 2);
   await cluster.start(3);
   await expectWhole(10, 10, 3);
 });
 
-test("a sector that each host has lost at another place of one group's batch heals", async () => {
-  await write([[commands(1, 2, 80)], [commands(2, 2)]], (segment, id) => wipe(segment, at(segment, 1, 20 * id)));
+test("a batch that is damaged on all hosts is reported as lost, and nothing of it is applied", async () => {
+  await write([...SHARED_BATCH, LATER_BATCH], (segment, id) => flip(segment, at(segment, 1, 2 + id) + 20));
   await cluster.startAll();
-  await expectWhole(80, 2, 2);
-});
-
-const INTERLEAVED = range(2, 60).flatMap((index) => [commands(1, index), commands(2, index)]);
-
-test("so does one that has taken the headers of many carriers, for groups that have written since", async () => {
-  const later = [commands(1, 61), commands(2, 61), commands(3, 3)];
-  await write([INTERLEAVED, later], (segment, id) => wipe(segment, at(segment, 1, 15 * id)));
-  await cluster.startAll();
-  await expectWhole(61, 61, 3);
-});
-
-test("an entry that the same sector has cut short on all hosts is lost, not confirmed", async () => {
-  const later = [commands(1, 61), commands(2, 61), commands(3, 3)];
-  await write([INTERLEAVED, later], (segment) => void segment.fill(0, at(segment, 1, 30) + 32, at(segment, 2, 30)));
-  await cluster.startAll();
-  await soon(() => /copy of entry 30,/.test(cluster.told("entries-lost", 1).at(-1) ?? ""));
+  await soon(() => [1, 2].every((group) => /entries 2 to 9,/.test(cluster.told("entries-lost", group).join())));
+  expect([1, 2].flatMap((group) => cluster.applied(group).flat())).toEqual([]);
 });
 
 test("a lost record that one group's hole explains hides nothing of the others", async () => {
@@ -150,7 +119,7 @@ test("records that a majority has lost and nothing explains may hold a commit of
 
 const count = tally();
 
-test.each(seeds(8))("random damage at many places heals if checksums can verify all entries: seed %i", async (seed) => {
+test.each(seeds(8))("random damage at many places heals if each entry is in an intact batch: seed %i", async (seed) => {
   const draw = drawFrom(seed);
   const indexes = range(9, 70);
   const [maxRun, maxBatch] = [[8, 40, 100][draw(3)] as number, [2, 8][draw(2)] as number];
@@ -170,27 +139,17 @@ test.each(seeds(8))("random damage at many places heals if checksums can verify 
       batch.flatMap(({ group, run }) =>
         run.map((index) => ({
           name: command(group, index),
-          record: segment.records[nth + 1] ?? 0,
-          carrier: at(segment.bytes, group, run[0] ?? 0) - 48,
+          batch: nth + 1,
           at: at(segment.bytes, group, index) - 16,
         })),
       ),
     );
     const offsets = places.map((place) => place.at);
-    for (let left = 2 + draw(5); left > 0; left--) segment.damage(offsets, draw);
+    for (let left = draw(3); left > 0; left--) segment.damage(offsets, draw);
     putFile(cluster.disk(id), SEGMENT, segment.bytes);
     return { places, segment };
   });
-  // The oracle: each entry is in a batch that has its checksum and its carriers' headers, and whose entries all have an intact copy.
-  const intact = new Set(
-    hosts.flatMap(({ places, segment }) =>
-      places.filter((place) => segment.isIntact(place.at, 80)).map(({ name }) => name),
-    ),
-  );
-  const verifiable = hosts.flatMap(({ places, segment }) => {
-    const bad = places.filter(({ carrier, name }) => !intact.has(name) || !segment.isIntact(carrier, 32));
-    return places.filter(({ record }) => segment.isIntact(record, 4) && !bad.some((place) => place.record === record));
-  });
+  const verifiable = hosts.flatMap(({ places, segment }) => places.filter(({ batch }) => segment.isIntact(batch)));
   const isDecidable = new Set(verifiable.map(({ name }) => name)).size === 2 * indexes.length;
   await cluster.startAll();
   const { clock } = cluster.member(1);

@@ -8,6 +8,7 @@ import {
   encodeSegmentHeader,
   RECORD_HEADER_BYTES,
   RecordKind,
+  recordSize,
   sealRecord,
 } from "../../../host/storage/wal/format.js";
 import { LogState } from "../../../host/storage/wal/log-state.js";
@@ -83,8 +84,11 @@ export class OldSegment {
     this.bytes = Buffer.from(this.#original);
   }
 
-  isIntact(offset: number, length: number): boolean {
-    return this.bytes.subarray(offset, offset + length).equals(this.#original.subarray(offset, offset + length));
+  /** Whether the record of the nth batch is unchanged. */
+  isIntact(nth: number): boolean {
+    const from = this.records[nth] as number;
+    const to = from + recordSize(new DataView(this.#original.buffer, this.#original.byteOffset), from);
+    return this.bytes.subarray(from, to).equals(this.#original.subarray(from, to));
   }
 
   /**

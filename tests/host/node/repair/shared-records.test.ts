@@ -1,6 +1,7 @@
 /** Logs of earlier releases, in which the entries of a batch share a record and a checksum. */
 
 import { expect, test } from "vitest";
+import { decodeJson, encodeJson, type Holdings, respond } from "../../../../host/node/repair/protocol.js";
 import { joinRecords } from "../../storage/falsify.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";
 import { DiskCluster, LOG } from "./disk-cluster.js";
@@ -21,22 +22,24 @@ async function withSharedRecord(): Promise<DiskCluster> {
   return cluster;
 }
 
-test.each([
-  ["after the lost header of its record", [[8], [22], [22]]],
-  ["before the lost end of its record", [[31], [17], [17]]],
-])("the only copy of an entry counts %s", async (_name, lost) => {
+test("a batch heals from its only intact copy", async () => {
   const cluster = await withSharedRecord();
-  for (const [i, numbers] of lost.entries()) {
-    for (const location of numbers.map((number) => cluster.find(i + 1, number))) cluster.wipe(i + 1, location);
-  }
+  cluster.wipe(1, cluster.find(1, 8));
+  cluster.wipe(2, cluster.find(2, 22));
   await cluster.start(1, 2, 3);
   await cluster.converged();
 });
 
-test("a sector that all nodes have lost is not made up", async () => {
+test("a batch that is damaged on all nodes is reported as lost", async () => {
   const cluster = await withSharedRecord();
-  for (const id of cluster.ids) cluster.wipe(id, cluster.find(id, 22));
+  for (const id of cluster.ids) cluster.wipe(id, cluster.find(id, 6 + 7 * id));
   await cluster.start(1, 2, 3);
   await cluster.until(() => cluster.ids.every((id) => cluster.said(id, "entries-lost").length > 0));
   expect(cluster.leaderNow).toBeUndefined();
+});
+
+test("a member of release 0.2.0 that asks for fragments gets an empty list", async () => {
+  const unused = () => Promise.reject(new Error("no data is read"));
+  const holdings: Holdings = { admits: () => true, inventory: unused, entries: unused, snapshot: unused };
+  expect(decodeJson(await respond(holdings, encodeJson({ get: "fragments", index: 8 }), 2))).toEqual([]);
 });

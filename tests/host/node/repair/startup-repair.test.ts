@@ -6,7 +6,6 @@ import { StoppedNode } from "../../../../host/node/stopped-node.js";
 import { DamageError } from "../../../../host/traits/storage.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
 import { text } from "../../../support/memory-cluster.js";
-import { joinRecords } from "../../storage/falsify.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 import { command, DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
 
@@ -43,23 +42,16 @@ describe.each([
     await cluster.converged();
   });
 
-  test("heal when all nodes have a bad entry in the same record", async () => {
+  test("heal when all nodes have a bad entry in the same batch", async () => {
     const cluster = await DiskCluster.with(1);
     await cluster.write(12, 12);
     await cluster.converged();
     await kill(cluster, 1, 2, 3);
-    for (const id of isOld ? cluster.ids : []) {
-      const files = cluster.disk(id).contents();
-      for (const file of cluster.files(id, LOG)) files.set(file, joinRecords(files.get(file) as Uint8Array));
-      cluster.disks.set(id, FaultyDisk.of(files, 512));
-    }
     // For node 3, that is the length of an entry.
     for (const id of cluster.ids)
       cluster.flip(id, { ...cluster.find(id, 4 + id), at: cluster.find(id, 4 + id).at - (id === 3 ? 7 : 0) });
     await cluster.start(1, 2, 3);
     await cluster.converged();
-    if (isOld)
-      expect(cluster.ids.flatMap((id) => cluster.said(id, "repaired")).join()).toContain("the record of entry");
   });
 
   test("keep a last write that has one intact copy, and elect nobody without it", async () => {

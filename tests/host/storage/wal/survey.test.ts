@@ -71,7 +71,6 @@ describe("the last batch of a killed node", () => {
     async (byte) => {
       const { head, suspects } = await surveyAfter((bytes) => bytes.fill(byte, 512));
       expect(head).toEqual({ index: 2, term: 1 });
-      // Mending the earlier record would leave what looks like a torn tail.
       expect(suspects).toEqual([]);
     },
   );
