@@ -48,7 +48,7 @@ import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
 import { Reads } from "./reads/reads.js";
 import { type FoundSnapshot, findSnapshot, restoreCore } from "./recovery.js";
-import { Healer } from "./repair/healer.js";
+import { RepairCoordinator } from "./repair/coordinator.js";
 import { EVENT_LOOP, type Runtime } from "./runtime.js";
 import type { PreparedSnapshot } from "./snapshot/loader.js";
 import { Snapshots } from "./snapshot/snapshots.js";
@@ -86,7 +86,7 @@ export class Engine<Result> implements NodeContext {
   readonly transfers: Transfers;
   readonly snapshots: Snapshots;
   readonly requests: PeerRequests;
-  readonly healer: Healer;
+  readonly repairs: RepairCoordinator;
   readonly runtime: Runtime;
   readonly disk: DiskMonitor;
   /** Resolves when the node has stopped, for whatever reason. */
@@ -133,7 +133,7 @@ export class Engine<Result> implements NodeContext {
       machine: options.machine,
       slicer,
       running: () => this.running,
-      onApplying: ({ index }) => this.healer.comparison?.applying(index),
+      onApplying: ({ index }) => this.repairs.comparison?.applying(index),
       onApplied: ({ index, term }, result) => {
         promises.returned("apply", result);
         this.#pending.applied(index, term, result);
@@ -163,14 +163,14 @@ export class Engine<Result> implements NodeContext {
       applier: this.#applier,
       onCovered: (snapshot) => {
         this.#pending.covered(snapshot);
-        this.healer.comparison?.covered(snapshot.index);
+        this.repairs.comparison?.covered(snapshot.index);
       },
-      onDamage: (error, index) => this.healer.found(error, index),
+      onDamage: (error, index) => this.repairs.found(error, index),
       promises,
       slicer,
     });
     this.#peerSync = new PeerSync(this.core, transport, members, onConfiguration);
-    this.healer = new Healer({
+    this.repairs = new RepairCoordinator({
       ...options,
       context: this,
       requests: this.requests,
@@ -327,7 +327,7 @@ export class Engine<Result> implements NodeContext {
     this.#stage = "running";
     this.core.observe(OWN_EVENTS | (observer?.mask ?? 0));
     this.#startCore(opened);
-    this.healer.start();
+    this.repairs.start();
     this.#scheduleTick();
   }
 
@@ -339,10 +339,10 @@ export class Engine<Result> implements NodeContext {
         const recovered = await storage.open({
           durable: (sequence) => this.#whenDurable(sequence),
           failed: (error) => this.fail("storage failed", error),
-          damaged: (error) => void this.healer.found(error),
+          damaged: (error) => void this.repairs.found(error),
         });
         this.#isStorageOpen = true;
-        for (const file of recovered.repaired ?? []) this.healer.repairedCopy(file);
+        for (const file of recovered.repaired ?? []) this.repairs.repairedCopy(file);
         const opened = timers.now();
         this.#expectWanted();
         const notice = (what: NodeNotice) => this.notice(what);
@@ -363,7 +363,7 @@ export class Engine<Result> implements NodeContext {
     await this.#options.storage.close();
     await this.#settleOwner(false);
     await this.#connect();
-    await this.healer.repair(cause, onWaiting);
+    await this.repairs.repair(cause, onWaiting);
     this.#expectWanted();
   }
 
@@ -396,7 +396,7 @@ export class Engine<Result> implements NodeContext {
   #stopTimers(): void {
     const { timers } = this.#options;
     timers.stop();
-    this.healer.stop();
+    this.repairs.stop();
     this.requests.close();
     inUse.delete(timers);
   }
@@ -443,7 +443,7 @@ export class Engine<Result> implements NodeContext {
   #receive(bytes: Uint8Array): void {
     const { core } = this;
     if (this.#stage === "starting" && bytes.length >= Header.size) {
-      this.healer.heard(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
+      this.repairs.heard(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
     }
     if (this.requests.receive(bytes) || isFromAnotherCluster(core, bytes)) return;
     // The leader sends the entries again. Its heartbeats still arrive.
@@ -509,7 +509,7 @@ export class Engine<Result> implements NodeContext {
     if (this.#stage === "new") this.#end();
     if (this.#stage === "starting") {
       this.#calledOff ??= new StoppedError("the node was stopped before it had started");
-      this.healer.stop();
+      this.repairs.stop();
       await this.stopped;
     } else if (this.#stage === "running")
       await this.#shutDown("the node was stopped: the command may or may not take effect");
@@ -555,7 +555,7 @@ export class Engine<Result> implements NodeContext {
     const isNew = newest === undefined && recovered.lastIndex === 0 && recovered.compacted === 0;
     if (isNew && !joins) this.#checkInitialMember(this.#initialMembers);
     const first = await this.#settleOwner(isNew);
-    this.healer.comparison?.load();
+    this.repairs.comparison?.load();
     const bootstrap = joins ? new Uint8Array(0) : encodeConfiguration(members);
     const pause = () => new Promise<void>((resolve) => this.runtime.nextTurn(resolve));
     const restored = restoreCore(this.core, storage, recovered, newest, bootstrap, notice, pause);
@@ -569,7 +569,7 @@ export class Engine<Result> implements NodeContext {
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
     const [latest = 0] = stored;
-    if (latest > (newest?.index ?? 0)) this.healer.skipped(latest);
+    if (latest > (newest?.index ?? 0)) this.repairs.skipped(latest);
   }
 
   /** The ids of the first members, as the options give them. */
@@ -583,7 +583,7 @@ export class Engine<Result> implements NodeContext {
     const { cluster, group = 0, storage } = this.#options;
     const own = { cluster, group, id: this.id, members: this.#initialMembers };
     if (storage.owner === undefined) return own.members;
-    if (await storage.owner.repair?.()) this.healer.repairedCopy("the note of the log's owner");
+    if (await storage.owner.repair?.()) this.repairs.repairedCopy("the note of the log's owner");
     return settleOwner(storage.owner, own, isNew);
   }
 
@@ -687,7 +687,7 @@ export class Engine<Result> implements NodeContext {
     this.changes.settle();
     this.transfers.settle();
     this.snapshots.settle();
-    this.healer.comparison?.settle();
+    this.repairs.comparison?.settle();
   }
 
   /** Settles the proposals of earlier terms that the newest applied entry proves to be lost. The state machine sees

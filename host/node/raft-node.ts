@@ -20,14 +20,14 @@ import {
 } from "./membership/membership.js";
 import { DEFAULT_CHANGE_TIMEOUT, type RaftNodeOptions } from "./options.js";
 import type { ReadConsistency } from "./reads/reads.js";
-import type { NodeHealth } from "./repair/healer.js";
+import type { NodeHealth } from "./repair/coordinator.js";
 import { membersOf, type NodeReport, type NodeStatus, stalenessOf, statusOf } from "./status.js";
 
 export type { ChangeOptions, NewMember, ReconfigureOptions, RemovalOptions } from "./membership/membership.js";
 export type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "./options.js";
 export type { Progress } from "./peers.js";
 export type { ReadConsistency } from "./reads/reads.js";
-export type { NodeHealth } from "./repair/healer.js";
+export type { NodeHealth } from "./repair/coordinator.js";
 export type { Corruption } from "./repair/state-comparison.js";
 export { EVENT_LOOP, type Runtime } from "./runtime.js";
 export type { MemberReport, NodeReport, NodeStatus } from "./status.js";
@@ -217,7 +217,7 @@ export class RaftNode<Result> {
 
   /** Damage, repairs, and the result of comparing the members' states. */
   get health(): NodeHealth {
-    return this.#engine.healer.health;
+    return this.#engine.repairs.health;
   }
 
   /**
@@ -225,7 +225,7 @@ export class RaftNode<Result> {
    * @example const members = node.status.running ? node.members() : node.salvagedMembers();
    */
   salvagedMembers(): readonly MemberInfo[] {
-    return this.#engine.healer.salvagedMembers;
+    return this.#engine.repairs.salvagedMembers;
   }
 
   /**
@@ -233,12 +233,12 @@ export class RaftNode<Result> {
    * @example node.countRepair();
    */
   countRepair(): void {
-    this.#engine.healer.countRepair();
+    this.#engine.repairs.countRepair();
   }
 
   /** Whether this node's state differs from that of a majority. Do not read its machine then. */
   get isCorrupt(): boolean {
-    return this.#engine.healer.comparison?.isOutlier === true;
+    return this.#engine.repairs.comparison?.isOutlier === true;
   }
 
   /** The status, with the members and, on a leader, the progress of each. */

@@ -34,7 +34,7 @@ export interface LogBase {
 }
 
 /** A record of entries whose checksum is wrong and whose header is plausible. */
-export interface SuspectRecord {
+export interface CorruptRecord {
   /** The index of its first entry. */
   readonly first: number;
   /** The length of its entries in bytes. */
@@ -49,10 +49,10 @@ export interface SuspectRecord {
 }
 
 /** Entries that a damaged node has copied from its peers. They belong to one log. */
-export type PeerCopies = Pick<LogSurvey, "spans" | "configurations" | "read">;
+export type PeerCopies = Pick<LogScan, "spans" | "configurations" | "read">;
 
 /** The intact parts of a damaged log. */
-export interface LogSurvey {
+export interface LogScan {
   /** One sentence for each damaged region. */
   readonly damage: readonly string[];
   /** The newest term and vote that were found. */
@@ -72,7 +72,8 @@ export interface LogSurvey {
   readonly configurations: readonly (EntryPosition & { readonly bytes: Uint8Array })[];
   /** The configuration entry that was written last, from a record apart from the entries; index 0 if there was none. Undefined if it is unknown. */
   readonly lastConfiguration?: EntryPosition | undefined;
-  readonly suspects: readonly SuspectRecord[];
+  /** The corrupt records. The name is that of release 0.2.0, which a storage of its own may implement. */
+  readonly suspects: readonly CorruptRecord[];
   /** @deprecated Ignored. */
   readonly regions?: readonly unknown[];
   /** See {@link Salvage.keepCopies}. */
@@ -89,17 +90,17 @@ export interface Salvage {
   /** How to go on without lost entries, if not with `metalraft recover`. */
   readonly lossHint?: string;
   /**
-   * Reads all files, and changes nothing.
+   * Scans all files, and changes nothing. The name is that of release 0.2.0.
    * @param snapshotIndex the index of the newest snapshot, intact or not
    */
-  survey(snapshotIndex: number): Promise<LogSurvey>;
+  survey(snapshotIndex: number): Promise<LogScan>;
   /**
-   * Replaces the whole log in one durable step. Until then, surveys stay readable.
+   * Replaces the whole log in one durable step. Until then, scans stay readable.
    * @param entries runs without a gap
    */
   replace(base: LogBase, entries: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void>;
   /**
-   * Stores peers' entries beside the log, durably, in place of earlier copies. Later surveys have them until the log is replaced.
+   * Stores peers' entries beside the log, durably, in place of earlier copies. Later scans have them until the log is replaced.
    * @param runs in ascending order
    */
   keepCopies?(runs: AsyncIterable<{ readonly first: number; readonly bytes: Uint8Array }>): Promise<void>;

@@ -108,7 +108,7 @@ async function writeGroups(name: string): Promise<Buffer> {
   return Buffer.from(disk.contents().get(`${GROUPS}/${name}`) ?? []);
 }
 
-/** Opens a directory with these files, and reads each group or its remains. */
+/** Opens a directory with these files, and reads each group or its partial log. */
 function readGroups(files: Readonly<Record<string, Uint8Array>>): Promise<boolean> {
   const wal = openGroups(
     FaultyDisk.of(new Map(Object.entries(files).map(([name, bytes]) => [`${GROUPS}/${name}`, bytes])), 512),

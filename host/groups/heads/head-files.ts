@@ -1,12 +1,12 @@
 /**
  * The format of the table of heads. It is a sequence of rows (head.ts): first all groups, and then the groups that each batch of the log
- * has changed. Each of these parts ends with a row whose origin is the last carrier so far:
+ * has changed. Each of these parts ends with a row whose origin is the last envelope so far:
  *
- *     commit     the log is durable up to the carrier
+ *     commit     the log is durable up to the envelope
  *     final      the same, and no later batch was reported durable
  *     pending    no later batch was reported durable, and a crash may have torn this one
  *
- * The next batch's rows replace a final or pending row with a commit. The carrier of the first part is the generation of the files.
+ * The next batch's rows replace a final or pending row with a commit. The envelope of the first part is the generation of the files.
  *
  *     heads.journal    page 0, page 0, page 1, page 1, ...    written beside each batch
  *     heads            page 0, page 1, ...                    up to a recent commit, which is final after a clean stop
@@ -24,17 +24,17 @@ export const OBSOLETE_NAME = "heads.copy";
 
 /** The effect of one batch. The removals come first. */
 export interface HeadChanges {
-  /** The batch's last carrier. */
-  readonly carrier: number;
+  /** The batch's last envelope. */
+  readonly envelope: number;
   readonly removed: readonly number[];
   readonly heads: readonly Head[];
 }
 
 export interface StoredHeads {
-  /** As of the carrier. */
+  /** As of the envelope. */
   readonly heads: ReadonlyMap<number, Head>;
-  /** The log was durable up to this carrier. 0 if there is no table. */
-  readonly carrier: number;
+  /** The log was durable up to this envelope. 0 if there is no table. */
+  readonly envelope: number;
   /** The batch after it, which may or may not have been reported durable. */
   readonly pending: HeadChanges | undefined;
   /** Whether the table has every batch that was reported durable. */
@@ -46,7 +46,7 @@ export function readHeads(fs: FileSystem, directory: string): StoredHeads & { re
   const names = [HEADS_NAME, JOURNAL_NAME];
   const files = names.map((name) => readStored(fs, `${directory}/${name}`));
   const table = parseHeads(files[0], files[1]);
-  const mayBeMissing = table.carrier === 0 || fs.list(directory).includes(OBSOLETE_NAME);
+  const mayBeMissing = table.envelope === 0 || fs.list(directory).includes(OBSOLETE_NAME);
   const damage = files.flatMap((bytes, i) => {
     const file = `${directory}/${names[i]}`;
     if (bytes === undefined) return mayBeMissing ? [] : [`${file} is missing or cannot be read`];
@@ -68,29 +68,29 @@ export function parseHeads(
   };
   const parse = (generation: number): StoredHeads => {
     const heads = new Map<number, Head>();
-    let carrier = 0;
+    let envelope = 0;
     let batch: { removed: number[]; heads: Head[] } = { removed: [], heads: [] };
     for (let at = 0; ; at += ROW_BYTES) {
       const rows = rowsAt(at).filter((row) => row.generation === generation);
-      if (rows[0] === undefined) return { heads, carrier, pending: undefined, isComplete: false };
+      if (rows[0] === undefined) return { heads, envelope, pending: undefined, isComplete: false };
       const { head, kind } = rows[0];
       if (kind === RowKind.head) batch.heads.push(head);
       else if (kind === RowKind.removed) batch.removed.push(head.group);
       if (kind < RowKind.commit) continue;
       // Copies differ here after a torn write, or if one lags. The statement of each is true.
-      const changes = { ...batch, carrier: head.origin };
+      const changes = { ...batch, envelope: head.origin };
       if (rows.every((row) => row.kind === RowKind.pending))
-        return { heads, carrier, pending: changes, isComplete: true };
+        return { heads, envelope, pending: changes, isComplete: true };
       applyChanges(heads, changes);
-      carrier = changes.carrier;
+      envelope = changes.envelope;
       if (rows.some((row) => row.kind !== RowKind.commit))
-        return { heads, carrier, pending: undefined, isComplete: true };
+        return { heads, envelope, pending: undefined, isComplete: true };
       batch = { removed: [], heads: [] };
     }
   };
   // A crash may have kept one file from being replaced.
   const tables = [...new Set(rowsAt(0).map(({ generation }) => generation))].map(parse);
-  const [newest] = tables.sort((a, b) => b.carrier - a.carrier || Number(b.isComplete) - Number(a.isComplete));
+  const [newest] = tables.sort((a, b) => b.envelope - a.envelope || Number(b.isComplete) - Number(a.isComplete));
   return newest ?? parse(0);
 }
 

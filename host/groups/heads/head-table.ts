@@ -25,10 +25,10 @@ export interface HeadTableOptions {
 /** Its methods reject with a StorageError if the disk fails. */
 export class HeadTable {
   readonly #options: HeadTableOptions;
-  /** The heads as of the last carrier that is known to be durable. */
+  /** The heads as of the last envelope that is known to be durable. */
   readonly #heads = new Map<number, Head>();
-  #carrier = 0;
-  /** The batch after that carrier. */
+  #envelope = 0;
+  /** The batch after that envelope. */
   #pending: HeadChanges | undefined;
   /** Undefined if the files must be replaced. */
   #journal: WalFile | undefined;
@@ -52,10 +52,10 @@ export class HeadTable {
     this.markDurable();
   }
 
-  /** Makes the rows of the log's next batch durable. Unless it has no carrier, the previous batch must be marked as durable. */
+  /** Makes the rows of the log's next batch durable. Unless it has no envelope, the previous batch must be marked as durable. */
   write(batch: HeadChanges): Promise<void> {
     return this.#enqueue(async () => {
-      if (batch.carrier > (this.#pending?.carrier ?? this.#carrier)) this.#pending = batch;
+      if (batch.envelope > (this.#pending?.envelope ?? this.#envelope)) this.#pending = batch;
       else if (this.#journal !== undefined) return;
       const from = this.#end - ROW_BYTES;
       if (this.#journal === undefined || this.#end + sizeOf(batch) > this.#rows.length) return this.#replace();
@@ -69,7 +69,7 @@ export class HeadTable {
   markDurable(): void {
     if (this.#pending === undefined) return;
     applyChanges(this.#heads, this.#pending);
-    this.#carrier = this.#pending.carrier;
+    this.#envelope = this.#pending.envelope;
     this.#pending = undefined;
   }
 
@@ -181,9 +181,9 @@ export class HeadTable {
     this.#closeJournal();
     // Files of one generation must have the same rows in the same places.
     const heads = [...this.#heads.values()].sort((a, b) => a.group - b.group);
-    const all = { carrier: this.#carrier, removed: [], heads };
+    const all = { envelope: this.#envelope, removed: [], heads };
     await this.#copying;
-    this.#generation = all.carrier;
+    this.#generation = all.envelope;
     this.#rows = new Uint8Array(GROWTH * (sizeOf(all) + (pending === undefined ? 0 : sizeOf(pending))) + slackBytes);
     this.#end = 0;
     this.#add(all, pending === undefined ? RowKind.final : RowKind.commit);
@@ -218,14 +218,14 @@ export class HeadTable {
   }
 
   /** @param last the kind of the row that ends them */
-  #add({ carrier, heads, removed }: HeadChanges, last: number): void {
+  #add({ envelope, heads, removed }: HeadChanges, last: number): void {
     const add = (kind: number, head: Head) => {
       encodeRow(this.#rows.subarray(this.#end), { kind, head, generation: this.#generation });
       this.#end += ROW_BYTES;
     };
     for (const group of removed) add(RowKind.removed, { ...EMPTY_HEAD, group });
     for (const head of heads) add(RowKind.head, head);
-    add(last, { ...EMPTY_HEAD, origin: carrier });
+    add(last, { ...EMPTY_HEAD, origin: envelope });
     this.#endsPending = last === RowKind.pending;
   }
 }

@@ -14,8 +14,8 @@ import type { EntryPosition } from "../../traits/machine.js";
 export const ROW_BYTES = 64;
 /** The last index of a log whose end is lost. */
 export const UNBOUNDED = Number.MAX_SAFE_INTEGER;
-/** Far above the index of any real carrier, and far enough below 2^53 to count on from there. */
-export const MAX_CARRIER = 2 ** 52;
+/** Far above the index of any real envelope, and far enough below 2^53 to count on from there. */
+export const MAX_ENVELOPE = 2 ** 52;
 
 export interface Head {
   readonly group: number;
@@ -30,7 +30,7 @@ export interface Head {
   readonly last: number;
   /** 0 if there is no entry, or if the end is lost. */
   readonly lastTerm: number;
-  /** The index of the carrier with the group's newest checkpoint. */
+  /** The index of the envelope with the group's newest checkpoint. */
   readonly origin: number;
   /** Tells the log's last configuration entry from others: its {@link configurationTag}, or a {@link ConfigurationTag}. */
   readonly configuration: number;
@@ -113,6 +113,6 @@ export function decodeRow(row: Uint8Array): Row | undefined {
     origin: getInteger(view, 48),
     configuration: flags >>> FLAG_BITS,
   };
-  const isPossible = head.compacted <= head.last && head.last <= UNBOUNDED && head.origin <= MAX_CARRIER;
+  const isPossible = head.compacted <= head.last && head.last <= UNBOUNDED && head.origin <= MAX_ENVELOPE;
   return isPossible ? { kind: flags & KIND_MASK, head, generation: getInteger(view, 56) } : undefined;
 }

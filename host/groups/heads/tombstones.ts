@@ -1,5 +1,5 @@
 /**
- * A tombstone is an empty file `removed/<group>-<carrier>`, which exists while the log holds records of a removed group. If a gap hides the
+ * A tombstone is an empty file `removed/<group>-<envelope>`, which exists while the log holds records of a removed group. If a gap hides the
  * removal and the table of heads is lost as well, it keeps those records from passing for those of a later group with that number.
  */
 
@@ -10,17 +10,17 @@ const NAME = /^(\d+)-(\d+)$/;
 
 export interface Removal {
   readonly group: number;
-  readonly carrier: number;
+  readonly envelope: number;
 }
 
 /** In the order of the log. */
 export function readTombstones(fs: FileSystem, directory: string): Removal[] {
   if (!fs.list(directory).some((name) => name.split("/")[0] === DIRECTORY)) return [];
   const found = fs.list(`${directory}/${DIRECTORY}`).flatMap((name) => {
-    const [, group, carrier] = NAME.exec(name) ?? [];
-    return group === undefined ? [] : { group: Number(group), carrier: Number(carrier) };
+    const [, group, envelope] = NAME.exec(name) ?? [];
+    return group === undefined ? [] : { group: Number(group), envelope: Number(envelope) };
   });
-  return found.sort((a, b) => a.carrier - b.carrier);
+  return found.sort((a, b) => a.envelope - b.envelope);
 }
 
 export class Tombstones {
@@ -38,14 +38,14 @@ export class Tombstones {
 
   /**
    * @param removals durable ones, in the order of the log
-   * @param compacted the log is durably cut off up to this carrier
+   * @param compacted the log is durably cut off up to this envelope
    */
   update(removals: readonly Removal[], compacted: number): Promise<void> {
     const updated = this.#queue.then(async () => {
-      await this.#add(removals.filter(({ carrier }) => carrier > (this.#stored.at(-1)?.carrier ?? 0)));
-      if ((this.#stored[0]?.carrier ?? Number.POSITIVE_INFINITY) > compacted) return;
+      await this.#add(removals.filter(({ envelope }) => envelope > (this.#stored.at(-1)?.envelope ?? 0)));
+      if ((this.#stored[0]?.envelope ?? Number.POSITIVE_INFINITY) > compacted) return;
       const present = new Set(this.fs.list(this.#directory));
-      const needless = this.#stored.splice(0, this.#stored.findLastIndex(({ carrier }) => carrier <= compacted) + 1);
+      const needless = this.#stored.splice(0, this.#stored.findLastIndex(({ envelope }) => envelope <= compacted) + 1);
       for (const name of needless.map(nameOf))
         if (present.has(name)) await this.fs.remove(`${this.#directory}/${name}`);
     });
@@ -70,6 +70,6 @@ export class Tombstones {
   }
 }
 
-function nameOf({ carrier, group }: Removal): string {
-  return `${group}-${carrier}`;
+function nameOf({ envelope, group }: Removal): string {
+  return `${group}-${envelope}`;
 }

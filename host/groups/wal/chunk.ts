@@ -12,8 +12,8 @@ export interface Chunk extends Span {
 
 /** Entries of one term in one record of the shared log. */
 export interface Run extends Span {
-  readonly carrier: number;
-  /** The size of the carrier in bytes. */
+  readonly envelope: number;
+  /** The size of the envelope in bytes. */
   readonly size: number;
 }
 

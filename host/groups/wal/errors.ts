@@ -14,9 +14,9 @@ export function withGroupHint<E>(error: E): E | DamageError {
   return new DamageError(`${withoutHint(error)}. ${GROUP_DAMAGE_HINT}.`, error.file, error.offset);
 }
 
-/** @param violation what is wrong with that carrier */
-export function foreignLog(directory: string, carrier: number, violation: string): StorageError {
-  const what = `entry ${carrier} of the log in ${directory} ${violation}`;
+/** @param violation what is wrong with that envelope */
+export function foreignLog(directory: string, envelope: number, violation: string): StorageError {
+  const what = `entry ${envelope} of the log in ${directory} ${violation}`;
   return new StorageError(
     `${what}: this is not the log of a group host. Give the host a folder of its own.`,
     directory,

@@ -1,15 +1,15 @@
 /**
  * The records of many groups in one write-ahead log, version 2. The log underneath (host/storage/wal/) holds entries in order,
- * durably and checked; here each of its entries, a carrier, has one record of one group as its payload. Little-endian.
+ * durably and checked; here each of its entries, an envelope, has one record of one group as its payload. Little-endian.
  *
  *     entry header, 16 bytes             record header, 16 bytes       seal, 32 bytes and 8 for each entry
  *      0  u64 term, always 1              0  u32 group                  0  u64 term of the entries
  *      8  u32 bytes of payload            4  u32 kind                   8  u64 term of the entry before them; 0 after the
  *     12  u8  kind, always 255            8  u64 index                         compaction point, 2^53 - 1 if it is unknown
- *     13  u8, u16 zero                                                 16  u64 index of the carrier
+ *     13  u8, u16 zero                                                 16  u64 index of the envelope
  *                                                                      24  u32 number of entries
- *                                                                      28  u32 CRC32C of the carrier up to here
- *                                                                      32  for each entry: u32 offset in the carrier,
+ *                                                                      28  u32 CRC32C of the envelope up to here
+ *                                                                      32  for each entry: u32 offset in the envelope,
  *                                                                          u32 its CRC32C xor (the CRC above + its number)
  *     kind          index                  body
  *     hardState     0                      u64 term, u32 vote, u32 zero
@@ -20,15 +20,15 @@
  *                                          group's owner, padded with spaces
  *     sealedCopy    of the first entry     like sealed, for entries that the group has already
  *     lost          of the first entry     the first 32 bytes of a seal, in place of a copy
- *     remains       0                      a head (head.ts), and the note
- *     remainsEnd    0                      nothing
+ *     partial       0                      a head (head.ts), and the note
+ *     partialEnd    0                      nothing
  *     removed       0                      nothing
  *     entries, copied                      version 1: like sealed and sealedCopy without the seal. They are only read
  *
  * A group's records begin with a checkpoint. Everything before its newest checkpoint is garbage, and can be removed. If
  * a checkpoint's last index is above its compaction point, copies up to that index follow it. It counts only
  * with all of them: after a crash in between, the previous checkpoint still applies. A group that damage has left without a
- * whole log has remains in place of a checkpoint. Its copies, up to remainsEnd, need not be of one log.
+ * whole log has a partial log in place of a checkpoint. Its copies, up to partialEnd, need not be of one log.
  *
  * Each entry is written in a record of its own. Records with several are only read.
  *
@@ -57,25 +57,25 @@ export const RecordKind = {
   sealed: 8,
   sealedCopy: 9,
   lost: 10,
-  remains: 11,
-  remainsEnd: 12,
+  partial: 11,
+  partialEnd: 12,
 } as const;
 
 /** Term of the entries in the underlying log. */
-export const CARRIER_TERM = 1;
+export const ENVELOPE_TERM = 1;
 /** The vote of the underlying log if damage may have taken whole groups without a trace. */
 export const LACKS_GROUPS = 1;
-/** Its vote after those groups were named. A survey would not let a vote of 0 replace an earlier one. */
+/** Its vote after those groups were named. A scan would not let a vote of 0 replace an earlier one. */
 export const HAS_ALL_GROUPS = 2;
-const CARRIER_KIND = 255;
+const ENVELOPE_KIND = 255;
 const GROUP = EntryFrame.HEADER;
 const KIND = GROUP + 4;
 const INDEX = GROUP + 8;
-/** Where the body of a record begins in its carrier. */
+/** Where the body of a record begins in its envelope. */
 export const BODY = INDEX + 8;
 const SEAL_TERM = BODY;
 const SEAL_PARENT = BODY + 8;
-const SEAL_CARRIER = BODY + 16;
+const SEAL_ENVELOPE = BODY + 16;
 const SEAL_COUNT = BODY + 24;
 const SEAL_CRC = BODY + 28;
 const DIRECTORY = BODY + 32;
@@ -100,7 +100,7 @@ export interface GroupImage {
   readonly chunks: Iterable<Chunk>;
 }
 
-/** Makes carriers; each is valid until the next one. */
+/** Makes envelopes; each is valid until the next one. */
 export class RecordEncoder {
   #bytes = new Uint8Array(INITIAL_BYTES);
   #view = new DataView(this.#bytes.buffer);
@@ -124,7 +124,7 @@ export class RecordEncoder {
   }
 
   /** @param kind sealed, sealedCopy, or lost for a chunk without bytes */
-  entries(group: number, kind: number, chunk: Chunk, carrier: number): Uint8Array {
+  entries(group: number, kind: number, chunk: Chunk, envelope: number): Uint8Array {
     const { bytes, first, followsSnapshot, last, parent, term } = chunk;
     const count = last + 1 - first;
     const start = DIRECTORY + (bytes === undefined ? 0 : count * SLOT_BYTES);
@@ -132,7 +132,7 @@ export class RecordEncoder {
     const view = this.#view;
     putInteger(view, SEAL_TERM, term);
     putInteger(view, SEAL_PARENT, parent ?? (followsSnapshot === true ? 0 : UNKNOWN_PARENT));
-    putInteger(view, SEAL_CARRIER, carrier);
+    putInteger(view, SEAL_ENVELOPE, envelope);
     view.setUint32(SEAL_COUNT, count, true);
     const seal = crc32c(record.subarray(0, SEAL_CRC));
     view.setUint32(SEAL_CRC, seal, true);
@@ -152,20 +152,20 @@ export class RecordEncoder {
     return this.#begin(group, kind, index, 0);
   }
 
-  /** @param first the index of the first carrier */
+  /** @param first the index of the first envelope */
   *image({ chunks, head, isExact, note }: GroupImage, first: number): Generator<Uint8Array> {
     const { group } = head;
-    let carrier = first;
-    yield isExact ? this.checkpoint(head, note) : this.#remains(head, note);
+    let envelope = first;
+    yield isExact ? this.checkpoint(head, note) : this.#partial(head, note);
     for (const chunk of chunks) {
-      if (chunk.bytes !== undefined) yield this.entries(group, RecordKind.sealedCopy, chunk, ++carrier);
-      else if (isExact) yield this.entries(group, RecordKind.lost, chunk, ++carrier);
+      if (chunk.bytes !== undefined) yield this.entries(group, RecordKind.sealedCopy, chunk, ++envelope);
+      else if (isExact) yield this.entries(group, RecordKind.lost, chunk, ++envelope);
     }
-    if (!isExact) yield this.mark(group, RecordKind.remainsEnd, 0);
+    if (!isExact) yield this.mark(group, RecordKind.partialEnd, 0);
   }
 
-  #remains(head: Head, note: Uint8Array): Uint8Array {
-    const record = this.#begin(head.group, RecordKind.remains, 0, ROW_BYTES + note.length);
+  #partial(head: Head, note: Uint8Array): Uint8Array {
+    const record = this.#begin(head.group, RecordKind.partial, 0, ROW_BYTES + note.length);
     encodeRow(record.subarray(BODY), { kind: RowKind.head, head, generation: 0 });
     record.set(note, BODY + ROW_BYTES);
     return record;
@@ -178,9 +178,9 @@ export class RecordEncoder {
       this.#view = new DataView(this.#bytes.buffer);
     }
     const view = this.#view;
-    putInteger(view, Entry.term, CARRIER_TERM);
+    putInteger(view, Entry.term, ENVELOPE_TERM);
     view.setUint32(Entry.length, size - EntryFrame.HEADER, true);
-    view.setUint32(Entry.kind, CARRIER_KIND, true);
+    view.setUint32(Entry.kind, ENVELOPE_KIND, true);
     view.setUint32(GROUP, group, true);
     view.setUint32(KIND, kind, true);
     putInteger(view, INDEX, index);
@@ -188,24 +188,24 @@ export class RecordEncoder {
   }
 }
 
-/** A decoded carrier. Its chunks are views of the carrier's bytes. */
+/** A decoded envelope. Its chunks are views of the envelope's bytes. */
 export type GroupRecord = { readonly group: number; readonly size: number } & (
   | { readonly type: "hardState"; readonly term: number; readonly vote: number }
   | { readonly type: "truncate" | "compact"; readonly index: number }
-  | { readonly type: "removed" | "remainsEnd" }
-  | { readonly type: "checkpoint" | "remains"; readonly head: Head; readonly note: Uint8Array }
+  | { readonly type: "removed" | "partialEnd" }
+  | { readonly type: "checkpoint" | "partial"; readonly head: Head; readonly note: Uint8Array }
   | { readonly type: "append" | "copy"; readonly chunks: readonly Chunk[]; readonly isSealed: boolean }
 );
 
-export function isCarrier(entry: Uint8Array): boolean {
-  return entry.length >= BODY && viewOf(entry).getUint32(Entry.kind, true) === CARRIER_KIND;
+export function isEnvelope(entry: Uint8Array): boolean {
+  return entry.length >= BODY && viewOf(entry).getUint32(Entry.kind, true) === ENVELOPE_KIND;
 }
 
-/** @returns what is wrong with the carrier, if it contains no record: this log belongs to another program, or to a single node */
-export function decodeRecord(carrier: Uint8Array): GroupRecord | string {
-  const view = viewOf(carrier);
-  const size = carrier.length;
-  if (!isCarrier(carrier)) return "is not a record of a group";
+/** @returns what is wrong with the envelope, if it contains no record: this log belongs to another program, or to a single node */
+export function decodeRecord(envelope: Uint8Array): GroupRecord | string {
+  const view = viewOf(envelope);
+  const size = envelope.length;
+  if (!isEnvelope(envelope)) return "is not a record of a group";
   const group = view.getUint32(GROUP, true);
   const kind = view.getUint32(KIND, true);
   const index = getInteger(view, INDEX);
@@ -218,34 +218,34 @@ export function decodeRecord(carrier: Uint8Array): GroupRecord | string {
     case RecordKind.compact:
       return { group, size, type: kind === RecordKind.truncate ? "truncate" : "compact", index };
     case RecordKind.removed:
-    case RecordKind.remainsEnd:
-      return { group, size, type: kind === RecordKind.removed ? "removed" : "remainsEnd" };
+    case RecordKind.partialEnd:
+      return { group, size, type: kind === RecordKind.removed ? "removed" : "partialEnd" };
     case RecordKind.checkpoint:
-      return decodeCheckpoint(carrier, group, index);
-    case RecordKind.remains: {
-      const head = decodeRow(carrier.subarray(BODY))?.head;
+      return decodeCheckpoint(envelope, group, index);
+    case RecordKind.partial: {
+      const head = decodeRow(envelope.subarray(BODY))?.head;
       if (head?.group !== group) return "holds no head of its group";
-      return { group, size, type: "remains", head, note: carrier.slice(BODY + ROW_BYTES) };
+      return { group, size, type: "partial", head, note: envelope.slice(BODY + ROW_BYTES) };
     }
     case RecordKind.entries:
     case RecordKind.copied:
-      return withChunks(view, size, splitEntries(index, carrier.subarray(BODY), {}));
+      return withChunks(view, size, splitEntries(index, envelope.subarray(BODY), {}));
     case RecordKind.sealed:
     case RecordKind.sealedCopy:
     case RecordKind.lost:
-      return withChunks(view, size, decodeSealed(carrier));
+      return withChunks(view, size, decodeSealed(envelope));
     default:
       return `is a record of unknown kind ${kind}`;
   }
 }
 
 /**
- * Decodes a carrier whose underlying record is damaged. One flipped bit before the directory is corrected.
- * @param damaged at least the carrier's bytes
- * @param carrier its supposed index, which the damaged record does not vouch for
+ * Decodes an envelope whose underlying record is damaged. One flipped bit before the directory is corrected.
+ * @param damaged at least the envelope's bytes
+ * @param envelope its supposed index, which the damaged record does not vouch for
  * @returns undefined unless it has an intact seal with that index. Entries with a wrong checksum are lost
  */
-export function rescueRecord(damaged: Uint8Array, carrier: number): GroupRecord | undefined {
+export function rescueRecord(damaged: Uint8Array, envelope: number): GroupRecord | undefined {
   if (damaged.length < DIRECTORY) return undefined;
   // findFlippedBit expects the checksum first.
   const rotated = Uint8Array.of(...damaged.subarray(SEAL_CRC, DIRECTORY), ...damaged.subarray(0, SEAL_CRC));
@@ -257,7 +257,7 @@ export function rescueRecord(damaged: Uint8Array, carrier: number): GroupRecord 
   const seal = view.getUint32(SEAL_CRC, true);
   const size = entrySizeAt(view, 0);
   const span = seal === crc32c(bytes.subarray(0, SEAL_CRC)) && size <= bytes.length ? decodeSeal(view) : undefined;
-  if (span === undefined || getInteger(view, SEAL_CARRIER) !== carrier) return undefined;
+  if (span === undefined || getInteger(view, SEAL_ENVELOPE) !== envelope) return undefined;
   const kind = view.getUint32(KIND, true);
   const count = span.last + 1 - span.first;
   const hasDirectory = DIRECTORY + count * SLOT_BYTES <= size;
@@ -279,7 +279,7 @@ export function rescueRecord(damaged: Uint8Array, carrier: number): GroupRecord 
   return typeof record === "string" ? undefined : record;
 }
 
-/** The offset of the first entry in a carrier that was decoded before. */
+/** The offset of the first entry in an envelope that was decoded before. */
 export function entriesOffset(view: DataView): number {
   return isSealedKind(view.getUint32(KIND, true)) ? DIRECTORY + view.getUint32(SEAL_COUNT, true) * SLOT_BYTES : BODY;
 }
@@ -292,9 +292,9 @@ export function encodeNote(text: string): Uint8Array {
   return padded;
 }
 
-function decodeCheckpoint(carrier: Uint8Array, group: number, compacted: number): GroupRecord | string {
-  if (carrier.length < GROUP_BYTES) return "is a checkpoint that ends too early";
-  const view = viewOf(carrier);
+function decodeCheckpoint(envelope: Uint8Array, group: number, compacted: number): GroupRecord | string {
+  if (envelope.length < GROUP_BYTES) return "is a checkpoint that ends too early";
+  const view = viewOf(envelope);
   const head = {
     ...EMPTY_HEAD,
     group,
@@ -305,15 +305,15 @@ function decodeCheckpoint(carrier: Uint8Array, group: number, compacted: number)
     last: getInteger(view, BODY + 16),
   };
   if (head.last < compacted) return "is a checkpoint that ends before it begins";
-  return { group, size: carrier.length, type: "checkpoint", head, note: carrier.slice(GROUP_BYTES) };
+  return { group, size: envelope.length, type: "checkpoint", head, note: envelope.slice(GROUP_BYTES) };
 }
 
-function decodeSealed(carrier: Uint8Array): Chunk[] {
-  const view = viewOf(carrier);
-  const span = carrier.length < DIRECTORY ? undefined : decodeSeal(view);
+function decodeSealed(envelope: Uint8Array): Chunk[] {
+  const view = viewOf(envelope);
+  const span = envelope.length < DIRECTORY ? undefined : decodeSeal(view);
   if (span === undefined) return [];
   if (view.getUint32(KIND, true) === RecordKind.lost) return [{ ...span, bytes: undefined }];
-  const chunks = splitEntries(span.first, carrier.subarray(entriesOffset(view)), span);
+  const chunks = splitEntries(span.first, envelope.subarray(entriesOffset(view)), span);
   return chunks.at(-1)?.last === span.last && chunks.every(({ term }) => term === span.term) ? chunks : [];
 }
 

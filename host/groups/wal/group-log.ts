@@ -29,9 +29,9 @@ export class GroupLog {
 
   constructor(
     readonly group: number,
-    /** Index of the carrier with the checkpoint at which the group's records begin. */
+    /** Index of the envelope with the checkpoint at which the group's records begin. */
     readonly origin: number,
-    /** Bytes of log before that carrier. */
+    /** Bytes of log before that envelope. */
     readonly position: number,
     /** The checkpoint's note on the owner of this log. */
     readonly note: Uint8Array,
@@ -79,9 +79,9 @@ export class GroupLog {
     this.#shrink();
   }
 
-  /** Entries were written in a carrier of this size, and each intact one has its own chunk. The caller has checked that they follow the last one. */
-  append(chunks: readonly Chunk[], carrier: number, size: number): void {
-    this.locations.push(this.state.last + 1, carrier, size - BODY);
+  /** Entries were written in an envelope of this size, and each intact one has its own chunk. The caller has checked that they follow the last one. */
+  append(chunks: readonly Chunk[], envelope: number, size: number): void {
+    this.locations.push(this.state.last + 1, envelope, size - BODY);
     for (const { bytes, first, last, term } of chunks) {
       this.#terms.push(first, term);
       if (bytes === undefined) {
@@ -140,12 +140,12 @@ export class GroupLog {
     for (const found of this.#terms.spans(compacted, end)) {
       const span = { ...found, followsSnapshot: found.parent === undefined };
       for (let first = span.first; first <= span.last; ) {
-        const { bytes, carrier, last } = this.locations.find(first, end);
+        const { bytes, envelope, last } = this.locations.find(first, end);
         const isHole = this.isHole(first);
         // Patches are single entries.
         const part = partOf(span, first, isHole && this.#patches !== undefined ? first : Math.min(last, span.last));
         if (isHole) yield { ...part, bytes: this.patchAt(first) };
-        else yield* read({ ...part, carrier, size: BODY + bytes });
+        else yield* read({ ...part, envelope, size: BODY + bytes });
         first = part.last + 1;
       }
     }

@@ -3,7 +3,7 @@
 import { Entry, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import type { LogRepair, LogSurvey, PeerCopies, Salvage, Span } from "../../traits/repair.js";
+import type { LogRepair, LogScan, PeerCopies, Salvage, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { ConfigurationTag, configurationTag } from "../heads/head.js";
 import { type Chunk, sliceEntries, splitEntries } from "./chunk.js";
@@ -66,7 +66,7 @@ export class GroupRepair implements LogRepair {
       survey: async () => {
         const log = owner.expectWritable();
         return {
-          ...surveyImage(log.image(group)),
+          ...scanImage(log.image(group)),
           suspects: [],
           copies: this.#copies,
           damage: log.isDamaged(group) ? [groupDamage(log, group).message] : [],
@@ -124,7 +124,7 @@ export class GroupRepair implements LogRepair {
   }
 }
 
-function surveyImage({ chunks, head }: GroupImage): Omit<LogSurvey, "damage" | "suspects"> {
+function scanImage({ chunks, head }: GroupImage): Omit<LogScan, "damage" | "suspects"> {
   const { compacted, configuration: tag, isVoteKnown, last, lastTerm, term, vote } = head;
   const { configurations, read, spans } = collect(chunks);
   const tagged = configurations.findLast((entry) => entry.index <= last && configurationTag(entry) === tag);
@@ -145,7 +145,7 @@ function surveyImage({ chunks, head }: GroupImage): Omit<LogSurvey, "damage" | "
 /** Copies the intact entries into memory, because the shared log may move them while the repair waits. */
 function collect(chunks: Iterable<Chunk>): PeerCopies {
   const spans: (Span & { last: number; readonly chunks: Chunk[] })[] = [];
-  const configurations: LogSurvey["configurations"][number][] = [];
+  const configurations: LogScan["configurations"][number][] = [];
   for (const { bytes, ...span } of chunks) {
     if (bytes === undefined) continue;
     const chunk = { ...span, bytes: Uint8Array.from(bytes) };

@@ -23,7 +23,7 @@ export interface OpenOptions {
 export interface OpenedLog {
   readonly replay: Replay;
   readonly recovered: RecoveredRuns;
-  /** The index of the next carrier. */
+  /** The index of the next envelope. */
   readonly next: number;
   readonly compacted: number;
   readonly lacksGroups: boolean;
@@ -47,7 +47,7 @@ export async function openLog(options: OpenOptions): Promise<OpenedLog> {
       if (!(cause instanceof DamageError) || rebuilds === MAX_REBUILDS) throw cause;
       const salvage = await wal.repair.salvage();
       const found = await rebuild({ fs, directory, salvage, table }).catch((error: unknown) => {
-        // More has gone bad since the survey.
+        // More has gone bad since the scan.
         if (error instanceof DamageError) return [];
         throw error;
       });
@@ -57,7 +57,7 @@ export async function openLog(options: OpenOptions): Promise<OpenedLog> {
 }
 
 async function replayLog({ directory, events, wal }: OpenOptions, table: StoredHeads): Promise<OpenedLog> {
-  const { carrier: durable, pending } = table;
+  const { envelope: durable, pending } = table;
   const { compacted, entries, hardState, lastIndex, repaired = [] } = await wal.open(events);
   const last = Math.max(lastIndex, compacted);
   if (last < durable) {
@@ -79,7 +79,7 @@ async function replayLog({ directory, events, wal }: OpenOptions, table: StoredH
     next: last + 1,
     compacted,
     lacksGroups: hardState.vote === LACKS_GROUPS,
-    torn: pending !== undefined && last < pending.carrier ? pending : undefined,
+    torn: pending !== undefined && last < pending.envelope ? pending : undefined,
     damage: repaired.map((file) => `${file} is damaged`),
   };
 }

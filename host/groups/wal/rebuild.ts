@@ -1,16 +1,16 @@
 /**
  * Replaces a damaged shared log with an intact one, and needs no peer for that. A group that has lost nothing gets an ordinary checkpoint.
- * Any other gets its remains, and its node repairs them from its peers when it starts.
+ * Any other gets its partial log, and its node repairs that from its peers when it starts.
  */
 
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import type { Salvage, SuspectRecord } from "../../traits/repair.js";
-import { MAX_CARRIER } from "../heads/head.js";
+import type { CorruptRecord, Salvage } from "../../traits/repair.js";
+import { MAX_ENVELOPE } from "../heads/head.js";
 import type { StoredHeads } from "../heads/head-files.js";
 import { readTombstones } from "../heads/tombstones.js";
 import { foreignLog } from "./errors.js";
-import { CARRIER_TERM, isCarrier, LACKS_GROUPS, RecordEncoder } from "./format.js";
-import { surveyGroups } from "./group-survey.js";
+import { ENVELOPE_TERM, isEnvelope, LACKS_GROUPS, RecordEncoder } from "./format.js";
+import { scanGroups } from "./group-scan.js";
 
 export interface RebuildOptions {
   readonly fs: FileSystem;
@@ -24,30 +24,30 @@ export interface RebuildOptions {
  * @throws {StorageError} if this is not the log of a group host, or the disk fails. The old log is still there then
  */
 export async function rebuild({ directory, fs, salvage, table }: RebuildOptions): Promise<readonly string[]> {
-  const survey = await salvage.survey(0);
+  const scan = await salvage.survey(0);
   const tombstones = readTombstones(fs, directory);
-  const found = await surveyGroups({ fs, directory, survey, table, tombstones });
-  const isForeign = (suspect: SuspectRecord) => !isCarrier(suspect.readAll());
-  const isEmpty = found.last === survey.compacted && table.carrier === 0;
-  if (isEmpty && (survey.term > CARRIER_TERM || survey.suspects.some(isForeign))) {
-    throw foreignLog(directory, survey.compacted + 1, "is not a record of a group");
+  const found = await scanGroups({ fs, directory, scan, table, tombstones });
+  const isForeign = (corrupt: CorruptRecord) => !isEnvelope(corrupt.readAll());
+  const isEmpty = found.last === scan.compacted && table.envelope === 0;
+  if (isEmpty && (scan.term > ENVELOPE_TERM || scan.suspects.some(isForeign))) {
+    throw foreignLog(directory, scan.compacted + 1, "is not a record of a group");
   }
-  // The new carriers follow all that another file may name.
-  const compacted = Math.max(found.last, table.pending?.carrier ?? table.carrier, tombstones.at(-1)?.carrier ?? 0);
-  if (compacted > MAX_CARRIER) throw foreignLog(directory, compacted, "has an impossible index");
+  // The new envelopes follow all that another file may name.
+  const compacted = Math.max(found.last, table.pending?.envelope ?? table.envelope, tombstones.at(-1)?.envelope ?? 0);
+  if (compacted > MAX_ENVELOPE) throw foreignLog(directory, compacted, "has an impossible index");
   const encoder = new RecordEncoder();
   function* records() {
     let next = compacted + 1;
-    for (const remains of found.groups.values()) {
-      for (const record of encoder.image(found.imageOf(remains), next)) {
+    for (const partial of found.groups.values()) {
+      for (const record of encoder.image(found.imageOf(partial), next)) {
         next++;
         yield record;
       }
     }
   }
   await salvage.replace(
-    { term: CARRIER_TERM, vote: found.lacksGroups ? LACKS_GROUPS : survey.vote, compacted },
+    { term: ENVELOPE_TERM, vote: found.lacksGroups ? LACKS_GROUPS : scan.vote, compacted },
     records(),
   );
-  return survey.damage;
+  return scan.damage;
 }

@@ -14,32 +14,32 @@ export interface Location {
   /** Index of its last entry that is still part of the log. */
   readonly last: number;
   /** Index of the entry that contains the record. */
-  readonly carrier: number;
+  readonly envelope: number;
   /** Bytes of its body. */
   readonly bytes: number;
 }
 
 export class RecordLocations {
   #count = 0;
-  /** First index and carrier of the oldest record; the others are stored relative to these. Because the log is cut off
+  /** First index and envelope of the oldest record; the others are stored relative to these. Because the log is cut off
    * when most of it is garbage, it holds fewer than 2^32 records after any checkpoint. */
   #base = 0;
   #origin = 0;
   #firsts = new Uint32Array(INITIAL_RECORDS);
-  #carriers = new Uint32Array(INITIAL_RECORDS);
+  #envelopes = new Uint32Array(INITIAL_RECORDS);
   /** Bytes of all records up to this one, in units. */
   #ends = new Uint32Array(INITIAL_RECORDS);
 
-  /** Adds a record whose first index and carrier are above those of all others. */
-  push(first: number, carrier: number, bytes: number): void {
+  /** Adds a record whose first index and envelope are above those of all others. */
+  push(first: number, envelope: number, bytes: number): void {
     const at = this.#count;
     if (at === this.#firsts.length) this.#grow();
     if (at === 0) {
       this.#base = first;
-      this.#origin = carrier;
+      this.#origin = envelope;
     }
     this.#firsts[at] = first - this.#base;
-    this.#carriers[at] = carrier - this.#origin;
+    this.#envelopes[at] = envelope - this.#origin;
     this.#ends[at] = (at === 0 ? 0 : (this.#ends[at - 1] ?? 0)) + bytes / UNIT;
     this.#count = at + 1;
   }
@@ -60,7 +60,7 @@ export class RecordLocations {
     return {
       first: this.#first(slot),
       last: slot + 1 < this.#count ? this.#first(slot + 1) - 1 : last,
-      carrier: this.#origin + (this.#carriers[slot] ?? 0),
+      envelope: this.#origin + (this.#envelopes[slot] ?? 0),
       bytes: ((this.#ends[slot] ?? 0) - this.#endBefore(slot)) * UNIT,
     };
   }
@@ -95,7 +95,7 @@ export class RecordLocations {
 
   #grow(): void {
     this.#firsts = doubled(this.#firsts);
-    this.#carriers = doubled(this.#carriers);
+    this.#envelopes = doubled(this.#envelopes);
     this.#ends = doubled(this.#ends);
   }
 }

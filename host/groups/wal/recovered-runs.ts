@@ -1,5 +1,5 @@
 /**
- * Keeps the carriers that were read when the log was opened, until the groups have loaded their entries. Each group's records are
+ * Keeps the envelopes that were read when the log was opened, until the groups have loaded their entries. Each group's records are
  * scattered over the log, and reading them from the file again, group by group, would take many times as long.
  */
 
@@ -11,10 +11,10 @@ const MAX_BYTES = 64 * 1024 * 1024;
 const BLOCK_BYTES = 256 * 1024;
 
 interface Block {
-  /** Index of the first carrier. */
+  /** Index of the first envelope. */
   readonly first: number;
   readonly bytes: Uint8Array;
-  /** Where each carrier ends. */
+  /** Where each envelope ends. */
   readonly ends: number[];
 }
 
@@ -39,7 +39,7 @@ export class RecoveredRuns {
     while (this.#bytes > MAX_BYTES) this.#bytes -= this.#blocks.shift()?.bytes.length ?? 0;
   }
 
-  /** The carrier at this index; undefined if it was not kept. */
+  /** The envelope at this index; undefined if it was not kept. */
   find(index: number): Uint8Array | undefined {
     const block = this.#blocks.findLast(({ first }) => first <= index);
     const end = block?.ends[index - block.first];

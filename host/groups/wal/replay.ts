@@ -10,19 +10,19 @@ import type { Chunk } from "./chunk.js";
 import { foreignLog, GROUP_DAMAGE_HINT } from "./errors.js";
 import { decodeRecord, type GroupRecord } from "./format.js";
 import { GroupLog } from "./group-log.js";
-import { Remains } from "./remains.js";
+import { PartialLog } from "./partial-log.js";
 
 /** A checkpoint whose copies are not complete yet. If a crash cut them off, the group's records continue from
  * the previous checkpoint, and the next one replaces this one. */
 interface Unfinished {
-  readonly log: GroupLog | Remains;
+  readonly log: GroupLog | PartialLog;
   /** Index of the last expected entry. */
   readonly last: number;
 }
 
 export class Replay {
   /** The groups, in the order in which their records begin. */
-  readonly groups = new Map<number, GroupLog | Remains>();
+  readonly groups = new Map<number, GroupLog | PartialLog>();
   readonly removals: Removal[] = [];
   /** Whether there are entries in records of version 1. */
   hasUnsealed = false;
@@ -38,13 +38,13 @@ export class Replay {
 
   /** Takes the next entries of the underlying log. */
   apply({ bytes, first }: EntryRun): void {
-    let carrier = first;
+    let envelope = first;
     for (const entry of entriesIn(bytes)) {
       const record = decodeRecord(entry);
-      const violation = typeof record === "string" ? record : this.#take(record, carrier);
-      if (violation !== undefined) throw foreignLog(this.directory, carrier, violation);
+      const violation = typeof record === "string" ? record : this.#take(record, envelope);
+      if (violation !== undefined) throw foreignLog(this.directory, envelope, violation);
       this.position += entry.length;
-      carrier++;
+      envelope++;
     }
   }
 
@@ -57,40 +57,40 @@ export class Replay {
   }
 
   /** @returns what is wrong with the record, or undefined if nothing is. */
-  #take(record: GroupRecord, carrier: number): string | undefined {
+  #take(record: GroupRecord, envelope: number): string | undefined {
     const { group } = record;
     if ("isSealed" in record && !record.isSealed) this.hasUnsealed = true;
     if (record.type === "removed") {
       this.groups.delete(group);
       this.#headless.delete(group);
-      this.removals.push({ group, carrier });
+      this.removals.push({ group, envelope });
       return undefined;
     }
-    if ("head" in record) this.#begin(record, carrier);
-    if ("head" in record || record.type === "copy" || record.type === "remainsEnd")
-      return this.#continue(record, carrier);
+    if ("head" in record) this.#begin(record, envelope);
+    if ("head" in record || record.type === "copy" || record.type === "partialEnd")
+      return this.#continue(record, envelope);
     const log = this.groups.get(group);
-    if (log instanceof Remains) return `changes group ${group}, which has no whole log`;
+    if (log instanceof PartialLog) return `changes group ${group}, which has no whole log`;
     if (log === undefined) this.#headless.add(group);
     else if (record.type === "hardState") log.state.setHardState(record.term, record.vote);
     else if (record.type === "truncate") log.truncate(record.index);
     else if (record.type === "compact") log.compact(record.index);
-    else if (record.type === "append") return append(log, record.chunks, carrier, record.size);
+    else if (record.type === "append") return append(log, record.chunks, envelope, record.size);
     return undefined;
   }
 
-  #begin({ group, head, note, type }: Extract<GroupRecord, { head: object }>, carrier: number): void {
+  #begin({ group, head, note, type }: Extract<GroupRecord, { head: object }>, envelope: number): void {
     const { position } = this;
     const log =
-      type === "remains" ? new Remains(group, carrier, position) : new GroupLog(group, carrier, position, note);
+      type === "partial" ? new PartialLog(group, envelope, position) : new GroupLog(group, envelope, position, note);
     this.#unfinished.set(group, { log, last: head.last });
-    if (log instanceof Remains) return;
+    if (log instanceof PartialLog) return;
     if (head.known) log.state.setHardState(head.term, head.vote);
     log.state.compact(head.compacted);
   }
 
   /** Takes a record of an unfinished checkpoint. */
-  #continue(record: GroupRecord, carrier: number): string | undefined {
+  #continue(record: GroupRecord, envelope: number): string | undefined {
     const { group } = record;
     const unfinished = this.#unfinished.get(group);
     // Its checkpoint was cut off, so the copies are useless.
@@ -99,12 +99,12 @@ export class Replay {
       return undefined;
     }
     const { last, log } = unfinished;
-    if (log instanceof Remains) log.take(record, carrier);
+    if (log instanceof PartialLog) log.take(record, envelope);
     else if (record.type === "copy") {
-      const violation = append(log, record.chunks, carrier, record.size);
+      const violation = append(log, record.chunks, envelope, record.size);
       if (violation !== undefined) return violation;
     }
-    if (log instanceof Remains ? record.type !== "remainsEnd" : log.state.last < last) return undefined;
+    if (log instanceof PartialLog ? record.type !== "partialEnd" : log.state.last < last) return undefined;
     this.#unfinished.delete(group);
     this.#headless.delete(group);
     this.groups.delete(group);
@@ -113,9 +113,9 @@ export class Replay {
   }
 }
 
-function append(log: GroupLog, chunks: readonly Chunk[], carrier: number, size: number): string | undefined {
+function append(log: GroupLog, chunks: readonly Chunk[], envelope: number, size: number): string | undefined {
   const violation = log.state.checkAppend(chunks[0]?.first ?? 0);
   if (violation !== undefined) return `holds ${violation} of group ${log.group}`;
-  log.append(chunks, carrier, size);
+  log.append(chunks, envelope, size);
   return undefined;
 }

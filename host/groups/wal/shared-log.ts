@@ -11,12 +11,12 @@ import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } fro
 import { EMPTY_HEAD, type Head, hasLaterVote } from "../heads/head.js";
 import type { HeadChanges } from "../heads/head-files.js";
 import type { Removal } from "../heads/tombstones.js";
-import { CarrierReader, ReadFailure } from "./carrier-reader.js";
 import { type Chunk, linkTo, splitEntries } from "./chunk.js";
-import { CARRIER_TERM, type GroupImage, HAS_ALL_GROUPS, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
+import { EnvelopeReader, ReadFailure } from "./envelope-reader.js";
+import { ENVELOPE_TERM, type GroupImage, HAS_ALL_GROUPS, LACKS_GROUPS, RecordEncoder, RecordKind } from "./format.js";
 import { GroupLog } from "./group-log.js";
+import { PartialLog } from "./partial-log.js";
 import type { RecoveredRuns } from "./recovered-runs.js";
-import { Remains } from "./remains.js";
 import { Replay } from "./replay.js";
 
 const NO_NOTE = new Uint8Array(0);
@@ -40,11 +40,11 @@ export class SharedLog {
   readonly removals: Removal[];
   readonly #storage: Storage;
   readonly #options: Omit<SharedLogOptions, "recovered">;
-  readonly #groups: Map<number, GroupLog | Remains>;
+  readonly #groups: Map<number, GroupLog | PartialLog>;
   readonly #encoder = new RecordEncoder();
-  readonly #reader: CarrierReader;
+  readonly #reader: EnvelopeReader;
   #lacksGroups: boolean;
-  /** Index of the next carrier. */
+  /** Index of the next envelope. */
   #next: number;
   /** Bytes of all records since the log was opened, including those that were cut off. */
   #position: number;
@@ -52,7 +52,7 @@ export class SharedLog {
   #cut = 0;
   #compacted: number;
   #liveBytes = 0;
-  /** The carriers below this index must be cut off, however little garbage there is; 0 if none must. */
+  /** The envelopes below this index must be cut off, however little garbage there is; 0 if none must. */
   #floor = 0;
   /** The groups that have not written since the log was opened, and so may still need what was read then. */
   readonly #unread: Set<number>;
@@ -71,7 +71,7 @@ export class SharedLog {
     this.#options = options;
     this.#lacksGroups = options.lacksGroups === true;
     this.#groups = replay.groups;
-    this.#reader = new CarrierReader(storage, options, recovered);
+    this.#reader = new EnvelopeReader(storage, options, recovered);
     this.#unread = new Set(replay.groups.keys());
     this.#changed = new Set(replay.groups.keys());
     this.#position = replay.position;
@@ -95,7 +95,7 @@ export class SharedLog {
     return this.#liveBytes;
   }
 
-  /** The carriers up to this one are cut off. */
+  /** The envelopes up to this one are cut off. */
   get compacted(): number {
     return this.#compacted;
   }
@@ -114,16 +114,16 @@ export class SharedLog {
     return this.logOf(group)?.state ?? new LogState();
   }
 
-  /** Undefined if the group has no records, or only remains. */
+  /** Undefined if the group has no records, or only a partial log. */
   logOf(group: number): GroupLog | undefined {
     const log = this.#groups.get(group);
     return log instanceof GroupLog ? log : undefined;
   }
 
   /** Undefined unless the group waits for a repair before it can be opened. */
-  remainsOf(group: number): Remains | undefined {
-    const log = this.#groups.get(group) ?? (this.#lacksGroups ? new Remains(group) : undefined);
-    return log instanceof Remains ? log : undefined;
+  partialLogOf(group: number): PartialLog | undefined {
+    const log = this.#groups.get(group) ?? (this.#lacksGroups ? new PartialLog(group) : undefined);
+    return log instanceof PartialLog ? log : undefined;
   }
 
   /** Whether the group is known to have lost entries, the end of its log, or its vote. */
@@ -146,18 +146,18 @@ export class SharedLog {
     this.#notes.set(group, note);
   }
 
-  /** The heads that have changed since the last call, as of the last carrier. */
+  /** The heads that have changed since the last call, as of the last envelope. */
   takeChanges(): HeadChanges {
-    const heads = Array.from(this.#changed, (group) => (this.#groups.get(group) as GroupLog | Remains).head);
+    const heads = Array.from(this.#changed, (group) => (this.#groups.get(group) as GroupLog | PartialLog).head);
     this.#changed.clear();
-    return { carrier: this.#next - 1, removed: this.#removed.splice(0), heads };
+    return { envelope: this.#next - 1, removed: this.#removed.splice(0), heads };
   }
 
   /** Writes the terms and votes of a batch that seems torn. It may have been durable, and a vote that was never sent does no harm. */
   restoreVotes({ heads }: HeadChanges): void {
     for (const head of heads) {
       const { group, term, vote } = head;
-      if (this.remainsOf(group) === undefined && hasLaterVote(head, this.state(group)))
+      if (this.partialLogOf(group) === undefined && hasLaterVote(head, this.state(group)))
         this.hardState(group, term, vote);
     }
   }
@@ -199,18 +199,18 @@ export class SharedLog {
     this.#notes.delete(group);
     const log = this.#groups.get(group);
     if (log === undefined) return;
-    this.removals.push({ group, carrier: this.#write(this.#encoder.mark(group, RecordKind.removed, 0)) });
+    this.removals.push({ group, envelope: this.#write(this.#encoder.mark(group, RecordKind.removed, 0)) });
     this.#groups.delete(group);
     this.#changed.delete(group);
     this.#removed.push(group);
     this.#liveBytes -= log.liveBytes;
   }
 
-  /** Only these groups may be missing. Those without records get empty remains first, so they stay damaged after any crash. */
+  /** Only these groups may be missing. Those without records get an empty partial log first, so they stay damaged after any crash. */
   confirmGroups(groups: readonly number[]): void {
     for (const group of groups) if (!this.has(group)) this.rewrite(group);
     this.#lacksGroups = false;
-    this.#storage.writeHardState({ term: CARRIER_TERM, vote: HAS_ALL_GROUPS });
+    this.#storage.writeHardState({ term: ENVELOPE_TERM, vote: HAS_ALL_GROUPS });
   }
 
   /** See Storage.read; `index` is in the log. */
@@ -249,7 +249,7 @@ export class SharedLog {
 
   /** Everything that is left of a group. Each chunk is valid until the next read. */
   image(group: number): GroupImage {
-    const absent = this.#lacksGroups ? new Remains(group) : new GroupLog(group, 0, 0, NO_NOTE);
+    const absent = this.#lacksGroups ? new PartialLog(group) : new GroupLog(group, 0, 0, NO_NOTE);
     const log = this.#groups.get(group) ?? absent;
     const chunks = log.chunks((run) => this.#reader.chunks(run));
     return { head: log.head, note: this.note(group), isExact: log.isExact, chunks };
@@ -281,7 +281,7 @@ export class SharedLog {
     const { group } = image.head;
     const replay = new Replay(this.directory, this.#position);
     for (const bytes of this.#encoder.image(image, this.#next)) replay.apply({ first: this.#write(bytes), bytes });
-    const log = replay.groups.get(group) as GroupLog | Remains;
+    const log = replay.groups.get(group) as GroupLog | PartialLog;
     this.#liveBytes += log.liveBytes - (this.#groups.get(group)?.liveBytes ?? 0);
     this.#groups.delete(group);
     this.#groups.set(group, log);
@@ -294,7 +294,7 @@ export class SharedLog {
     this.#floor = this.#next;
     this.#options.layout?.endSegment();
     // Without a write, there would be no new segment.
-    this.#writeCarrierTerm();
+    this.#writeEnvelopeTerm();
   }
 
   /**
@@ -341,7 +341,7 @@ export class SharedLog {
     return copied;
   }
 
-  /** See CarrierReader.entries. Undefined if the entry at `index` is lost. */
+  /** See EnvelopeReader.entries. Undefined if the entry at `index` is lost. */
   #entriesAt(group: number, index: number, end?: number, limit = Number.POSITIVE_INFINITY) {
     for (let log = this.logOf(group); log !== undefined; log = this.logOf(group)) {
       if (log.isHole(index)) {
@@ -372,18 +372,18 @@ export class SharedLog {
     this.#liveBytes += log.liveBytes - before;
   }
 
-  /** @returns the index of the carrier */
+  /** @returns the index of the envelope */
   #write(record: Uint8Array): number {
-    const carrier = this.#next;
+    const envelope = this.#next;
     // No entry may come before a hard state.
-    if (carrier === 1 && this.#storage.written === 0) this.#writeCarrierTerm();
-    this.#storage.append(carrier, record);
-    this.#next = carrier + 1;
+    if (envelope === 1 && this.#storage.written === 0) this.#writeEnvelopeTerm();
+    this.#storage.append(envelope, record);
+    this.#next = envelope + 1;
     this.#position += record.length;
-    return carrier;
+    return envelope;
   }
 
-  #writeCarrierTerm(): void {
-    this.#storage.writeHardState({ term: CARRIER_TERM, vote: this.#lacksGroups ? LACKS_GROUPS : 0 });
+  #writeEnvelopeTerm(): void {
+    this.#storage.writeHardState({ term: ENVELOPE_TERM, vote: this.#lacksGroups ? LACKS_GROUPS : 0 });
   }
 }

@@ -326,7 +326,7 @@ export class GroupWal implements GroupOwner {
     const tombstones = new Tombstones(fs, directory);
     this.#parts = { log, lock, table, tombstones, onNotice };
     if (torn !== undefined) log.restoreVotes(torn);
-    // The old table must be gone before the log reuses the carriers of a torn batch.
+    // The old table must be gone before the log reuses the envelopes of a torn batch.
     await table.write(log.takeChanges());
     await this.flush();
     if (damage.length > 0) this.#reportRepair(shortList(damage, "; ", MAX_NAMED));

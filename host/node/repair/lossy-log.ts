@@ -9,7 +9,7 @@ import type { EntryPosition } from "../../traits/machine.js";
 import type { IndexRange, Span } from "../../traits/repair.js";
 import type { NodeId } from "../../traits/transport.js";
 import { contains, type Inventory, newest } from "./inventory.js";
-import type { Fetch, Recipe } from "./plan.js";
+import type { Fetch, RepairPlan } from "./plan.js";
 import type { Salvaged } from "./salvaged.js";
 
 /** Empty entries in one run. */
@@ -25,7 +25,7 @@ type SourcedSpan = Span & { readonly from: NodeId };
 export function planLossyLog(
   { log, own }: Pick<Salvaged, "own"> & { readonly log: Pick<Salvaged["log"], "copies"> },
   peers: ReadonlyMap<NodeId, Pick<Inventory, "spans" | "snapshots">> = new Map(),
-): Omit<Recipe, "head"> {
+): Omit<RepairPlan, "head"> {
   const sources = [[OWN, own], [COPIES, { spans: log.copies?.spans ?? [], snapshots: [] }], ...peers] as const;
   const spans = sources.flatMap(([from, source]) =>
     source.spans.map(({ first, isLost = false, last, parent, term }) => ({ from, first, last, term, parent, isLost })),
@@ -33,7 +33,10 @@ export function planLossyLog(
   const snapshots = sources
     .flatMap(([from, source]) => source.snapshots.map((snapshot) => ({ ...snapshot, from })))
     .sort((a, b) => b.index - a.index);
-  const after = (snapshot: Recipe["snapshot"]) => ({ snapshot, fetches: fetchesAfter(snapshot ?? newest([]), spans) });
+  const after = (snapshot: RepairPlan["snapshot"]) => ({
+    snapshot,
+    fetches: fetchesAfter(snapshot ?? newest([]), spans),
+  });
   const withOwn = after(snapshots.find(({ from }) => from === OWN));
   let reached = withOwn.snapshot?.index ?? 0;
   for (const { first, last } of withOwn.fetches) if (first === reached + 1) reached = last;

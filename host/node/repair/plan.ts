@@ -32,14 +32,14 @@ export interface Fetch extends IndexRange {
 }
 
 /** A complete log: a snapshot, unless it begins at index 1, and the entries after it in ascending order. */
-export interface Recipe {
+export interface RepairPlan {
   readonly snapshot: (SnapshotInfo & { readonly from: NodeId }) | undefined;
   readonly fetches: readonly Fetch[];
   readonly head: EntryPosition;
 }
 
 export type Verdict =
-  | { readonly kind: "repair"; readonly recipe: Recipe; readonly hardState: HardState }
+  | { readonly kind: "repair"; readonly plan: RepairPlan; readonly hardState: HardState }
   /** The decision needs responses from the silent members, or needs those that are about to be repaired to run. */
   | { readonly kind: "wait"; readonly silent: readonly NodeId[]; readonly repairing?: readonly NodeId[] }
   /** Every voter has answered. These entries may have been committed, and have no usable copy. */
@@ -57,10 +57,10 @@ export function planRepair(situation: Situation): Verdict {
   if (vote === undefined && !isEveryoneHeard) return { kind: "wait", silent };
   const term = vote === undefined ? Math.max(...all.map((inventory) => inventory.term)) : own.term;
   const logs = new Logs(id, inventories);
-  const repair = (recipe: Recipe): Verdict => {
+  const repair = (plan: RepairPlan): Verdict => {
     // With a lost vote, the node moves to a term in which nobody can have asked for it.
-    const next = Math.max(vote === undefined ? term + 1 : term, recipe.head.term);
-    return { kind: "repair", recipe, hardState: { term: next, vote: next === own.term ? (vote ?? 0) : 0 } };
+    const next = Math.max(vote === undefined ? term + 1 : term, plan.head.term);
+    return { kind: "repair", plan, hardState: { term: next, vote: next === own.term ? (vote ?? 0) : 0 } };
   };
   const bound = lowestBound(situation, term);
   const sufficient = logs.firstComplete(logs.positionsFrom(bound));
@@ -232,10 +232,10 @@ class Logs {
     return [{ index: 0, term: 0 }, ...ends, ...this.#snapshots].sort((a, b) => compare(b, a));
   }
 
-  firstComplete(heads: readonly EntryPosition[]): Recipe | undefined {
+  firstComplete(heads: readonly EntryPosition[]): RepairPlan | undefined {
     for (const head of heads) {
-      const recipe = this.#recipe(newest([head]));
-      if (recipe !== undefined) return recipe;
+      const plan = this.#planUpTo(newest([head]));
+      if (plan !== undefined) return plan;
     }
     return undefined;
   }
@@ -259,10 +259,10 @@ class Logs {
   }
 
   /** Walks from the head towards index 0, as far as each entry is identified and has a copy. */
-  #recipe(head: EntryPosition): Recipe | undefined {
+  #planUpTo(head: EntryPosition): RepairPlan | undefined {
     const fetches: Fetch[] = [];
     const bases: Sourced<SnapshotInfo>[] = [];
-    const endingAt = (snapshot: Recipe["snapshot"]): Recipe => {
+    const endingAt = (snapshot: RepairPlan["snapshot"]): RepairPlan => {
       const first = (snapshot?.index ?? 0) + 1;
       const needed = fetches.filter(({ last }) => last >= first).reverse();
       return { snapshot, head, fetches: needed.map((fetch) => ({ ...fetch, first: Math.max(first, fetch.first) })) };

@@ -5,7 +5,7 @@ import { decodeConfiguration, type MemberInfo } from "../../core/configuration.j
 import { entriesIn } from "../../core/entry.js";
 import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
-import type { IndexRange, LogSurvey, Salvage, Span } from "../../traits/repair.js";
+import type { IndexRange, LogScan, Salvage, Span } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { compare, contains, type Inventory, newest } from "./inventory.js";
 import { CHUNK_BYTES, type Holdings, readChunk } from "./protocol.js";
@@ -18,7 +18,7 @@ export class Salvaged implements Holdings {
   isStale = false;
 
   private constructor(
-    readonly log: LogSurvey,
+    readonly log: LogScan,
     private readonly store: SnapshotStore | undefined,
     private readonly snapshots: Snapshots,
     initialMembers: readonly MemberInfo[],
@@ -154,7 +154,7 @@ export class Salvaged implements Holdings {
 }
 
 /** The starts of terms that the intact entries do not show, as spans without data. */
-function lostStarts({ spans, termStarts = [] }: LogSurvey): Span[] {
+function lostStarts({ spans, termStarts = [] }: LogScan): Span[] {
   const shown = new Set(spans.flatMap(({ first, parent, term }) => (parent === undefined ? [] : `${first} ${term}`)));
   const lost = termStarts.filter(({ first, term }) => !shown.has(`${first} ${term}`));
   return lost.map((start) => ({ ...start, last: start.first, isLost: true }));

@@ -17,7 +17,7 @@ import { PeerRequestError } from "../../transport/requests/peer-requests.js";
 import type { NodeNotice } from "../options.js";
 import { describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
-import { planRepair, type Recipe, type Verdict } from "./plan.js";
+import { planRepair, type RepairPlan, type Verdict } from "./plan.js";
 import type { RepairClient } from "./protocol.js";
 import { Salvaged } from "./salvaged.js";
 
@@ -72,14 +72,14 @@ export class StartupRepair {
    */
   async run(): Promise<void> {
     const { cause, notice, sleep } = this.#options;
-    let salvaged = await this.#survey();
+    let salvaged = await this.#scan();
     const damage = salvaged.damage.length > 0 ? shortList(salvaged.damage, "; ", MAX_LISTED) : withoutHint(cause);
     notice("damage-found", `${damage}. This node takes no part until that is repaired`);
     for (let round = 0, failures = 0; ; round++) {
       const { inventories, verdict } = await this.#decide(salvaged, round);
       try {
         if (verdict.kind === "repair")
-          return await this.#carryOut(salvaged, verdict.recipe, verdict.hardState, inventories);
+          return await this.#carryOut(salvaged, verdict.plan, verdict.hardState, inventories);
         await this.#keepCopies(salvaged, inventories);
         this.#report(salvaged, verdict, round);
         failures = 0;
@@ -90,11 +90,11 @@ export class StartupRepair {
           this.#wait("repair-waits", `the repair failed, and will be tried again: ${error.message}`);
       }
       await sleep(salvaged.isStale ? 0 : PAUSE);
-      if (salvaged.isStale) salvaged = await this.#survey();
+      if (salvaged.isStale) salvaged = await this.#scan();
     }
   }
 
-  async #survey(): Promise<Salvaged> {
+  async #scan(): Promise<Salvaged> {
     const { initialMembers, salvage, store } = this.#options;
     this.salvaged = await Salvaged.read(salvage, store, (await store?.open()) ?? [], initialMembers);
     this.#meet(this.salvaged.own);
@@ -159,7 +159,7 @@ export class StartupRepair {
     }
   }
 
-  async #fetchSnapshot(snapshot: NonNullable<Recipe["snapshot"]>, witnesses: boolean): Promise<void> {
+  async #fetchSnapshot(snapshot: NonNullable<RepairPlan["snapshot"]>, witnesses: boolean): Promise<void> {
     const { client, store } = this.#options;
     if (store === undefined) return;
     const writer = store.begin(snapshot);
@@ -175,7 +175,7 @@ export class StartupRepair {
 
   async #carryOut(
     salvaged: Salvaged,
-    { fetches, head, snapshot }: Recipe,
+    { fetches, head, snapshot }: RepairPlan,
     hardState: HardState,
     inventories: ReadonlyMap<NodeId, Inventory>,
   ): Promise<void> {

@@ -56,8 +56,8 @@ import { Watches } from "./watch/watches.js";
 import { checkKey, checkPut, checkTxn, MAX_TTL, MAX_TXN_OPERATIONS } from "./write/checks.js";
 import { type Applied, PendingRequests } from "./write/pending-requests.js";
 import { RequestWriter } from "./write/request-writer.js";
-import { Submitter } from "./write/submitter.js";
 import { TxnQueue } from "./write/txn-queue.js";
+import { WritePath } from "./write/write-path.js";
 
 /** The default time limit for a call, in ms. */
 const DEFAULT_TIMEOUT_MS = 5000;
@@ -117,7 +117,7 @@ export class StoreService {
   /** The one total for the memory that is held for clients. */
   readonly budget: MemoryBudget;
   /** The one write path. */
-  readonly submitter: Submitter;
+  readonly writePath: WritePath;
   readonly access: Access;
   readonly users: Users;
   /** The users and roles under which all watches were allowed. */
@@ -149,7 +149,7 @@ export class StoreService {
     const { remoteAuthorizer } = options;
     this.#remoteAuthorizer = remoteAuthorizer;
     this.access = new Access({ ...authentication, remoteAuthorizer, authStore: () => machine.space.authStore });
-    const submitter = new Submitter({
+    const writePath = new WritePath({
       checkVersion: (version, deadline) => this.#readiness.checkVersion(version, deadline),
       checkSpace: (copiedBytes) => this.checkSpace() ?? checkCopies(machine.space, this.#quota, copiedBytes),
       access: this.access,
@@ -157,12 +157,12 @@ export class StoreService {
       now: () => runtime.now(),
       stamp: () => backend.stamp(),
     });
-    this.submitter = submitter;
+    this.writePath = writePath;
     const queue = new TxnQueue(backend, runtime);
     this.#writer = new RequestWriter({
       machine,
       backend,
-      submitter,
+      writePath,
       queue,
       pending: this.#pending,
       slicer: this.#slicer,

@@ -30,9 +30,9 @@ import { removePeerCopies, writePeerCopies } from "./peer-copies.js";
 import { LogReader } from "./reader.js";
 import { expectNoSnapshot, OUTLIER_NAME, type RecoveredLog, recover, settle, type TornTail } from "./recovery.js";
 import { discardRewrite, Rewrite } from "./rewrite.js";
+import { scan } from "./scan.js";
 import { Scrubber } from "./scrubber.js";
 import { isUnfinishedSegment, listSegments, segmentFile } from "./segment.js";
-import { survey } from "./survey.js";
 import { Writer } from "./writer.js";
 
 export type { WalStats } from "../fs/checked-file-system.js";
@@ -363,7 +363,7 @@ export class WalStorage implements Storage {
     const { directory, fs, random, segmentBytes, version } = this;
     const lock = this.held ?? (await fs.lockWhenFree(directory));
     return {
-      survey: (snapshotIndex) => survey(fs, directory, snapshotIndex),
+      survey: (snapshotIndex) => scan(fs, directory, snapshotIndex),
       replace: async (base, entries) => {
         await lock.confirm?.();
         await discardRewrite(fs, directory);

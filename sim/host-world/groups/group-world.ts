@@ -87,13 +87,16 @@ export class GroupWorld extends World implements GroupContext {
   mayDamage(target: ChaosTarget): boolean {
     this.#clearSuspicion();
     if (!this.faults.on || this.#burst !== undefined) return false;
-    return 2 * this.hosts.filter((host) => host.isSuspect || host === target).length < this.hosts.length;
+    return 2 * this.hosts.filter((host) => host.mayBeDamaged || host === target).length < this.hosts.length;
   }
 
   override scatterRot({ id }: ChaosTarget): string | undefined {
     const { hosts, queue, random } = this;
     this.#clearSuspicion();
-    if (this.#burst === undefined && hosts.every(({ isSuspect, running }) => !isSuspect && running !== undefined)) {
+    if (
+      this.#burst === undefined &&
+      hosts.every(({ mayBeDamaged, running }) => !mayBeDamaged && running !== undefined)
+    ) {
       const rot = new RotBurst(this, hosts);
       // Some hosts meet the damage at a start, the others while they run.
       const ended = rot.aimsAtEnds || random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
@@ -116,9 +119,10 @@ export class GroupWorld extends World implements GroupContext {
   #clearSuspicion(): void {
     if (this.#burst?.at === this.queue.now) return;
     for (const host of this.hosts) {
-      if (host.isSuspect && !host.volume.isDamaged && host.running?.health.isDamaged === false) host.isSuspect = false;
+      if (host.mayBeDamaged && !host.volume.isDamaged && host.running?.health.isDamaged === false)
+        host.mayBeDamaged = false;
     }
-    if (this.hosts.every(({ isSuspect }) => !isSuspect)) this.#burst = undefined;
+    if (this.hosts.every(({ mayBeDamaged }) => !mayBeDamaged)) this.#burst = undefined;
   }
 
   #act(fault: "snapshot" | "transfer", action: Promise<unknown> | undefined): void {

@@ -62,7 +62,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
   readonly state = "member";
   readonly volume: Volume;
   /** Whether its disk was damaged since it was last known to be whole. */
-  isSuspect = false;
+  mayBeDamaged = false;
   #process: Process | undefined;
   #ending: Ending = "power";
   #outage = 0;
@@ -138,7 +138,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
   /** Checks the nodes that have begun to take part. */
   look(): void {
     const process = this.#process;
-    this.isSuspect ||= this.volume.isDamaged;
+    this.mayBeDamaged ||= this.volume.isDamaged;
     if (process?.incarnation.alive !== true || process.started.size === this.world.records.length) return;
     for (const record of this.world.records) {
       const status = process.started.has(record.group) ? undefined : process.host.node(record.group)?.status;
@@ -211,7 +211,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     const { id, volume, world } = this;
     // A file that cannot be read or written counts as damaged.
     const hadErrors = world.faults.counts.eio + world.faults.counts["fsync-fail"] > 0;
-    if (kind === "damage-found" && !this.isSuspect && !volume.isDamaged && !hadErrors) {
+    if (kind === "damage-found" && !this.mayBeDamaged && !volume.isDamaged && !hadErrors) {
       world.violate("torn tails", `host ${id} takes a crash for damage: ${message}`);
     }
     if (group !== undefined && message.endsWith("takes no part until that is repaired")) started.delete(group);
@@ -226,7 +226,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     if (!incarnation.alive) return;
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
     // More has rotted since the group's log was opened. The next start repairs it.
-    const isLate = cause instanceof DamageError && this.isSuspect && this.running === undefined;
+    const isLate = cause instanceof DamageError && this.mayBeDamaged && this.running === undefined;
     if (isLate) this.world.probe("damage met while starting");
     else if (!isSimulated(error)) this.world.violate("node failure", `host ${this.id}: ${describeError(error)}`);
     this.end("kill");

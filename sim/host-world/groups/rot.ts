@@ -43,8 +43,8 @@ interface StoredEntry {
 interface StoredRecord {
   readonly from: number;
   readonly to: number;
-  readonly firstCarrier: number;
-  readonly carriers: number;
+  readonly firstEnvelope: number;
+  readonly envelopes: number;
   readonly entries: readonly StoredEntry[];
 }
 
@@ -191,8 +191,8 @@ function reachesEnd(volume: Volume, { name, rot }: NonNullable<Drawn>): boolean 
 function hasConfirmedRecord(volume: Volume, name: string, counts: (record: StoredRecord) => boolean): boolean {
   const journal = volume.names.get(JOURNAL);
   const isDurable = journal !== undefined && (volume.isIntact(JOURNAL) || journal.rots.length > 0);
-  const confirmed = isDurable ? parseHeads(undefined, beforeRot(journal)).carrier : 0;
-  const isConfirmed = ({ carriers, firstCarrier }: StoredRecord) => firstCarrier + carriers - 1 <= confirmed;
+  const confirmed = isDurable ? parseHeads(undefined, beforeRot(journal)).envelope : 0;
+  const isConfirmed = ({ envelopes, firstEnvelope }: StoredRecord) => firstEnvelope + envelopes - 1 <= confirmed;
   return [...volume.names].some(
     ([other, inode]) =>
       isSegment(other) &&
@@ -201,13 +201,13 @@ function hasConfirmedRecord(volume: Volume, name: string, counts: (record: Store
   );
 }
 
-/** A flipped bit in an entry takes only that entry, if its carrier has a record of its own. Any other rot may take whole records. */
+/** A flipped bit in an entry takes only that entry, if its envelope has a record of its own. Any other rot may take whole records. */
 function lostEntries(inode: Inode, { at, bytes }: Rot): StoredEntry[] {
   const isHit = ({ from, to }: StoredEntry | StoredRecord) => from < at + bytes.length && to > at;
   return recordsOf(inode)
     .filter(isHit)
-    .flatMap(({ carriers, entries }) =>
-      carriers === 1 && bytes.length === 1 && entries.some(isHit) ? entries.filter(isHit) : entries,
+    .flatMap(({ envelopes, entries }) =>
+      envelopes === 1 && bytes.length === 1 && entries.some(isHit) ? entries.filter(isHit) : entries,
     );
 }
 
@@ -217,7 +217,7 @@ function beforeRot(inode: Inode): Uint8Array {
   return bytes;
 }
 
-/** The records with carriers in a segment, as they were before any rot. */
+/** The records with envelopes in a segment, as they were before any rot. */
 function recordsOf(inode: Inode): StoredRecord[] {
   const bytes = beforeRot(inode);
   const view = new DataView(bytes.buffer);
@@ -226,20 +226,20 @@ function recordsOf(inode: Inode): StoredRecord[] {
     to = from + wal.recordSize(view, from);
     if (to > bytes.length) break;
     if (wal.recordKind(view, from) !== wal.RecordKind.entries) continue;
-    const carriers = [...entriesIn(bytes.subarray(from + wal.RECORD_HEADER_BYTES, to))];
+    const envelopes = [...entriesIn(bytes.subarray(from + wal.RECORD_HEADER_BYTES, to))];
     records.push({
       from,
       to,
-      firstCarrier: wal.recordIndex(view, from),
-      carriers: carriers.length,
-      entries: carriers.flatMap(entriesOf),
+      firstEnvelope: wal.recordIndex(view, from),
+      envelopes: envelopes.length,
+      entries: envelopes.flatMap(entriesOf),
     });
   }
   return records;
 }
 
-function entriesOf(carrier: Uint8Array): StoredEntry[] {
-  const record = decodeRecord(carrier);
+function entriesOf(envelope: Uint8Array): StoredEntry[] {
+  const record = decodeRecord(envelope);
   if (typeof record === "string" || !("chunks" in record)) return [];
   return record.chunks.flatMap(({ bytes = new Uint8Array(0), first }) =>
     Array.from(entriesIn(bytes), ({ byteOffset, length }, i) => ({

@@ -3,7 +3,7 @@
 import type { HostMutant } from "../mutant.js";
 
 const PLAN = "host/node/repair/plan.ts";
-const SURVEY = "host/storage/wal/survey.ts";
+const SCAN = "host/storage/wal/scan.ts";
 const WRITER = "host/storage/wal/writer.ts";
 const PLANS = ["tests/host/node/repair/plan.test.ts"];
 const STARTS = ["tests/host/node/repair/startup-repair.test.ts"];
@@ -94,25 +94,25 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: PLANS,
   },
   {
-    name: "survey-forgets-a-bad-last-record",
+    name: "scan-forgets-a-bad-last-record",
     rule: "A bad record at the end of a log may hold acknowledged entries.",
-    file: SURVEY,
-    text: "    this.suspects.push(suspect);\n",
-    instead: "    if (this.suspects.push(suspect) > 0) return this.#interrupt();\n",
+    file: SCAN,
+    text: "    this.suspects.push(corrupt);\n",
+    instead: "    if (this.suspects.push(corrupt) > 0) return this.#interrupt();\n",
     tests: STARTS,
   },
   {
-    name: "survey-trusts-the-vote-before-a-gap",
+    name: "scan-trusts-the-vote-before-a-gap",
     rule: "A gap in a log may hide a later vote.",
-    file: SURVEY,
+    file: SCAN,
     text: "    this.isVoteKnown = false;\n",
     instead: "",
-    tests: ["tests/host/storage/wal/survey.test.ts"],
+    tests: ["tests/host/storage/wal/scan.test.ts"],
   },
   {
     name: "bound-ignored",
     rule: "A node that has lost the end of its log knows from `last-batch` how much it may have acknowledged.",
-    file: SURVEY,
+    file: SCAN,
     text: "this.head.term === undefined && hasRoom",
     instead: "hasRoom && last < 0",
     tests: LOG_ENDS,
@@ -120,7 +120,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   {
     name: "bound-before-the-last-batch",
     rule: "The bound of a log includes its last batch.",
-    file: SURVEY,
+    file: SCAN,
     text: "const bound = lastBatch.after;",
     instead: "const bound = lastBatch.before;",
     tests: LOG_ENDS,
@@ -147,12 +147,12 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     file: WRITER,
     text: "else if (hasNewLink && this.saved !== undefined)",
     instead: "else if (lastTerm < 0 && this.saved !== undefined)",
-    tests: ["tests/host/storage/wal/survey.test.ts"],
+    tests: ["tests/host/storage/wal/scan.test.ts"],
   },
   {
     name: "term-starts-ignored",
     rule: "The checkpoint links the terms of a log that has lost the sectors between them.",
-    file: SURVEY,
+    file: SCAN,
     text: "result.termStarts = termStarts;",
     instead: "result.termStarts = termStarts.slice(0, 0);",
     tests: STARTS,
@@ -233,7 +233,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "outlier-forgotten-at-a-restart",
     rule: "An outlier remains one after a restart.",
     file: "host/node/engine.ts",
-    text: "this.healer.comparison?.load();",
+    text: "this.repairs.comparison?.load();",
     instead: "",
     tests: COMPARISONS,
   },

@@ -114,10 +114,10 @@ async function find(wal: GroupWal, group: number) {
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
   }
-  const survey = await (await (storage.repair as LogRepair).salvage()).survey(0);
-  const { head, isVoteKnown, spans, term, vote } = survey;
+  const scan = await (await (storage.repair as LogRepair).salvage()).survey(0);
+  const { head, isVoteKnown, spans, term, vote } = scan;
   const each = spans.flatMap((span) =>
-    Array.from({ length: span.last + 1 - span.first }, (_, i) => survey.read(span, span.first + i).subarray(0, 40)),
+    Array.from({ length: span.last + 1 - span.first }, (_, i) => scan.read(span, span.first + i).subarray(0, 40)),
   );
   return {
     isDamaged: true,
@@ -462,8 +462,8 @@ describe("at a start", () => {
     });
     await (await openWal(damaged)).close();
     const opened = await openWal(damaged);
-    const surveys = GROUPS.map(async (group) => (await opened.storage(group).repair?.salvage())?.survey(0));
-    expect(await Promise.all(surveys)).toMatchObject([
+    const scans = GROUPS.map(async (group) => (await opened.storage(group).repair?.salvage())?.survey(0));
+    expect(await Promise.all(scans)).toMatchObject([
       { lastConfiguration: { index: 2 } },
       { lastConfiguration: { index: 7, term: 2 } },
       { lastConfiguration: undefined, configurations: [{ index: 7, term: 2 }] },
@@ -700,7 +700,7 @@ describe("a log of format 1", () => {
     }
   });
 
-  test("with other damage keeps its intact records, and trusts votes only if holes explain all lost carriers", async () => {
+  test("with other damage keeps its intact records, and trusts votes only if holes explain all lost envelopes", async () => {
     const find1 = async (...hits: string[]) => {
       const disk = FaultyDisk.of(new Map([[SEGMENT, segment()]]), SECTOR);
       for (const hit of hits) flipBit(disk, hit);

@@ -23,21 +23,21 @@ afterEach(async () => {
   expect(cluster.failures).toEqual([]);
 });
 
-const carrier = (group: number, kind: number, index: number, body: Uint8Array) =>
+const envelope = (group: number, kind: number, index: number, body: Uint8Array) =>
   entry(255, concat([words(group, kind, index, 0), body]));
 const command = (group: number, index: number) => `<${group}/${index}>`.padEnd(64, ".");
 const range = (first: number, last: number) => Array.from({ length: last + 1 - first }, (_, i) => first + i);
 
-/** A carrier with commands. */
+/** An envelope with commands. */
 function commands(group: number, first: number, last = first): Uint8Array {
   const entries = range(first, last).map((index) => entry(EntryKind.NORMAL, Buffer.from(command(group, index))));
-  return carrier(group, RecordKind.entries, first, concat(entries));
+  return envelope(group, RecordKind.entries, first, concat(entries));
 }
 
 const ELECTIONS = GROUPS.flatMap((group) => [
-  carrier(group, RecordKind.checkpoint, 0, words(0, 0, 0, 0, 0, 0)),
-  carrier(group, RecordKind.hardState, 0, words(1, 0, 1, 0)),
-  carrier(group, RecordKind.entries, 1, entry(EntryKind.NOOP, new Uint8Array(0))),
+  envelope(group, RecordKind.checkpoint, 0, words(0, 0, 0, 0, 0, 0)),
+  envelope(group, RecordKind.hardState, 0, words(1, 0, 1, 0)),
+  envelope(group, RecordKind.entries, 1, entry(EntryKind.NOOP, new Uint8Array(0))),
 ]);
 
 /** Gives each host a segment in which all groups have elected a leader, and these batches follow. */
@@ -85,7 +85,10 @@ test("a lost sector in the last batch of one host heals, and so does the idle gr
 });
 
 test("two hosts with the same wrong bytes wait for the third one's intact batch", async () => {
-  await write([...SHARED_BATCH, LATER_BATCH], (segment, id) => id < 3 && segment.write("wrong", at(segment, 1, 4) + 20));
+  await write(
+    [...SHARED_BATCH, LATER_BATCH],
+    (segment, id) => id < 3 && segment.write("wrong", at(segment, 1, 4) + 20),
+  );
   for (const id of [1, 2]) await cluster.start(id);
   await soon(() => cluster.told("repair-waits", 1).length >= 2);
   await cluster.start(3);

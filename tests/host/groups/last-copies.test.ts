@@ -10,18 +10,18 @@ import { GroupCluster } from "./group-hosts.js";
 const GROUPS = [1, 2];
 const SEEDS = Array.from({ length: 8 }, (_, i) => i + 1);
 
-/** The carriers of each group's committed entries. The committed entry of an index is the one that was written last. */
-function committedCopies(carriers: readonly StoredEntry[]): StoredEntry[][] {
-  const copies = carriers.flatMap((carrier) => {
-    const record = decodeRecord(carrier.bytes);
+/** The envelopes of each group's committed entries. The committed entry of an index is the one that was written last. */
+function committedCopies(envelopes: readonly StoredEntry[]): StoredEntry[][] {
+  const copies = envelopes.flatMap((envelope) => {
+    const record = decodeRecord(envelope.bytes);
     if (typeof record === "string" || !("chunks" in record)) return [];
     return record.chunks.flatMap(({ first, last, term }) =>
-      Array.from({ length: last + 1 - first }, (_, i) => ({ name: `${record.group} ${first + i}`, term, carrier })),
+      Array.from({ length: last + 1 - first }, (_, i) => ({ name: `${record.group} ${first + i}`, term, envelope })),
     );
   });
   const terms = new Map(copies.map(({ name, term }) => [name, term]));
   return [...terms].map(([name, term]) =>
-    copies.filter((copy) => copy.name === name && copy.term === term).map(({ carrier }) => carrier),
+    copies.filter((copy) => copy.name === name && copy.term === term).map(({ envelope }) => envelope),
   );
 }
 
@@ -54,8 +54,8 @@ test.each(SEEDS)("one copy of each committed entry heals all hosts: seed %i", as
     await cluster.allQuiescent();
   }
   await cluster.stopAll();
-  const carriers = cluster.ids.flatMap((id) => [...storedEntries(cluster.disk(id))]);
-  wipeSpareSectors(carriers, committedCopies(carriers), draw);
+  const envelopes = cluster.ids.flatMap((id) => [...storedEntries(cluster.disk(id))]);
+  wipeSpareSectors(envelopes, committedCopies(envelopes), draw);
   await cluster.settle(cluster.startAll());
   await converged();
   await cluster.stopAll();

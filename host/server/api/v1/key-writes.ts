@@ -28,7 +28,7 @@ export const TRANSACTION_PATH = "/v1/txn";
 const JSON_BYTES_PER_COMMAND_BYTE = 2;
 const NO_BYTES = new Uint8Array(0);
 
-export interface KeyWritesOptions extends Omit<CommandWriterOptions, "submitter"> {
+export interface KeyWritesOptions extends Omit<CommandWriterOptions, "writePath"> {
   readonly store: StoreService;
 }
 
@@ -36,7 +36,7 @@ export class KeyWrites {
   readonly #writer: CommandWriter;
 
   constructor(private readonly options: KeyWritesOptions) {
-    this.#writer = new CommandWriter({ ...options, submitter: options.store.submitter });
+    this.#writer = new CommandWriter({ ...options, writePath: options.store.writePath });
   }
 
   async put(context: RequestContext): Promise<BufferedResponse> {

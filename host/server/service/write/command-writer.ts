@@ -15,7 +15,7 @@ import type { ClusterKind, Feature } from "../../cluster/cluster-kind.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
 import type { LeaderRouter, Origin, Outcome } from "../../cluster/leader-router.js";
 import { keepsState, type ServedNode } from "../../cluster/served-node.js";
-import type { Submitter, Write } from "./submitter.js";
+import type { Write, WritePath } from "./write-path.js";
 
 const CONDITION_HINT = "name one entity tag, or If-None-Match: *";
 const MEMBERS_LACK_CONDITION = `not all members understand this condition yet: upgrade those that lag, or ${CONDITION_HINT}`;
@@ -24,7 +24,7 @@ export interface CommandWriterOptions {
   readonly node: ServedNode<KvResult>;
   readonly router: LeaderRouter;
   readonly kind: ClusterKind;
-  readonly submitter: Submitter;
+  readonly writePath: WritePath;
 }
 
 export class CommandWriter {
@@ -48,7 +48,7 @@ export class CommandWriter {
       permissions: () => permissionsOf(command),
       attempt: (authorize) => this.#attempt(command, request, origin, authorize),
     };
-    return this.options.submitter.submit(write, {
+    return this.options.writePath.submit(write, {
       caller: origin.caller,
       deadline: origin.deadline,
       signal: undefined,
@@ -81,7 +81,7 @@ export class CommandWriter {
         try {
           const permit = authorize();
           const { revision } = permit instanceof Promise ? await permit : permit;
-          const entry = key === undefined ? bytes : keyed(bytes, key, this.options.submitter.stamp());
+          const entry = key === undefined ? bytes : keyed(bytes, key, this.options.writePath.stamp());
           return node.propose(guarded(entry, revision));
         } catch (error) {
           if (!(error instanceof StoreError)) throw error;

@@ -11,14 +11,14 @@ import { requiredPermissions } from "../../auth/required-permissions.js";
 import type { CallLimits, StoreBackend } from "../backend.js";
 import { MAX_MESSAGE_BYTES } from "../message-length.js";
 import type { Applied, PendingRequests } from "./pending-requests.js";
-import type { Submitter, Write } from "./submitter.js";
 import { checkCost, countCopiedBytes, countVisits } from "./txn-cost.js";
 import type { TxnQueue } from "./txn-queue.js";
+import type { Write, WritePath } from "./write-path.js";
 
 export interface RequestWriterOptions {
   readonly machine: Pick<KvMachine, "space">;
   readonly backend: StoreBackend;
-  readonly submitter: Submitter;
+  readonly writePath: WritePath;
   readonly pending: PendingRequests;
   readonly queue: TxnQueue;
   readonly slicer: TimeSlicer;
@@ -28,7 +28,7 @@ export class RequestWriter {
   constructor(private readonly options: RequestWriterOptions) {}
 
   write(request: StoreRequest, limits: CallLimits & CallOptions): Promise<Applied> {
-    const { machine, queue, submitter, slicer } = this.options;
+    const { machine, queue, writePath, slicer } = this.options;
     const write: Write<Applied> = {
       version: versionOf(request),
       grows: grows(request),
@@ -45,13 +45,13 @@ export class RequestWriter {
         // After the permission: the estimate takes time, and its error tells how many keys there are.
         return queue.run({ txn, copiedBytes, visits: countVisits(txn, history) }, limits, async () => {
           const space = machine.space.whole();
-          submitter.expectSpace(write, countCopiedBytes(txn, space.history));
+          writePath.expectSpace(write, countCopiedBytes(txn, space.history));
           await slicer.finish(checkCost(txn, space));
           return this.#ask(request, revision, limits);
         });
       },
     };
-    return submitter.submit(write, limits);
+    return writePath.submit(write, limits);
   }
 
   #ask(request: StoreRequest, revision: number, limits: CallLimits): Promise<Applied> {

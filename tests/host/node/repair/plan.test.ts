@@ -46,7 +46,7 @@ function plan(inventories: readonly (Inventory | undefined)[], more: Partial<Sit
   );
   const verdict = planRepair({ id: 1, vote: 2, endsAtSnapshot: false, inventories: new Map(answered), ...more });
   if (verdict.kind !== "repair") return verdict;
-  const { fetches, snapshot } = verdict.recipe;
+  const { fetches, snapshot } = verdict.plan;
   const parts = fetches.map(({ first, from, last, term }) => `${first}-${last}/${term}@${from}`);
   const base = snapshot === undefined ? [] : [`snapshot ${snapshot.index}@${snapshot.from}`];
   return [...base, ...parts, `term ${verdict.hardState.term} vote ${verdict.hardState.vote}`].join(", ");

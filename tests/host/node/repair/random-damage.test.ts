@@ -44,7 +44,9 @@ function scenario(seed: number) {
     for (let left = 1 + draw(4); left > 0; left--) segment.damage(offsets, draw);
     return { segment, places };
   });
-  const isVerifiable = entries.every((_, i) => logs.some(({ places, segment }) => segment.isIntact(places[i]?.batch ?? 0)));
+  const isVerifiable = entries.every((_, i) =>
+    logs.some(({ places, segment }) => segment.isIntact(places[i]?.batch ?? 0)),
+  );
   // Without the last record, a node cannot tell where its log ended.
   const ends = logs.filter(({ segment }) => segment.isIntact(segment.records.length - 1));
   const isDecidable = isVerifiable && ends.length >= 2;

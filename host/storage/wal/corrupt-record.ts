@@ -3,7 +3,7 @@
 import { Entry } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
 import type { EntryPosition } from "../../traits/machine.js";
-import type { SuspectRecord } from "../../traits/repair.js";
+import type { CorruptRecord } from "../../traits/repair.js";
 import { openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { findFlippedBit, getInteger, RECORD_HEADER_BYTES } from "./format.js";
@@ -26,7 +26,7 @@ export function readLocation(fs: FileSystem, { file, offset, size }: RecordLocat
   }
 }
 
-export class Suspect implements SuspectRecord {
+export class StoredCorruptRecord implements CorruptRecord {
   constructor(
     private readonly fs: FileSystem,
     private readonly location: RecordLocation,

@@ -1,56 +1,56 @@
 /**
- * Finds the remains of all groups in a damaged shared log, from its records, the gaps between them, and the table of heads. This file holds
+ * Finds the partial logs of all groups in a damaged shared log, from its records, the gaps between them, and the table of heads. This file holds
  * the rules by which a host knows what each group may have acknowledged; docs/adr/R38-repair-of-groups.md argues them.
  */
 
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import type { LogSurvey } from "../../traits/repair.js";
+import type { LogScan } from "../../traits/repair.js";
 import { EMPTY_HEAD, type Head, hasLaterVote } from "../heads/head.js";
 import { applyChanges, type StoredHeads } from "../heads/head-files.js";
 import type { Removal } from "../heads/tombstones.js";
-import { Carriers } from "./carriers.js";
+import { Envelopes } from "./envelopes.js";
 import { type GroupImage, type GroupRecord, LACKS_GROUPS } from "./format.js";
-import { Remains } from "./remains.js";
+import { PartialLog } from "./partial-log.js";
 
 /** Records that are read before other work continues. */
 const RECORDS_PER_TICK = 1024;
 
-export interface GroupSurveyOptions {
+export interface GroupScanOptions {
   readonly fs: FileSystem;
   readonly directory: string;
   /** Of the underlying log. */
-  readonly survey: LogSurvey;
+  readonly scan: LogScan;
   readonly table: StoredHeads;
   readonly tombstones: readonly Removal[];
 }
 
-/** Carriers that are lost, after those that the table covers. */
+/** Envelopes that are lost, after those that the table covers. */
 interface Gap {
   readonly first: number;
-  readonly carriers: number;
+  readonly envelopes: number;
   /** The groups whose next entries show that they had a record here. */
   readonly owners: number[];
 }
 
 /** @throws {StorageError} if this is not the log of a group host, or the disk fails */
-export async function surveyGroups(options: GroupSurveyOptions): Promise<GroupSurvey> {
-  const carriers = new Carriers(options.survey, options.directory);
-  const first = await new GroupSurvey(options, carriers, []).run();
-  const explained = first.gaps.filter((gap) => gap.owners.length === gap.carriers);
-  return explained.length === 0 ? first : new GroupSurvey(options, carriers, explained).run();
+export async function scanGroups(options: GroupScanOptions): Promise<GroupScan> {
+  const envelopes = new Envelopes(options.scan, options.directory);
+  const first = await new GroupScan(options, envelopes, []).run();
+  const explained = first.gaps.filter((gap) => gap.owners.length === gap.envelopes);
+  return explained.length === 0 ? first : new GroupScan(options, envelopes, explained).run();
 }
 
-export class GroupSurvey {
-  readonly groups = new Map<number, Remains>();
+export class GroupScan {
+  readonly groups = new Map<number, PartialLog>();
   readonly gaps: Gap[] = [];
-  /** The index of the last carrier that was read. */
+  /** The index of the last envelope that was read. */
   last: number;
   /** Whether a gap, or an earlier one, may hide all records of a group. */
   lacksGroups: boolean;
-  readonly #options: GroupSurveyOptions;
-  readonly #carriers: Carriers;
+  readonly #options: GroupScanOptions;
+  readonly #envelopes: Envelopes;
   readonly #explained: ReadonlyMap<number, Gap>;
-  /** The carrier of each group's last removal. */
+  /** The envelope of each group's last removal. */
   readonly #removals: Map<number, number>;
   /** Each group's last index after its latest record, and the number of gaps before that. */
   readonly #ends = new Map<number, { readonly last: number; readonly gaps: number }>();
@@ -58,83 +58,83 @@ export class GroupSurvey {
   #hasPassedTable: boolean;
 
   /** @param explained gaps that hide one record of each owner, and so nothing else */
-  constructor(options: GroupSurveyOptions, carriers: Carriers, explained: readonly Gap[]) {
-    const { survey, table, tombstones } = options;
+  constructor(options: GroupScanOptions, envelopes: Envelopes, explained: readonly Gap[]) {
+    const { scan, table, tombstones } = options;
     this.#options = options;
-    this.#carriers = carriers;
+    this.#envelopes = envelopes;
     this.#explained = new Map(explained.map((gap) => [gap.first, gap]));
-    this.#removals = new Map(tombstones.map(({ carrier, group }) => [group, carrier]));
-    this.last = survey.compacted;
-    this.lacksGroups = survey.vote === LACKS_GROUPS;
-    this.#next = survey.compacted + 1;
+    this.#removals = new Map(tombstones.map(({ envelope, group }) => [group, envelope]));
+    this.last = scan.compacted;
+    this.lacksGroups = scan.vote === LACKS_GROUPS;
+    this.#next = scan.compacted + 1;
     // Every group was written again after such a table, unless it was removed.
-    this.#hasPassedTable = table.carrier < survey.compacted;
+    this.#hasPassedTable = table.envelope < scan.compacted;
   }
 
   async run(): Promise<this> {
     const { fs, table } = this.#options;
     let count = 0;
-    for (const [carrier, record] of this.#carriers.all()) {
-      this.#take(record, carrier);
+    for (const [envelope, record] of this.#envelopes.all()) {
+      this.#take(record, envelope);
       if (++count % RECORDS_PER_TICK === 0) await fs.pause?.();
     }
-    const { upperBound } = this.#carriers;
+    const { upperBound } = this.#envelopes;
     // If the table proves the bound wrong, the log does not say where it ended.
-    this.#skipTo(upperBound < table.carrier ? Number.POSITIVE_INFINITY : upperBound + 1);
+    this.#skipTo(upperBound < table.envelope ? Number.POSITIVE_INFINITY : upperBound + 1);
     if (this.gaps.length > 0 && table.isComplete) this.#adoptLastBatch();
     else if (this.gaps.length > 0) this.lacksGroups = true;
-    else if (this.last === table.pending?.carrier) this.#adoptLastBatch();
-    else if (this.last < (table.pending?.carrier ?? 0)) this.#restoreVotes();
+    else if (this.last === table.pending?.envelope) this.#adoptLastBatch();
+    else if (this.last < (table.pending?.envelope ?? 0)) this.#restoreVotes();
     return this;
   }
 
-  imageOf(remains: Remains): GroupImage {
-    const { head, isExact, note } = remains;
-    return { head, note, isExact, chunks: remains.chunks((run) => this.#carriers.read(run)) };
+  imageOf(partial: PartialLog): GroupImage {
+    const { head, isExact, note } = partial;
+    return { head, note, isExact, chunks: partial.chunks((run) => this.#envelopes.read(run)) };
   }
 
-  /** Whether the group is known to have been removed at this carrier or later. */
-  #isRemoved(group: number, carrier: number): boolean {
-    return carrier <= (this.#removals.get(group) ?? 0);
+  /** Whether the group is known to have been removed at this envelope or later. */
+  #isRemoved(group: number, envelope: number): boolean {
+    return envelope <= (this.#removals.get(group) ?? 0);
   }
 
-  #take(record: GroupRecord, carrier: number): void {
+  #take(record: GroupRecord, envelope: number): void {
     const { group } = record;
-    this.#skipTo(carrier);
+    this.#skipTo(envelope);
     this.#next++;
-    this.last = carrier;
-    if (this.#isRemoved(group, carrier)) return;
+    this.last = envelope;
+    if (this.#isRemoved(group, envelope)) return;
     if (record.type === "removed") {
       this.groups.delete(group);
       this.#ends.delete(group);
-      this.#removals.set(group, carrier);
+      this.#removals.set(group, envelope);
       return;
     }
     const end = this.#ends.get(group);
     if (record.type === "append" && end?.gaps === this.gaps.length - 1 && (record.chunks[0]?.first ?? 0) > end.last + 1)
       this.gaps.at(-1)?.owners.push(group);
-    const remains = this.#remainsOf(group);
-    remains.take(record, carrier);
-    if (this.#hasPassedTable) this.#ends.set(group, { last: remains.head.last, gaps: this.gaps.length });
+    const partial = this.#partialLogOf(group);
+    partial.take(record, envelope);
+    if (this.#hasPassedTable) this.#ends.set(group, { last: partial.head.last, gaps: this.gaps.length });
   }
 
-  /** The carriers from the next one up to this one, exclusive, are lost. */
-  #skipTo(carrier: number): void {
+  /** The envelopes from the next one up to this one, exclusive, are lost. */
+  #skipTo(envelope: number): void {
     const { table } = this.#options;
-    if (!this.#hasPassedTable && carrier > table.carrier) {
+    if (!this.#hasPassedTable && envelope > table.envelope) {
       this.#adopt(table.heads);
       for (const { group, origin } of table.heads.values()) this.groups.get(group)?.forgetBefore(origin);
-      this.#next = Math.max(this.#next, table.carrier + 1);
+      this.#next = Math.max(this.#next, table.envelope + 1);
       this.#hasPassedTable = true;
     }
     const first = this.#next;
-    if (carrier <= first) return;
-    this.#next = carrier;
+    if (envelope <= first) return;
+    this.#next = envelope;
     const explained = this.#explained.get(first);
     for (const group of explained?.owners ?? []) this.groups.get(group)?.gap({ hidesVotes: false });
     if (explained !== undefined) return;
-    for (const remains of this.groups.values()) remains.gap({ hidesVotes: true });
-    if (this.#hasPassedTable) this.gaps.push({ first, carriers: carrier - first, owners: [] });
+    for (const partial of this.groups.values()) partial.gap({ hidesVotes: true });
+    if (this.#hasPassedTable) this.gaps.push({ first, envelopes: envelope - first, owners: [] });
   }
 
   /** The log's last batch is whole, or its end is damaged. So that batch may have been reported durable. No later one was. */
@@ -153,7 +153,7 @@ export class GroupSurvey {
       const { group, term, vote } = later;
       const head = this.groups.get(group)?.head ?? { ...EMPTY_HEAD, group, isVoteKnown: !this.lacksGroups };
       if (head.isVoteKnown && hasLaterVote(later, head))
-        this.#remainsOf(group).adopt({ ...head, known: true, term, vote });
+        this.#partialLogOf(group).adopt({ ...head, known: true, term, vote });
     }
   }
 
@@ -161,13 +161,13 @@ export class GroupSurvey {
   #adopt(heads: ReadonlyMap<number, Head>): void {
     for (const group of this.groups.keys()) if (!heads.has(group)) this.groups.delete(group);
     for (const head of heads.values()) {
-      if (!this.#isRemoved(head.group, head.origin)) this.#remainsOf(head.group).adopt(head);
+      if (!this.#isRemoved(head.group, head.origin)) this.#partialLogOf(head.group).adopt(head);
     }
   }
 
-  #remainsOf(group: number): Remains {
-    const remains = this.groups.get(group) ?? new Remains(group);
-    this.groups.set(group, remains);
-    return remains;
+  #partialLogOf(group: number): PartialLog {
+    const partial = this.groups.get(group) ?? new PartialLog(group);
+    this.groups.set(group, partial);
+    return partial;
   }
 }

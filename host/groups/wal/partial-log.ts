@@ -1,5 +1,5 @@
 /**
- * The remains of a group in a log with gaps: its newest known head, and the runs of entries that were found. A gap may hide a truncation,
+ * The partial log of a group in a log with gaps: its newest known head, and the runs of entries that were found. A gap may hide a truncation,
  * so the runs are separate facts. An index and a term identify an entry, and each run names the term before it. So the runs are the group's
  * log if they form a chain from the head back to the compaction point.
  */
@@ -9,7 +9,7 @@ import { type Chunk, type Link, linkTo, partOf, type Run } from "./chunk.js";
 import type { GroupRecord } from "./format.js";
 import type { RunReader } from "./group-log.js";
 
-export class Remains {
+export class PartialLog {
   head: Head;
   note: Uint8Array = new Uint8Array(0);
   liveBytes = 0;
@@ -41,23 +41,23 @@ export class Remains {
   }
 
   /** Takes the group's next record. */
-  take(record: GroupRecord, carrier: number): void {
+  take(record: GroupRecord, envelope: number): void {
     if (record.type === "append" || record.type === "truncate") this.#forgetConfiguration();
     const { head } = this;
     this.liveBytes += record.size;
     if (record.type === "append" || record.type === "copy") {
-      for (const chunk of record.chunks) this.#takeChunk(chunk, record, carrier);
+      for (const chunk of record.chunks) this.#takeChunk(chunk, record, envelope);
       return;
     }
     this.#isCopying = record.type === "checkpoint";
     if (record.type === "hardState") {
       this.head = { ...head, known: true, term: record.term, vote: record.vote, isVoteKnown: true };
-    } else if (record.type === "checkpoint" || record.type === "remains") {
+    } else if (record.type === "checkpoint" || record.type === "partial") {
       const isSameEnd = this.#isCopying && record.head.last === head.last && head.last > record.head.compacted;
       this.head = { ...record.head, lastTerm: isSameEnd ? head.lastTerm : record.head.lastTerm, origin: this.origin };
       this.note = record.note;
       // A gap may hide the removal of a group with the same number.
-      if (record.type === "checkpoint" && !record.head.known) this.forgetBefore(carrier);
+      if (record.type === "checkpoint" && !record.head.known) this.forgetBefore(envelope);
       this.#continueAfter(record.head.compacted, 0);
     } else if (record.type === "truncate") this.#truncate(record.index);
     else if (record.type === "compact") this.#compact(record.index);
@@ -76,9 +76,9 @@ export class Remains {
     this.#isCopying = false;
   }
 
-  /** Runs before this carrier may be those of a removed group with the same number. */
+  /** Runs before this envelope may be those of a removed group with the same number. */
   forgetBefore(origin: number): void {
-    this.#runs = this.#runs.filter(({ carrier }) => carrier >= origin);
+    this.#runs = this.#runs.filter(({ envelope }) => envelope >= origin);
   }
 
   /** Only the table of heads knows it. */
@@ -86,7 +86,7 @@ export class Remains {
     this.head = { ...this.head, configuration: ConfigurationTag.unknown };
   }
 
-  #takeChunk(chunk: Chunk, { size, type }: GroupRecord, carrier: number): void {
+  #takeChunk(chunk: Chunk, { size, type }: GroupRecord, envelope: number): void {
     const { bytes, ...span } = chunk;
     const { first, last, term } = span;
     const isLinked = span.parent !== undefined || span.followsSnapshot === true;
@@ -94,9 +94,9 @@ export class Remains {
     if (bytes !== undefined) {
       // A record is read once for each of its runs.
       const previous = this.#runs.at(-1);
-      const isJoined = previous?.carrier === carrier && previous.term === term && previous.last === first - 1;
+      const isJoined = previous?.envelope === envelope && previous.term === term && previous.last === first - 1;
       if (isJoined) this.#runs[this.#runs.length - 1] = { ...previous, last };
-      else this.#runs.push({ ...span, ...link, carrier, size });
+      else this.#runs.push({ ...span, ...link, envelope, size });
     }
     this.#continueAfter(last, term);
     const { head } = this;
@@ -136,13 +136,13 @@ export class Remains {
     const distinct: Run[] = [];
     const { last, lastTerm } = this.head;
     const candidates = clip(this.#runs, last).filter(({ term }) => lastTerm === 0 || term <= lastTerm);
-    for (const run of candidates.sort((a, b) => a.term - b.term || a.first - b.first || b.carrier - a.carrier)) {
+    for (const run of candidates.sort((a, b) => a.term - b.term || a.first - b.first || b.envelope - a.envelope)) {
       const previous = distinct.at(-1);
       const isSameTerm = previous?.term === run.term;
       const first = Math.max(run.first, this.head.compacted + 1, isSameTerm ? previous.last + 1 : 0);
       if (first > run.last) continue;
       const link = isSameTerm ? { parent: run.term } : {};
-      distinct.push({ ...partOf(run, first, run.last), ...link, carrier: run.carrier, size: run.size });
+      distinct.push({ ...partOf(run, first, run.last), ...link, envelope: run.envelope, size: run.size });
     }
     return distinct;
   }

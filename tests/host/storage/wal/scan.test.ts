@@ -1,4 +1,4 @@
-/** The facts that a survey finds in a damaged log. */
+/** The facts that a scan finds in a damaged log. */
 
 import { describe, expect, test } from "vitest";
 import { WalStorage } from "../../../../host/storage/wal/wal.js";
@@ -33,10 +33,10 @@ test.each([
 
 describe("the last batch of a killed node", () => {
   /**
-   * Writes two batches, damages the newest segment, and surveys the log.
+   * Writes two batches, damages the newest segment, and scans the log.
    * @param damage receives the segment, and the offset of the second batch
    */
-  async function surveyAfter(
+  async function scanAfter(
     damage: (bytes: Uint8Array, batch: number) => void,
     { restarts = false, snapshot = 0 } = {},
   ) {
@@ -69,28 +69,28 @@ describe("the last batch of a killed node", () => {
   test.each([0, 0xa5])(
     "is not torn if its sector of bytes %i also has the end of the batch before it",
     async (byte) => {
-      const { head, suspects } = await surveyAfter((bytes) => bytes.fill(byte, 512));
+      const { head, suspects } = await scanAfter((bytes) => bytes.fill(byte, 512));
       expect(head).toEqual({ index: 2, term: 1 });
       expect(suspects).toEqual([]);
     },
   );
 
   test.each([0, 0xa5])("is not torn if its sector of bytes %i also has the segment header", async (byte) => {
-    const { head } = await surveyAfter((bytes) => bytes.fill(byte), { restarts: true });
+    const { head } = await scanAfter((bytes) => bytes.fill(byte), { restarts: true });
     expect(head).toEqual({ index: 2, term: 1 });
   });
 
   test("is not torn if it alone is garbage", async () => {
-    expect((await surveyAfter((bytes, batch) => bytes.fill(0xa5, batch))).head).toEqual({ index: 2, term: 1 });
+    expect((await scanAfter((bytes, batch) => bytes.fill(0xa5, batch))).head).toEqual({ index: 2, term: 1 });
   });
 
   test("is torn if it alone is zeros", async () => {
-    const found = await surveyAfter((bytes, batch) => bytes.fill(0, batch));
+    const found = await scanAfter((bytes, batch) => bytes.fill(0, batch));
     expect(found).toMatchObject({ head: { index: 1, term: 1 }, damage: [] });
   });
 
   test("may have entries after a leader's snapshot whose file is gone", async () => {
-    const { head } = await surveyAfter((bytes) => bytes.fill(0xa5, 512), { snapshot: 500 });
+    const { head } = await scanAfter((bytes) => bytes.fill(0xa5, 512), { snapshot: 500 });
     expect(head).toEqual({ index: 501, term: 1 });
   });
 });
@@ -102,38 +102,38 @@ describe("the starts of terms", () => {
     const reports = new Reports();
     await storage.open(reports);
     storage.writeHardState({ term: 1000, vote: 0 });
-    /** Syncs, and surveys a copy of the checkpoint without any segment. */
-    const surveyed = async () => {
+    /** Syncs, and scans a copy of the checkpoint without any segment. */
+    const scanned = async () => {
       storage.sync();
       await reports.settled(storage);
       const files = new Map([...disk.contents()].filter(([name]) => name.endsWith("checkpoint")));
       const copy = new WalStorage({ directory: DIRECTORY, fileSystem: FaultyDisk.of(files, 512).mount() });
       return (await (await copy.repair.salvage()).survey(0)).termStarts;
     };
-    await surveyed();
-    return { storage, surveyed };
+    await scanned();
+    return { storage, scanned };
   };
 
   test("have a second record when their entries are reported durable", async () => {
-    const { storage, surveyed } = await opened();
+    const { storage, scanned } = await opened();
     for (const [i, term] of [1, 1, 2].entries()) storage.append(i + 1, entry(term, 8, i));
     const first = { first: 1, term: 1, parent: 0 };
-    expect(await surveyed()).toEqual([first, { first: 3, term: 2, parent: 1 }]);
+    expect(await scanned()).toEqual([first, { first: 3, term: 2, parent: 1 }]);
     storage.truncate(2);
     storage.append(2, entry(3, 8, 0));
-    expect(await surveyed()).toEqual([first, { first: 2, term: 3, parent: 1 }]);
+    expect(await scanned()).toEqual([first, { first: 2, term: 3, parent: 1 }]);
     storage.compact(9);
     storage.append(10, entry(5, 8, 0));
-    expect(await surveyed()).toEqual([{ first: 10, term: 5, followsSnapshot: true }]);
+    expect(await scanned()).toEqual([{ first: 10, term: 5, followsSnapshot: true }]);
   });
 
   test("may be more than a page holds", async () => {
-    const { storage, surveyed } = await opened();
+    const { storage, scanned } = await opened();
     const starts = Array.from({ length: 300 }, (_, i) => ({ first: i + 1, term: i + 1, parent: i }));
     for (const { first, term } of starts) storage.append(first, entry(term, 8, 0));
-    expect(await surveyed()).toEqual(starts);
+    expect(await scanned()).toEqual(starts);
     storage.compact(299);
     storage.append(301, entry(301, 8, 0));
-    expect(await surveyed()).toHaveLength(2);
+    expect(await scanned()).toHaveLength(2);
   });
 });

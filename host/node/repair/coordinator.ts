@@ -37,7 +37,7 @@ export interface NodeHealth {
   readonly corruption: Corruption | undefined;
 }
 
-export interface HealerOptions
+export interface RepairCoordinatorOptions
   extends Pick<
     RaftNodeOptions<unknown>,
     "comparedState" | "joins" | "members" | "snapshots" | "standalone" | "storage"
@@ -51,7 +51,7 @@ export interface HealerOptions
   readonly isSettled: () => boolean;
   readonly handOver: () => Promise<void>;
   /**
-   * Has the node leave Raft and call {@link Healer.repair}.
+   * Has the node leave Raft and call {@link RepairCoordinator.repair}.
    * @returns false if that must wait
    */
   readonly restart: (cause: DamageError) => boolean;
@@ -59,9 +59,9 @@ export interface HealerOptions
   readonly dial: (members: readonly MemberInfo[]) => void;
 }
 
-export class Healer {
+export class RepairCoordinator {
   readonly comparison: StateComparison | undefined;
-  readonly #options: HealerOptions;
+  readonly #options: RepairCoordinatorOptions;
   readonly #stopping = new AbortController();
   readonly #client: RepairClient;
   #live: LiveRepair | undefined;
@@ -73,7 +73,7 @@ export class Healer {
   #damageFound = 0;
   #repairs = 0;
 
-  constructor(options: HealerOptions) {
+  constructor(options: RepairCoordinatorOptions) {
     this.#options = options;
     const { comparedState, context, handOver, isSettled, snapshotOwner, requests, runtime, storage, slicer } = options;
     // One for each request in flight.

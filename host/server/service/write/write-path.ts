@@ -1,5 +1,5 @@
 /**
- * The one write path. Every write of every protocol, in both command formats, passes {@link Submitter.submit}, which decides in this
+ * The one write path. Every write of every protocol, in both command formats, passes {@link WritePath.submit}, which decides in this
  * order: the cluster version, the quota, the permission, and whether to try again. A format only says what its write needs, and how
  * one attempt reaches the log: request-writer.ts, command-writer.ts.
  */
@@ -27,7 +27,7 @@ export interface Write<Result> {
   attempt(authorize: () => Permit | Promise<Permit>): Promise<Result>;
 }
 
-export interface SubmitterOptions {
+export interface WritePathOptions {
   /** Throws or rejects with a {@link StoreError} if not all members have this version. Waits if they may in a moment. */
   readonly checkVersion: (version: number, deadline: number) => Promise<void> | undefined;
   /** Why the store may not grow; undefined if it may. */
@@ -36,12 +36,12 @@ export interface SubmitterOptions {
   /** Resolves when this node has applied all that is committed. */
   readonly catchUp: (limits: CallLimits) => Promise<void>;
   readonly now: () => number;
-  /** See {@link Submitter.stamp}. */
+  /** See {@link WritePath.stamp}. */
   readonly stamp: () => number;
 }
 
-export class Submitter {
-  constructor(private readonly options: SubmitterOptions) {}
+export class WritePath {
+  constructor(private readonly options: WritePathOptions) {}
 
   /** The log time for an entry that this node appends now. Both formats need the same clock: with two, log time could jump. */
   stamp(): number {

@@ -1,4 +1,4 @@
-/** Reads the groups' entries back from the carriers of the underlying log, also from damaged ones. */
+/** Reads the groups' entries back from the envelopes of the underlying log, also from damaged ones. */
 
 import { entrySizeAt } from "../../core/entry.js";
 import type { LogLayout } from "../../storage/wal/wal.js";
@@ -14,8 +14,8 @@ const INITIAL_BYTES = 8192;
 export class ReadFailure extends StorageError {}
 
 /** Its results are valid until its next call. Its methods throw a {@link ReadFailure}. */
-export class CarrierReader {
-  /** As large as the largest carrier so far. */
+export class EnvelopeReader {
+  /** As large as the largest envelope so far. */
   #buffer = new Uint8Array(INITIAL_BYTES);
 
   constructor(
@@ -35,9 +35,9 @@ export class CarrierReader {
     end = Number.POSITIVE_INFINITY,
     limit = Number.POSITIVE_INFINITY,
   ): { readonly bytes: Uint8Array; readonly count: number } | undefined {
-    const carrier = this.#load(location.carrier, BODY + location.bytes);
-    if (carrier === undefined) return undefined;
-    const view = new DataView(carrier.buffer, carrier.byteOffset, carrier.length);
+    const envelope = this.#load(location.envelope, BODY + location.bytes);
+    if (envelope === undefined) return undefined;
+    const view = new DataView(envelope.buffer, envelope.byteOffset, envelope.length);
     let from = entriesOffset(view);
     for (let skipped = location.first; skipped < next; skipped++) from += entrySizeAt(view, from);
     let to = from;
@@ -48,23 +48,23 @@ export class CarrierReader {
       to = after;
       count++;
     }
-    return { bytes: carrier.subarray(from, to), count };
+    return { bytes: envelope.subarray(from, to), count };
   }
 
   /** The entries of a run. If its record is damaged, only those are lost that the seal does not vouch for. */
   chunks(run: Run): Chunk[] {
-    const carrier = this.#load(run.carrier, run.size);
-    const unverified = () => this.options.layout?.readUnverified(run.carrier, run.size) ?? new Uint8Array(0);
-    const record = carrier === undefined ? rescueRecord(unverified(), run.carrier) : decodeRecord(carrier);
+    const envelope = this.#load(run.envelope, run.size);
+    const unverified = () => this.options.layout?.readUnverified(run.envelope, run.size) ?? new Uint8Array(0);
+    const record = envelope === undefined ? rescueRecord(unverified(), run.envelope) : decodeRecord(envelope);
     return selectRun(typeof record === "object" && "chunks" in record ? record.chunks : [], run);
   }
 
-  /** @returns undefined if the carrier is damaged */
-  #load(carrier: number, size: number): Uint8Array | undefined {
-    const kept = this.recovered?.find(carrier);
+  /** @returns undefined if the envelope is damaged */
+  #load(envelope: number, size: number): Uint8Array | undefined {
+    const kept = this.recovered?.find(envelope);
     if (kept !== undefined) return kept;
     if (size > this.#buffer.length) this.#buffer = new Uint8Array(size);
-    const length = this.storage.read(carrier, 1, this.#buffer);
+    const length = this.storage.read(envelope, 1, this.#buffer);
     if (length < 0) {
       const cause = this.options.failure?.();
       throw new ReadFailure(`the log of the groups has failed: ${cause?.message}`, undefined, undefined, { cause });

@@ -1,5 +1,5 @@
 /**
- * Reads a damaged log, and collects everything in it that can be verified. Recovery stops at the first bad record; a survey goes on at the
+ * Reads a damaged log, and collects everything in it that can be verified. Recovery stops at the first bad record; a scan goes on at the
  * next sound one. The bytes in between are a gap, which may have held any records. So entries before and after a gap are separate facts,
  * and a gap at the end leaves only an upper bound on the log: the one in `last-batch`, or else as many entries as the gap has room for.
  */
@@ -7,11 +7,12 @@
 import { concat } from "../../base/bytes.js";
 import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
 import { entriesIn } from "../../core/entry.js";
-import type { LogSurvey, PeerCopies, Span, TermStart } from "../../traits/repair.js";
+import type { LogScan, PeerCopies, Span, TermStart } from "../../traits/repair.js";
 import { DamageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import type { Checkpoint } from "./checkpoint.js";
+import { type RecordLocation, readLocation, StoredCorruptRecord } from "./corrupt-record.js";
 import { damage, describeDamage, describeMissingLog } from "./errors.js";
 import { FileWindow } from "./file-window.js";
 import {
@@ -36,19 +37,18 @@ import type { LogState } from "./log-state.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
 import { listSegments, segmentFile } from "./segment.js";
-import { type RecordLocation, readLocation, Suspect } from "./suspect.js";
 import { checkTail, locateRecord, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
-interface SurveyedSpan extends Span {
+interface ScannedSpan extends Span {
   last: number;
   followsSnapshot: boolean;
   /** In ascending order of `first`. */
   readonly records: (RecordLocation & { readonly first: number })[];
 }
 
-export async function survey(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogSurvey> {
+export async function scan(fs: FileSystem, directory: string, snapshotIndex: number): Promise<LogScan> {
   const { checkpoint, lastBatch, termStarts } = readLogEnd(fs, directory);
   const { numbers } = listSegments(fs, directory);
   const newest = Math.max(numbers.at(-1) ?? 0, checkpoint?.number ?? 0);
@@ -58,14 +58,14 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
     headers.set(number, header);
     if (!(header instanceof DamageError) && header.previousLength === 0) break;
   }
-  const result = new Survey(fs, snapshotIndex);
+  const result = new Scan(fs, snapshotIndex);
   result.termStarts = termStarts;
   let expected = Math.min(newest, ...headers.keys());
   for (const number of [...headers.keys()].reverse()) {
     if (number > expected) result.missing(`${segmentFile(directory, expected)} is missing`);
     expected = number + 1;
     const next = headers.get(expected);
-    await new SegmentSurvey(fs, result, segmentFile(directory, number)).read({
+    await new SegmentScan(fs, result, segmentFile(directory, number)).read({
       header: headers.get(number) as SegmentHeader | DamageError,
       length: next instanceof DamageError ? undefined : next?.previousLength,
       isLast: number === newest,
@@ -78,14 +78,14 @@ export async function survey(fs: FileSystem, directory: string, snapshotIndex: n
     result.ended(checkpoint, lastBatch);
   } else if (numbers.length === 0) result.missing(describeMissingLog(directory));
   if (fs.list(directory).includes(PEER_COPIES_NAME))
-    result.copies = await surveyCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
+    result.copies = await scanCopies(fs, `${directory}/${PEER_COPIES_NAME}`);
   return result;
 }
 
-async function surveyCopies(fs: FileSystem, file: string): Promise<PeerCopies> {
-  const copies = new Survey(fs, 0);
+async function scanCopies(fs: FileSystem, file: string): Promise<PeerCopies> {
+  const copies = new Scan(fs, 0);
   const header = await readFileHeader(fs, file).catch(asDamage);
-  await new SegmentSurvey(fs, copies, file).read({ header, length: undefined, isLast: false, checkpoint: undefined });
+  await new SegmentScan(fs, copies, file).read({ header, length: undefined, isLast: false, checkpoint: undefined });
   return copies;
 }
 
@@ -95,21 +95,21 @@ function asDamage(error: unknown): DamageError {
 }
 
 /** The facts so far. Its methods take the records and gaps in the order of the files. */
-class Survey implements LogSurvey {
+class Scan implements LogScan {
   readonly damage: string[] = [];
-  readonly configurations: LogSurvey["configurations"][number][] = [];
-  readonly suspects: Suspect[] = [];
+  readonly configurations: LogScan["configurations"][number][] = [];
+  readonly suspects: StoredCorruptRecord[] = [];
   termStarts: readonly TermStart[] = [];
-  lastConfiguration: LogSurvey["lastConfiguration"];
+  lastConfiguration: LogScan["lastConfiguration"];
   copies: PeerCopies | undefined;
   term = 0;
   vote = 0;
   isVoteKnown = true;
   compacted = 0;
-  head: LogSurvey["head"] = { index: 0, term: 0 };
-  readonly #spans: SurveyedSpan[] = [];
+  head: LogScan["head"] = { index: 0, term: 0 };
+  readonly #spans: ScannedSpan[] = [];
   /** The spans since the last gap. They are one log, which ends at `head`. */
-  #piece: SurveyedSpan[] = [];
+  #piece: ScannedSpan[] = [];
   /** The log is known to be empty, and to continue a snapshot. */
   #isAtSnapshot = false;
   /** No gap follows the last header or checkpoint, so the next entry continues `head`. */
@@ -125,14 +125,14 @@ class Survey implements LogSurvey {
   }
 
   read(span: Span, index: number): Uint8Array {
-    const { records } = span as SurveyedSpan;
+    const { records } = span as ScannedSpan;
     let low = 0;
     for (let high = records.length; high - low > 1; ) {
       const middle = (low + high) >>> 1;
       if ((records[middle]?.first ?? 0) <= index) low = middle;
       else high = middle;
     }
-    const location = records[low] as SurveyedSpan["records"][number];
+    const location = records[low] as ScannedSpan["records"][number];
     const record = readLocation(this.fs, location);
     if (!isSound(record) && !correctRecord(record))
       throw damage(location.file, location.offset, "a record has gone bad");
@@ -197,11 +197,11 @@ class Survey implements LogSurvey {
   }
 
   /** A record with nothing but entries, which cannot be verified. */
-  suspect(suspect: Suspect): void {
-    this.suspects.push(suspect);
+  corrupt(corrupt: StoredCorruptRecord): void {
+    this.suspects.push(corrupt);
     this.#interrupt();
-    const index = Math.max(this.head.index, suspect.first - 1) + Math.floor(suspect.length / EntryFrame.HEADER);
-    this.head = suspect.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
+    const index = Math.max(this.head.index, corrupt.first - 1) + Math.floor(corrupt.length / EntryFrame.HEADER);
+    this.head = corrupt.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
   }
 
   /** So many bytes of unknown records. */
@@ -302,13 +302,13 @@ interface SegmentFacts {
   readonly lastBatch?: LastBatch | undefined;
 }
 
-/** Divides one file into sound records, suspect records and gaps. */
-class SegmentSurvey {
+/** Divides one file into sound records, corrupt records and gaps. */
+class SegmentScan {
   readonly #window: FileWindow;
 
   constructor(
     private readonly fs: FileSystem,
-    private readonly survey: Survey,
+    private readonly scan: Scan,
     private readonly file: string,
   ) {
     this.#window = new FileWindow(fs.sectorBytes);
@@ -319,8 +319,8 @@ class SegmentSurvey {
     try {
       file = openStored(this.fs, this.file);
     } catch (error) {
-      this.survey.missing(asDamage(error).message);
-      if (facts.checkpoint !== undefined) this.survey.ended(facts.checkpoint, facts.lastBatch);
+      this.scan.missing(asDamage(error).message);
+      if (facts.checkpoint !== undefined) this.scan.ended(facts.checkpoint, facts.lastBatch);
       return;
     }
     try {
@@ -333,23 +333,23 @@ class SegmentSurvey {
   }
 
   async #scan({ header, isLast, lastBatch, length, checkpoint: named }: SegmentFacts, size: number): Promise<void> {
-    const { file, fs, survey } = this;
+    const { file, fs, scan } = this;
     const window = this.#window;
     const limit = Math.min(size, length ?? size);
     const isHeaderBad = header instanceof DamageError;
     const salt = (isHeaderBad ? this.#commonSalt(limit) : header.salt) ?? named?.salt ?? 0;
     if (isHeaderBad) {
-      survey.damage.push(describeDamage(file, header.offset ?? 0, window.explain(0, "the segment header is bad")));
-    } else survey.reached(header.state);
+      scan.damage.push(describeDamage(file, header.offset ?? 0, window.explain(0, "the segment header is bad")));
+    } else scan.reached(header.state);
     // Without an earlier segment, the header was the only record of the vote.
-    if (isHeaderBad && survey.term === 0) survey.gap(Number.POSITIVE_INFINITY);
+    if (isHeaderBad && scan.term === 0) scan.gap(Number.POSITIVE_INFINITY);
     const checkpoint = named?.salt === salt ? named : undefined;
     const durable = checkpoint?.offset ?? 0;
     const bound = checkpoint === undefined ? 0 : (lastBatch?.after.offset ?? 0);
     const tail = { window, size, salt, durable, bound, sectorBytes: fs.sectorBytes };
     let isInGap = isHeaderBad;
     for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
-      if (offset === durable && checkpoint !== undefined) survey.reached(checkpoint.state, checkpoint.lastTerm);
+      if (offset === durable && checkpoint !== undefined) scan.reached(checkpoint.state, checkpoint.lastTerm);
       if (offset >= limit) break;
       if (offset - paused >= BYTES_PER_TICK) {
         await fs.pause?.();
@@ -358,7 +358,7 @@ class SegmentSurvey {
       const at = locateRecord(window, offset, limit, salt);
       if (at >= 0) {
         const location = { file, offset, size: recordSize(window.view, at) };
-        survey.record(window.bytes.subarray(at, at + location.size), location);
+        scan.record(window.bytes.subarray(at, at + location.size), location);
         offset += location.size;
         isInGap = false;
         continue;
@@ -366,17 +366,17 @@ class SegmentSurvey {
       // Zeros that continue a gap are part of it.
       const reason: string | undefined = isLast && !isInGap ? checkTail(tail, offset) : "a bad record";
       if (reason === undefined) break;
-      if (!isInGap) survey.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
+      if (!isInGap) scan.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
       const next = nextRecord(window, offset, limit, salt);
       const end = offset < durable ? Math.min(durable, next) : next;
       isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit, end < next);
       offset = end;
     }
     if (size < Math.max(SEGMENT_HEADER_BYTES, length ?? durable)) {
-      survey.damage.push(describeDamage(file, size, "it ends too early"));
-      survey.gap(Number.POSITIVE_INFINITY);
+      scan.damage.push(describeDamage(file, size, "it ends too early"));
+      scan.gap(Number.POSITIVE_INFINITY);
     }
-    if (checkpoint !== undefined) survey.ended(checkpoint, lastBatch);
+    if (checkpoint !== undefined) scan.ended(checkpoint, lastBatch);
   }
 
   /**
@@ -384,13 +384,13 @@ class SegmentSurvey {
    * @returns whether it is a gap
    */
   #badRecord(location: RecordLocation, salt: number, limit: number, spills: boolean): boolean {
-    const { fs, survey } = this;
+    const { fs, scan } = this;
     const header = viewOf(this.#window.copy(location.offset, RECORD_HEADER_BYTES, limit));
     const isHeader = location.size >= RECORD_HEADER_BYTES && resemblesRecordHeader(header, 0, salt, location.offset);
     if (isHeader) {
       const record = this.#window.copy(location.offset, location.size, limit);
       if (correctRecord(record) && isRecordHeader(viewOf(record), 0, salt, location.offset)) {
-        survey.record(record, location);
+        scan.record(record, location);
         return false;
       }
     }
@@ -401,10 +401,10 @@ class SegmentSurvey {
       isRecordHeader(header, 0, salt, location.offset) &&
       recordKind(header, 0) === RecordKind.entries;
     if (isEntries && !spills && recordSize(header, 0) === location.size) {
-      survey.suspect(new Suspect(fs, location, first));
+      scan.corrupt(new StoredCorruptRecord(fs, location, first));
       return false;
     }
-    survey.gap(location.size);
+    scan.gap(location.size);
     return true;
   }
 
