@@ -1,7 +1,6 @@
 /** The settings of a server. `serve` and `pod` make them from flags, `startServer` from its options. */
 
 import type { Logger } from "#included/pino";
-import { UsageError } from "../base/usage-error.js";
 import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import { DEFAULT_SNAPSHOT_BYTES, DEFAULT_SNAPSHOT_ENTRIES } from "../node/options.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -12,7 +11,7 @@ import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import type { NodeRecord } from "./lifecycle/data-dir.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
 import type { NodeTracing } from "./net/tracer.js";
-import { checkQuota, DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
 import type { ServerTuning } from "./tuning.js";
 
 export interface ServerConfig extends Partial<ServerTuning> {
@@ -85,14 +84,9 @@ export const DEFAULT_TUNING: ServerTuning = {
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,
 };
 
-/**
- * The given tuning, with a default for each missing value. Other fields are dropped.
- * @throws {UsageError}
- */
+/** The given tuning, with a default for each missing value. Other fields are dropped. */
 export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): ServerTuning {
   const tuning = { ...DEFAULT_TUNING };
   for (const name of Object.keys(tuning) as (keyof ServerTuning)[]) tuning[name] = given[name] ?? tuning[name];
-  const problem = checkQuota(tuning.quotaBytes);
-  if (problem !== undefined) throw new UsageError(problem);
   return tuning;
 }

@@ -23,6 +23,7 @@ import {
   type NodeStart,
   readNodeRecord,
 } from "./lifecycle/data-dir.js";
+import { LegacyDefaults } from "./lifecycle/legacy-defaults.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
 import { UsersFile } from "./lifecycle/users-file.js";
@@ -34,13 +35,15 @@ export interface Persistence {
   readonly snapshots: SnapshotStore;
   readonly usersMemory: UsersMemory;
   readonly record: ClusterRecord;
+  /** Whether the directory keeps the defaults of release 0.1.0. */
+  readonly isLegacy: boolean;
   stats(): WalStats;
   /**
    * Call it before the node starts.
    * @param onRepair called if node.json is damaged, and will be written again
    * @throws {UsageError} if the data is another node's
    */
-  verify(onRepair: () => void): void;
+  verify(onRepair: () => void): Promise<void>;
   /** Call it after the node has started: records whose data this is, and how the node was started. */
   recordOwner(): Promise<void>;
   close(): Promise<void>;
@@ -89,14 +92,16 @@ export function openPersistence(
   );
   const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
+  const legacy = new LegacyDefaults(data, fileSystem);
   let changes: NodeFileChanges | undefined;
   return {
     record,
     storage,
     snapshots,
     usersMemory,
+    isLegacy: legacy.isInEffect,
     stats: () => storage.stats,
-    verify: (onRepair) => {
+    verify: async (onRepair) => {
       changes = new NodeFileChanges(data, fileSystem);
       // First, because the errors below are about the copy.
       if (changes.isFromCopy) {
@@ -111,6 +116,8 @@ export function openPersistence(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
         );
       }
+      if (legacy.isInEffect) log.warn({ event: "legacy-defaults" }, legacy.warning);
+      await legacy.mark();
     },
     recordOwner: async () => {
       try {
@@ -147,7 +154,8 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
       },
     },
     stats: () => ({ syncs: 0, bytes: 0 }),
-    verify: () => undefined,
+    isLegacy: false,
+    verify: async () => undefined,
     recordOwner: async () => undefined,
     close: async () => undefined,
   };

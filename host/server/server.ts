@@ -35,6 +35,7 @@ import type { LocalRequest, LocalResponse } from "./net/http/in-process.js";
 import { RateLimiter } from "./net/rate-limiter.js";
 import { NodeEvents } from "./observe/monitors/node-events.js";
 import { openPersistence, type Persistence } from "./persistence.js";
+import { effectiveQuota } from "./service/limits.js";
 import { longestMessage, MAX_MESSAGE_BYTES } from "./service/message-length.js";
 import { usedBytesOf } from "./service/quota.js";
 import type { StoreService } from "./service/store-service.js";
@@ -68,7 +69,6 @@ export class Server {
   constructor(config: ServerConfig, environment: ServerEnvironment = SYSTEM_ENVIRONMENT) {
     const { id, log, tls, tracing } = config;
     this.#config = config;
-    this.#tuning = tuningOf(config);
     this.#environment = environment;
     const kind = clusterKindOf(config.boards, environment.runtime);
     this.#kind = kind;
@@ -94,6 +94,9 @@ export class Server {
         events.synced(duration);
       },
     });
+    const quota = effectiveQuota(config.quotaBytes, this.#persistence.isLegacy);
+    if (quota.warning !== undefined) log.warn({ event: "quota-above-memory" }, quota.warning);
+    this.#tuning = { ...tuningOf(config), quotaBytes: quota.bytes };
     this.#network = this.#openNetwork();
     this.node = this.#createNode();
     kind.start({ node: this.node, cluster: config.cluster, rpc: this.#network.rpc });
@@ -174,7 +177,7 @@ export class Server {
     const { data, http, listen, log, metrics } = this.#config;
     const { hasSockets, runtime } = this.#environment;
     try {
-      this.#persistence.verify(() => this.node.countRepair());
+      await this.#persistence.verify(() => this.node.countRepair());
       warnOfExposure(this.#config, this.credentials !== undefined);
       // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
@@ -323,7 +326,7 @@ export class Server {
   }
 
   #createHttpApi(backups: BackupSource, rates: RateLimiter): HttpServer {
-    const { cluster, data, explorer = false, tls, tracing } = this.#config;
+    const { allowedHosts = [], cluster, data, explorer = false, tls, tracing } = this.#config;
     const { credentials, node, store } = this;
     const machine = this.#machine;
     return new HttpServer({
@@ -343,7 +346,7 @@ export class Server {
       admits: () => store.admits(),
       hosts: {
         listen: this.#config.http.host,
-        allowed: this.#config.allowedHosts,
+        allowed: allowedHosts.length === 0 && this.#persistence.isLegacy ? ["*"] : allowedHosts,
         isProtected: () => credentials !== undefined || machine.space.authStore.isEnabled,
         memberHosts: () =>
           [this.#config.hostName, ...node.members().map(({ address }) => httpAddressIn(address)?.host)].flatMap(

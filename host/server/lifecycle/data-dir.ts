@@ -20,6 +20,8 @@ const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
 /** See users-file.ts. */
 export const USERS_NAME = "users";
+/** See legacy-defaults.ts. */
+export const LEGACY_DEFAULTS_NAME = "legacy-defaults";
 const MAX_ID = 0xffffffff;
 const SYSTEM_FILES: FileSystem = new NodeFileSystem();
 
@@ -127,9 +129,17 @@ export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boole
   return readCopies(join(directory, FILE), fileSystem).text !== undefined;
 }
 
+/** Whether node.json is as release 0.1.0 wrote it: without a checksum and without a copy. */
+export function isUnmirrored(directory: string, fileSystem: FileSystem): boolean {
+  const names = listIfThere(directory, fileSystem);
+  if (mirroredNames(FILE).every((name) => names.includes(name))) return false;
+  const text = new TextDecoder().decode(readIfThere(join(directory, FILE), fileSystem));
+  return text.includes('"origin"') && !text.includes('"crc32c"');
+}
+
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
 export function isNodeFile(name: string): boolean {
-  return [...mirroredNames(FILE), USERS_NAME].includes(finalName(name)) || isStorageFile(name);
+  return [...mirroredNames(FILE), USERS_NAME, LEGACY_DEFAULTS_NAME].includes(finalName(name)) || isStorageFile(name);
 }
 
 /** A command was interrupted while it filled the directory. */

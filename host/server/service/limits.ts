@@ -10,6 +10,7 @@ import { StoreError } from "../../kv/errors.js";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
+const MAX_PAGE_BYTES = 64 << 10;
 /** The memory of a server without any keys, under load. */
 const PROGRAM_BYTES = 256 * MIB;
 /** However little memory there is, the quota may be this large. */
@@ -42,12 +43,25 @@ export function defaultQuota(memory: number): number {
   return Math.min(MAX_DEFAULT_QUOTA_BYTES, quotaIn(memory, DEFAULT_MEMORY_PER_BYTE));
 }
 
-/** @returns why a store cannot hold this quota; undefined if it can */
-export function checkQuota(quota: number, memory = PROCESS_MEMORY_BYTES): string | undefined {
+/**
+ * The quota in effect, with a warning if the wanted one does not fit. A quota never stops a start: a small store runs with any.
+ * @param isLegacy whether the directory keeps the defaults of 0.1.0, whose quota did not depend on the memory
+ */
+export function effectiveQuota(
+  given: number | undefined,
+  isLegacy: boolean,
+  memory = PROCESS_MEMORY_BYTES,
+): { readonly bytes: number; readonly warning?: string } {
+  const chosen = given ?? defaultQuota(memory);
+  // The chart passes the default as a flag. It computes that from the memory limit, which the kernel rounds to pages.
+  const isDefault = Math.abs(chosen - defaultQuota(memory)) < MAX_PAGE_BYTES;
+  const wanted = isLegacy && isDefault ? MAX_DEFAULT_QUOTA_BYTES : chosen;
   const max = Math.min(MAX_QUOTA_BYTES, quotaIn(memory, MIN_MEMORY_PER_BYTE));
-  if (quota <= max) return undefined;
+  if (wanted <= max) return { bytes: wanted };
+  const bytes = isLegacy ? Math.min(wanted, MAX_QUOTA_BYTES) : max;
   const reason = max === MAX_QUOTA_BYTES ? "" : ` in the ${Math.floor(memory / MIB)} MiB that this process may use`;
-  return `a quota of ${quota} bytes is more than the store can hold${reason}: give at most ${max}, or none`;
+  const hint = `give at most ${max} as --quota-bytes. The quota in effect is ${bytes}`;
+  return { bytes, warning: `a quota of ${wanted} bytes is more than the store can hold${reason}: ${hint}` };
 }
 
 function quotaIn(memory: number, memoryPerByte: number): number {

@@ -1,9 +1,11 @@
 /** A page of another site cannot reach a node on loopback by having its own name lead there. */
 
+import { rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { expectKnownHost, type HostCheckOptions } from "../../../../host/server/auth/host-check.js";
 import { startServer } from "../../../../host/server/start-server.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
 
 function isAllowed(host: string, changes: Partial<HostCheckOptions> = {}, path = "/v1/kv/a"): boolean {
   const options = { listen: "127.0.0.1", isProtected: () => false, memberHosts: () => ["n1.example.org"], ...changes };
@@ -48,4 +50,26 @@ test("a server refuses reads under a foreign name, and answers under an allowed 
     });
   expect([await status("a.store.example"), await status("otherstore.example")]).toEqual([200, 403]);
   await expect(startServer({ allowedHosts: ["http://a.example"] })).rejects.toThrow("is no host name");
+});
+
+test("a directory of 0.1.0 answers to every name and warns, until its marker is deleted", async () => {
+  const data = temporaryDirectory();
+  const run = async (allowedHosts: string[] = []) => {
+    const lines: string[] = [];
+    const server = await startServer({ data, allowedHosts, onLog: (line) => lines.push(line) });
+    const status = await new Promise((resolve) => {
+      const options = { headers: { host: "kv.example" }, agent: false };
+      get(`${server.url}/v1/status`, options, (response) => resolve(response.resume().statusCode));
+    });
+    await server.stop();
+    return { status, warns: lines.join().includes("legacy-defaults") };
+  };
+  expect(await run()).toEqual({ status: 403, warns: false });
+  rmSync(`${data}/node.json.copy`);
+  writeFileSync(`${data}/node.json`, JSON.stringify({ cluster: "0x1", id: 1, origin: "first" }));
+  expect(await run()).toEqual({ status: 200, warns: true });
+  expect(await run()).toEqual({ status: 200, warns: true });
+  expect(await run(["other.example"])).toEqual({ status: 403, warns: true });
+  rmSync(`${data}/legacy-defaults`);
+  expect(await run()).toEqual({ status: 403, warns: false });
 });

@@ -5,9 +5,8 @@ import { MemoryBudget } from "../../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { KeySpace } from "../../../../host/kv/key-space.js";
 import type { Compare, RangeRequest, TxnOperation, TxnRequest } from "../../../../host/kv/types.js";
-import { tuningOf } from "../../../../host/server/config.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
-import { checkQuota, defaultQuota } from "../../../../host/server/service/limits.js";
+import { defaultQuota, effectiveQuota } from "../../../../host/server/service/limits.js";
 import { checkTxn } from "../../../../host/server/service/write/checks.js";
 import { checkCost } from "../../../../host/server/service/write/txn-cost.js";
 import { memoryStore } from "./memory-store.js";
@@ -130,13 +129,25 @@ test("leases count against the quota", async () => {
   await expect(grantMany()).rejects.toMatchObject({ code: "ErrNoSpace" });
 });
 
-test("the quota follows from the memory, and one that does not fit is refused", () => {
+test("the quota follows from the memory, and one that does not fit is lowered", () => {
   expect([512 * MIB, 2 * GIB, 64 * GIB].map((memory) => Math.floor(defaultQuota(memory) / MIB))).toEqual([
     85, 597, 8192,
   ]);
-  expect(checkQuota(GIB, 2 * GIB)).toBeUndefined();
-  expect(checkQuota(8 * GIB, 2 * GIB)).toMatch(/in the 2048 MiB that this process may use: give at most 1252698794/);
-  expect(() => tuningOf({ quotaBytes: 40 * GIB })).toThrow("more than the store can hold");
+  expect(effectiveQuota(GIB, false, 2 * GIB)).toEqual({ bytes: GIB });
+  expect(effectiveQuota(8 * GIB, false, 2 * GIB)).toEqual({
+    bytes: 1252698794,
+    warning: expect.stringContaining("in the 2048 MiB that this process may use: give at most 1252698794"),
+  });
+});
+
+test.each([
+  ["no flag", undefined, 8 * GIB],
+  ["the chart's flag", defaultQuota(2e9), 8 * GIB],
+  ["its own flag", 4 * GIB, 4 * GIB],
+  ["more than the store can address", 40 * GIB, 16 * GIB],
+])("a directory of 0.1.0 keeps its quota and warns, with %s", (_, given, bytes) => {
+  const warning = expect.stringContaining("more than the store can hold");
+  expect(effectiveQuota(given, true, 2e9 - (2e9 % 4096))).toEqual({ bytes, warning });
 });
 
 test("a node whose apply loop is stuck is not ready, until it has caught up", async () => {
