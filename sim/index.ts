@@ -28,6 +28,8 @@ export * from "./real-time/index.js";
 export {
   MOST_REAL_TIME_NODES as MOST_TIMEFULL_NODES,
   MOST_REAL_TIME_SECONDS as MOST_TIMEFULL_SECONDS,
+  /** @deprecated Use `REAL_TIME_CAPACITY`. */
+  REAL_TIME_CAPACITY as TIMEFULL_CAPACITY,
   REAL_TIME_FAULTS as TIMEFULL_FAULTS,
   RealTimeCluster as TimefullCluster,
   type RealTimeFault as TimefullFault,

@@ -5,8 +5,9 @@ import { expectText } from "./checks.js";
 export interface DirectoryOption {
   /** The path of the directory. It is required. */
   readonly directory?: string;
-  /** @deprecated Use `directory`. */
-  readonly folder?: string;
+  /** @deprecated Use `directory`. This is a string, too. */
+  // biome-ignore lint/suspicious/noExplicitAny: programs of 0.1.0 read it as a string, and later ones leave it out. No other type allows both.
+  readonly folder?: any;
 }
 
 /** @throws {TypeError} unless the options name exactly one directory */

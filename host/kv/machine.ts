@@ -21,6 +21,11 @@ import { type KvEntry, KvStore, type KvStoreResult, type StoreListener } from ".
 
 export { type KvEntry, KvSnapshotError };
 
+interface AnswerListener extends Omit<StoreListener, "respond"> {
+  /** @deprecated Use `respond`. */
+  answer: StoreListener["respond"];
+}
+
 /** A store that takes more memory than this is not kept while a snapshot is loaded. A smaller one goes on serving old data meanwhile. */
 export const LARGE_BYTES = 32 << 20;
 
@@ -83,8 +88,14 @@ export class KvMachine implements Required<StateMachine<KvResult>>, MakesRoom, A
   }
 
   /** The receiver of responses to requests, and of changes; one at a time. */
-  listen(listener: StoreListener): void {
-    this.#store.listener = listener;
+  listen(listener: (StoreListener & Partial<AnswerListener>) | (AnswerListener & Partial<StoreListener>)): void {
+    const respond = listener.respond ?? listener.answer;
+    this.#store.listener = {
+      awaits: (requestId) => listener.awaits(requestId),
+      respond: (requestId, outcome, revision) => respond?.call(listener, requestId, outcome, revision),
+      changed: () => listener.changed(),
+      restored: () => listener.restored(),
+    };
   }
 
   /** Number of keys. */

@@ -44,6 +44,15 @@ export class EnvelopePool {
   readonly #pool: Envelope[][] = [];
   #serial = 0;
 
+  /** @deprecated Use `observer`. */
+  get watcher(): MessageObserver | null {
+    return this.observer;
+  }
+
+  set watcher(observer: MessageObserver | null) {
+    this.observer = observer;
+  }
+
   /** An envelope with a copy of the message at an address. */
   fill(from: number, to: number, memory: Region, offset: number, length: number, barrier: boolean): Envelope {
     const bits = Math.max(SMALLEST_BUFFER_BITS, 32 - Math.clz32(length - 1));

@@ -57,7 +57,8 @@ class Subject {
   constructor() {
     this.machine.listen({
       awaits: ({ number: asked }) => asked === REQUEST_ID.number,
-      respond: (_, outcome, revision) => this.answers.push(`${revision} ${textOf(outcome)}`),
+      // The deprecated name of `respond`.
+      answer: (_, outcome, revision) => this.answers.push(`${revision} ${textOf(outcome)}`),
       changed: () => undefined,
       restored: () => undefined,
     });
