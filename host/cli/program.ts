@@ -3,7 +3,7 @@
 import { Command, CommanderError, InvalidArgumentError } from "#included/commander";
 import { COMMANDS, calledCommand, loadCommand, unloadedCommand } from "./commands.js";
 import { completionCommand } from "./completion.js";
-import { configure } from "./flags/configuration.js";
+import { configure, type Settings, withSources } from "./flags/configuration.js";
 import { acceptUnits } from "./flags/units.js";
 import { forgetEmptyVariables } from "./process/environment.js";
 import { packageVersion, sayFailure, sayJson } from "./process/output.js";
@@ -71,15 +71,22 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   // Arguments after "--" belong to another program.
   const end = args.indexOf("--");
   const asJson = args.slice(0, end < 0 ? args.length : end).includes("--json");
+  let settings: Settings = new Map();
+  const explain = (message: string) => withSources(message, settings);
   try {
     const root = await program(args);
-    for (const command of root.commands) await configure(command, args);
+    for (const command of root.commands) {
+      const applied = await configure(command, args);
+      if (applied.size === 0) continue;
+      settings = applied;
+      command.configureOutput({ outputError: (text, write) => write(explain(text)) });
+    }
     await root.parseAsync(withNestedHelp(args), { from: "user" });
   } catch (error) {
     process.exitCode = 1;
-    if (!(error instanceof CommanderError) || error instanceof InvalidArgumentError) sayFailure(error, asJson);
+    if (!(error instanceof CommanderError) || error instanceof InvalidArgumentError) sayFailure(error, asJson, explain);
     // Help, the version, or an error about the arguments, which have already been written.
     else if (error.exitCode === 0) process.exitCode = 0;
-    else if (asJson) sayJson({ error: "usage", message: error.message.replace(/^error: /, "") });
+    else if (asJson) sayJson({ error: "usage", message: explain(error.message.replace(/^error: /, "")) });
   }
 }

@@ -14,6 +14,9 @@ interface Setting {
   readonly source: string;
 }
 
+/** The settings that did not come from the command line, by the name of their flag. */
+export type Settings = ReadonlyMap<string, Setting>;
+
 const CONFIG = "config";
 /** Flags that may be given several times. In the environment, white space separates their values. */
 const REPEATABLE = ["member", "join"];
@@ -40,22 +43,43 @@ function variableOf(name: string): string {
 
 /**
  * Sets the flags that the arguments lack, if the command has `--config`.
+ * @returns the settings that it applied
  * @throws {UsageError} that names the variable, or the file and line, of a bad value
  */
-export async function configure(command: Command, args: readonly string[]): Promise<void> {
+export async function configure(command: Command, args: readonly string[]): Promise<Settings> {
+  const applied = new Map<string, Setting>();
   const flags = new Map<string, Option[]>();
   for (const option of command.options) flags.set(nameOf(option), [...(flags.get(nameOf(option)) ?? []), option]);
-  if (!flags.delete(CONFIG) || args.some((word) => ["--help", "-h"].includes(word)) || args[0] === "help") return;
+  if (!flags.delete(CONFIG) || args.some((word) => ["--help", "-h"].includes(word)) || args[0] === "help")
+    return applied;
   const file = valueIn(args, `--${CONFIG}`) ?? variable(variableOf(CONFIG));
   const inFile = file === undefined ? undefined : await settingsIn(file, [...flags.keys()]);
   for (const [name, options] of flags) {
     if (options.some(({ long }) => valueIn(args, long) !== undefined)) continue;
     const setting = fromEnvironment(name) ?? inFile?.get(name);
-    if (setting !== undefined) apply(command, options[0] as Option, setting);
+    if (setting === undefined) continue;
+    apply(command, options[0] as Option, setting);
+    applied.set(name, setting);
   }
+  return applied;
 }
 
-async function settingsIn(file: string, names: readonly string[]): Promise<ReadonlyMap<string, Setting>> {
+/** An error's message, with the source of each setting whose flag or value it mentions. */
+export function withSources(message: string, settings: Settings): string {
+  const words = new Set(message.split(/[\s"'(),;=]+/).map((word) => word.replace(/[.:]$/, "")));
+  const isMentioned = (value: string) => words.has(value) || (/[/\\:]/.test(value) && message.includes(value));
+  const sources = [...settings]
+    .filter(([name, { values }]) => words.has(`--${name}`) || values.flatMap(textsIn).some(isMentioned))
+    .map(([name, { source }]) => `--${name} comes from ${source}`);
+  return sources.length === 0 ? message : message.replace(/\n?$/, (end) => ` (${sources.join("; ")})${end}`);
+}
+
+/** The names, paths and addresses in a value. A number in a message may mean anything. */
+function textsIn(value: string): string[] {
+  return value.split(/[=,]/).filter((part) => /\D/.test(part) && !SWITCH.has(part));
+}
+
+async function settingsIn(file: string, names: readonly string[]): Promise<Settings> {
   const { readConfigFile } = await import("./config-file.js");
   return readConfigFile(file, names, REPEATABLE);
 }

@@ -22,9 +22,9 @@ export function sayJson(value: unknown): void {
 }
 
 /** Says why a command failed: to people on standard error and, with --json, as the object that ends standard output. */
-export function sayFailure(error: unknown, asJson: boolean): void {
+export function sayFailure(error: unknown, asJson: boolean, explain = (message: string) => message): void {
   const kind = error instanceof UsageError ? error.kind : "failed";
-  const message = describeUncaughtFileError(error, "try again") ?? reasonOf(error);
+  const message = explain(describeUncaughtFileError(error, "try again") ?? reasonOf(error));
   tell(message);
   if (asJson) sayJson({ error: kind, message });
 }

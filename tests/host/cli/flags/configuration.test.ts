@@ -3,10 +3,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { configure } from "../../../../host/cli/flags/configuration.js";
+import { configure, withSources } from "../../../../host/cli/flags/configuration.js";
 import { acceptUnits } from "../../../../host/cli/flags/units.js";
 import { serveCommand } from "../../../../host/cli/serve/serve.js";
-import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { CliProcess, temporaryDirectory } from "../../../support/processes/harness.js";
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -73,4 +73,27 @@ test.each([
 test("a bad variable is named", async () => {
   vi.stubEnv("METALRAFT_QUOTA_BYTES", "lots");
   await expect(flagsOf("data: d")).rejects.toThrow('METALRAFT_QUOTA_BYTES: "lots" is no value for --quota-bytes');
+});
+
+test("an error about two settings names the variable and the line that they come from", async () => {
+  const data = temporaryDirectory();
+  const file = join(data, "node.yaml");
+  writeFileSync(file, "id: 1\nelection-timeout: 100\nmember: 1=127.0.0.1:1,http=127.0.0.1:2");
+  vi.stubEnv("METALRAFT_HEARTBEAT", "90");
+  const serve = new CliProcess(["serve", "--config", file, "--cluster", "c", "--data", join(data, "1")]);
+  await serve.ended;
+  expect(serve.stderr).toMatch(
+    /half of it \(--election-timeout comes from .*node.yaml.*line 2; --heartbeat comes from METALRAFT_HEARTBEAT\)/,
+  );
+});
+
+test("an error that quotes only a value names its source, too", () => {
+  const settings = new Map([
+    ["id", { source: "METALRAFT_ID", values: ["1"] }],
+    ["member", { source: "METALRAFT_MEMBER", values: ["1=a:1,http=a:2"] }],
+  ]);
+  expect(withSources("node 1: a:2 is in use", settings)).toBe(
+    "node 1: a:2 is in use (--member comes from METALRAFT_MEMBER)",
+  );
+  expect(withSources("node 1 has failed", settings)).toBe("node 1 has failed");
 });
