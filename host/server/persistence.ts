@@ -1,6 +1,14 @@
 /** A server's log, snapshots and small files: in its data directory or, without one, in memory. */
 
 import { resolve } from "node:path";
+import {
+  checkDirectory,
+  hasNodeFile,
+  isNodeRecordLost,
+  type NodeRecord,
+  type NodeStart,
+  readNodeRecord,
+} from "../member/directory/node-record.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
@@ -15,14 +23,6 @@ import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-recor
 import type { ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
-import {
-  checkDirectory,
-  hasNodeFile,
-  isNodeRecordLost,
-  type NodeRecord,
-  type NodeStart,
-  readNodeRecord,
-} from "./lifecycle/data-dir.js";
 import { LegacyDefaults } from "./lifecycle/legacy-defaults.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";

@@ -3,7 +3,7 @@
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { shippedCore } from "../../core/module.js";
-import { readNodeRecord } from "../../server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../member/directory/node-record.js";
 import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
 import { CLIENT, filesOf, makeCertificates } from "../certs/certs-directory.js";

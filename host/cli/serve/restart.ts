@@ -1,6 +1,6 @@
 /** The restart of a node from its data directory alone: node.json holds its identity and the flags of its last start. */
 
-import { hasLog, type NodeRecord, type NodeStart } from "../../server/lifecycle/data-dir.js";
+import { hasLog, type NodeRecord, type NodeStart } from "../../member/directory/node-record.js";
 import { parseAddress } from "../../transport/address.js";
 import { type MemberFlag, member } from "../flags/flags.js";
 import type { MetricsFlags } from "../flags/metrics-flag.js";

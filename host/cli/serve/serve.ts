@@ -2,7 +2,7 @@
 
 import { Command } from "#included/commander";
 import { logInAs } from "../../client/admin-client.js";
-import { readNodeRecord } from "../../server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../member/directory/node-record.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import { addConfigFlag } from "../flags/configuration.js";
 import {

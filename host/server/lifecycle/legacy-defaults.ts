@@ -4,9 +4,9 @@
  */
 
 import { join } from "node:path";
+import { isUnmirrored, LEGACY_DEFAULTS_NAME, readIfThere } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
-import { isUnmirrored, LEGACY_DEFAULTS_NAME, readIfThere } from "./data-dir.js";
 
 const MEANING = "the node answers to every Host name without --allowed-hosts, and its default quota is 8 GiB";
 

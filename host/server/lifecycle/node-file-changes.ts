@@ -1,8 +1,8 @@
 /** The changes that an editor, or damage, has made to node.json. A server undoes some of them, and says so. */
 
 import { join } from "node:path";
+import { readCopies, readIfThere } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import { readCopies, readIfThere } from "./data-dir.js";
 
 /** Fields that a message names. */
 const MAX_NAMED = 4;

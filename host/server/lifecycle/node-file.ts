@@ -2,11 +2,11 @@
 
 import { UsageError } from "../../base/usage-error.js";
 import { CLUSTER_VERSION, IDENTITY_VERSION } from "../../kv/request.js";
+import { type NodeRecord, readNodeRecord, writeNodeRecord } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { finalOrNone } from "../../transport/udp/identity.js";
 import type { ClusterRecord } from "../cluster/cluster-record.js";
-import { type NodeRecord, readNodeRecord, writeNodeRecord } from "./data-dir.js";
 
 type Recorded = Pick<NodeRecord, "identity" | "boardIdentity" | "clusterVersion">;
 

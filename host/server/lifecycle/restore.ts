@@ -1,13 +1,13 @@
 /** The restore of a backup: it fills the data directory of a new cluster's first node. */
 
 import { restoredImage } from "../../kv/restored-image.js";
+import { markUnfinished, type NodeStart, writeNodeRecord } from "../../member/directory/node-record.js";
 import { type BootstrapState, foundDirectory } from "../../node/initial-directory.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import { formatMember, type MemberSpec, memberInfo } from "./cluster-spec.js";
-import { markUnfinished, type NodeStart, writeNodeRecord } from "./data-dir.js";
 
 export interface RestoreTarget {
   /** The directory, which must exist and be empty. */

@@ -9,10 +9,6 @@
  */
 
 import { join } from "node:path";
-import type { FileSystem } from "../../storage/fs/file-system.js";
-import { replaceFile } from "../../storage/fs/replace-file.js";
-import { parseAddress, type SocketAddress } from "../../transport/address.js";
-import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import {
   hasLog,
   hasNodeFile,
@@ -23,7 +19,11 @@ import {
   readIfThere,
   readNodeRecord,
   UnfinishedDirectoryError,
-} from "../lifecycle/data-dir.js";
+} from "../../member/directory/node-record.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import { replaceFile } from "../../storage/fs/replace-file.js";
+import { parseAddress, type SocketAddress } from "../../transport/address.js";
+import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 
 /** Ids above those that people give by hand. Drawn at random, none is ever used twice: so no record of them has to survive. */
 const MIN_DRAWN_ID = 1_000_000;

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import * as v from "#included/valibot";
 import { settlePlan } from "../../../host/cli/cluster/cluster-directory.js";
-import { readNodeRecord } from "../../../host/server/lifecycle/data-dir.js";
+import { readNodeRecord } from "../../../host/member/directory/node-record.js";
 import { readReports } from "../../../sim/cli/reports.js";
 import { formatHostTrace, readHostTrace, recordHostRun } from "../../../sim/host-world/index.js";
 import { formatTrace, readTrace, recordRun } from "../../../sim/trace/index.js";

@@ -13,7 +13,7 @@ import {
   type NodeRecord,
   readNodeRecord,
   writeNodeRecord,
-} from "../../../../host/server/lifecycle/data-dir.js";
+} from "../../../../host/member/directory/node-record.js";
 
 const LISTEN = { host: "10.0.0.1", port: 8201 };
 const HTTP = { host: "10.0.0.1", port: 8101 };

@@ -1,7 +1,7 @@
 /** The messages about edits of node.json that a server undoes. */
 
 import { expect, test } from "vitest";
-import { type NodeRecord, writeNodeRecord } from "../../../../host/server/lifecycle/data-dir.js";
+import { type NodeRecord, writeNodeRecord } from "../../../../host/member/directory/node-record.js";
 import { NodeFileChanges } from "../../../../host/server/lifecycle/node-file-changes.js";
 import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
 import { FaultyDisk } from "../../storage/faulty-disk.js";

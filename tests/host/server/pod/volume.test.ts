@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { markUnfinished, writeNodeRecord } from "../../../../host/server/lifecycle/data-dir.js";
+import { markUnfinished, writeNodeRecord } from "../../../../host/member/directory/node-record.js";
 import { PodVolume } from "../../../../host/server/pod/volume.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
