@@ -17,6 +17,9 @@ import { parseAddress } from "../transport/address.js";
 const MAX_ID = 0xffffffff;
 const MAX_PRIORITY = 255;
 
+export const STATUS_PATH = "/v1/status";
+/** With an id: the status of another member, at a replica. */
+export const MEMBER_STATUS_PREFIX = `${STATUS_PATH}/`;
 export const MEMBERS_PATH = "/v1/members";
 export const TRANSFER_PATH = "/v1/transfer";
 export const SNAPSHOT_PATH = "/v1/snapshot";

@@ -85,17 +85,22 @@ export function authorization({ name, password }: Login): string {
   return `Basic ${Buffer.from(`${name}:${password}`).toString("base64")}`;
 }
 
-/** The user that requests are from; undefined: they name none. */
-let user: Login | undefined;
+/** The header "authorization" of this process's requests. */
+let credential: string | undefined;
 
 /** Has all requests of this process be those of a user; with undefined, of none. */
 export function logInAs(login: Login | undefined): void {
-  user = login;
+  credential = login && authorization(login);
+}
+
+/** Has all requests of this process carry a bearer token. */
+export function presentToken(token: string): void {
+  credential = `Bearer ${token}`;
 }
 
 /** The headers that say so, over HTTP and gRPC alike. */
 export function userHeaders(): Readonly<Record<string, string>> {
-  return user === undefined ? {} : { authorization: authorization(user) };
+  return credential === undefined ? {} : { authorization: credential };
 }
 
 /** The error body of etcd's API. */

@@ -9,7 +9,7 @@
  */
 
 import { FieldReader } from "../base/bytes.js";
-import { SessionMachine, SessionSnapshotError } from "../session/machine.js";
+import { SessionMachine, SessionSnapshotError, SNAPSHOT_VERSION } from "../session/machine.js";
 import { splitImage } from "../storage/snapshot/image.js";
 import { AUTH_FORMAT, REVISION_FORMAT } from "./snapshot.js";
 
@@ -56,6 +56,17 @@ export function restoredImage(image: Iterable<Uint8Array>, options: RestoreOptio
     needed = 2 * head.length;
   }
   return { ...(changeHead(head, options) ?? UNCHANGED), pieces: [head] };
+}
+
+/** Whether an image holds the key-value store, and not another machine's state. It is read up to the store's beginning. */
+export function isStoreImage(image: Iterable<Uint8Array>): boolean {
+  let head = new Uint8Array(0);
+  for (const piece of image) {
+    head = Buffer.concat([head, piece]);
+    if (splitImage(head)?.machine[0] !== SNAPSHOT_VERSION) return false;
+    if (storeIn(head) !== undefined) return true;
+  }
+  return false;
 }
 
 function* joined(head: Uint8Array, rest: Iterator<Uint8Array>): Generator<Uint8Array> {

@@ -2,6 +2,7 @@
 
 import type { Machine } from "../machine/machine.js";
 import type { RaftNode } from "../node/raft-node.js";
+import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import type { CallOptions } from "./calls/limits.js";
 import type { QueryOptions } from "./calls/queries.js";
@@ -19,7 +20,7 @@ export type Callers<Handlers, Options> = {
 };
 
 /** `Symbol.asyncDispose`, for a program whose TypeScript knows it. */
-type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
+export type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
 
 /**
  * The type of a machine's replicas.
@@ -44,6 +45,10 @@ export interface ReplicaMembers<C, Q> {
   /** The address at which the other members reach this one; empty without one. */
   readonly address: string;
   readonly isLeader: boolean;
+  /** Whether this member should get traffic, as `/readyz` reports it: it knows a leader, has caught up, and its disk works. */
+  readonly isReady: boolean;
+  /** Why it is not ready; undefined if it is. */
+  readonly unreadyReason: string | undefined;
   /** The leader's id; 0 while none is known. */
   readonly leader: NodeId;
   readonly members: readonly Member[];
@@ -73,6 +78,12 @@ export interface ReplicaMembers<C, Q> {
    * });
    */
   whileLeader(work: LeaderWork, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /**
+   * Writes a new file with everything that was acknowledged before the call, for the option `restore`. Commands go on meanwhile.
+   * `timeout` limits the wait for a leader.
+   * @example const { index, bytes } = await replica.backup("bank.backup");
+   */
+  backup(file: string, options?: CallOptions): Promise<SnapshotInfo>;
   /**
    * Removes this member from the cluster, and stops it.
    * @example await replica.leave();

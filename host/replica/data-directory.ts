@@ -26,9 +26,14 @@ export async function openDataDirectory(
     const record = new ReplicaRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), fullNameOf(machine), id);
     const describeLoss = () =>
       record.hasRun ? `${directory} holds member ${id}, but its log (wal-*.log) is missing` : undefined;
+    const syncListeners = new Set<(ms: number) => void>();
+    const onSync = (ms: number) => {
+      for (const listener of syncListeners) listener(ms);
+    };
     return {
       record,
-      storage: new WalStorage({ ...options, directory, fileSystem, lock, describeLoss }),
+      disk: { directory, syncListeners },
+      storage: new WalStorage({ ...options, directory, fileSystem, lock, onSync, describeLoss }),
       snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);

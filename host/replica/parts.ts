@@ -6,7 +6,8 @@ import type { Machine } from "../machine/machine.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
-import type { SnapshotStore } from "../storage/snapshot/store.js";
+import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
+import type { EntryPosition } from "../traits/machine.js";
 import type { Observer } from "../traits/observer.js";
 import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
@@ -23,11 +24,19 @@ export interface ReplicaData {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
   readonly record: ReplicaRecord;
+  /** For metrics. The listeners hear how many ms each sync of the log took. */
+  readonly disk?: { readonly directory: string; readonly syncListeners: Set<(ms: number) => void> };
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
   /** Called last when the replica stops. */
   release?(): void;
 }
+
+export type BackupWriter = (
+  file: string,
+  position: EntryPosition,
+  pieces: AsyncIterable<Uint8Array>,
+) => Promise<SnapshotInfo>;
 
 /** The settings that a program may give. */
 export interface ReplicaSettings {
@@ -63,6 +72,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly transport: Transport;
   /** See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
+  /** Undefined where there are no files. */
+  readonly writeBackup?: BackupWriter | undefined;
   readonly timers: Timers;
   readonly runtime: MemberRuntime;
   /** Has the listeners that must miss nothing. */

@@ -14,6 +14,7 @@ import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
+import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import type { Callers, Replica, ReplicaMembers } from "./api.js";
 import { Forwarding } from "./calls/forwarding.js";
@@ -24,6 +25,8 @@ import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
+import { Operations } from "./operations/operations.js";
+import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
 import { type AppliedCommand, Interpreter } from "./state/interpreter.js";
@@ -57,6 +60,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly id: NodeId;
   readonly node: RaftNode<void>;
   readonly stopped: Promise<void>;
+  readonly operations: Operations;
   readonly #machine: Machine;
   readonly #parts: ReplicaParts;
   readonly #store: StateStore;
@@ -106,7 +110,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       });
     const queue = new QueuedMachine({ interpreter, store, slicer, onFailure, onDigestError });
     const transport = new GatedTransport(parts.transport);
-    const options = this.#nodeOptions(queue, transport);
+    const snapshots = new PinnedSnapshots(parts.snapshots);
+    const options = { ...this.#nodeOptions(queue, transport), snapshots };
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
     this.#interpreter = interpreter;
     this.#queue = queue;
@@ -119,8 +124,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#submitter = new Submitter({ node, forwarding, versions, limits, runtime });
     this.#queryRunner = new QueryRunner({ node, queue, interpreter, store, hasPrevious, limits, runtime });
     interpreter.client = this.#submitter;
-    this.commands = callers(machine.commands, (name) => this.#submitter.caller(name));
-    this.queries = callers(machine.queries, (name) => this.#queryRunner.caller(name));
+    const { signal } = this.#running;
+    this.operations = new Operations({ machine, parts, node, queue, snapshots, version: () => this.version, signal });
+    const { calls } = this.operations;
+    this.commands = callers(machine.commands, (name) => calls.wrap("command", name, this.#submitter.caller(name)));
+    this.queries = callers(machine.queries, (name) => calls.wrap("query", name, this.#queryRunner.caller(name)));
 
     const release = releaseOf(machine);
     this.#context = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal: this.#running.signal };
@@ -138,6 +146,14 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   get isLeader(): boolean {
     return this.node.isLeader;
+  }
+
+  get isReady(): boolean {
+    return this.unreadyReason === undefined;
+  }
+
+  get unreadyReason(): string | undefined {
+    return this.operations.checkReadiness();
   }
 
   get leader(): NodeId {
@@ -191,6 +207,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     await this.#leadership.whileLeader(work, signal);
   }
 
+  backup(file: string, options: CallOptions = {}): Promise<SnapshotInfo> {
+    return this.operations.backupToFile(file, options);
+  }
+
   async leave(options: CallOptions = {}): Promise<void> {
     checkCallOptions("leave()", options, ["timeout", "signal"]);
     if (this.#stopping !== undefined) throw new StoppedError("the replica has stopped");
@@ -216,7 +236,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   #nodeOptions(machine: QueuedMachine, transport: GatedTransport): RaftNodeOptions<void> {
-    const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, snapshots, storage } = this.#parts;
+    const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, storage } = this.#parts;
     const optional = Object.entries({ capacity, core, observer, snapshot }).filter(([, value]) => value !== undefined);
     return {
       ...Object.fromEntries(optional),
@@ -228,12 +248,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       machine,
       transport,
       storage,
-      snapshots,
       timers: this.#timers,
       runtime,
       onLeader: (leader, term) => {
         this.#leadership.changed();
         this.#identity.check();
+        this.operations.leaderChanged();
         this.#submitter.wake();
         this.#events.emit("leader", this.#leaderEvent(leader, term));
       },

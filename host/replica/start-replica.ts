@@ -1,6 +1,7 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
 import type { Machine } from "../machine/machine.js";
+import { writeBackup } from "../member/backup-file.js";
 import type { Replica } from "./api.js";
 import { openDataDirectory } from "./data-directory.js";
 import { type ReplicaOptions, startOn } from "./start.js";
@@ -20,6 +21,6 @@ export function startReplica<State, C, Q>(
   machine: Machine<State, C, Q>,
   options: ReplicaOptions = {},
 ): Promise<Replica<Machine<State, C, Q>>> {
-  const platform = { openData: openDataDirectory, connect: connectOverTcp };
+  const platform = { openData: openDataDirectory, connect: connectOverTcp, writeBackup };
   return startOn(platform, machine as Machine, options) as Promise<never>;
 }

@@ -54,7 +54,7 @@ export interface ConnectionRequest {
 }
 
 /** The parts that only some JavaScript runtimes have. */
-export interface Platform {
+export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   openData(directory: string, machine: Machine, id: NodeId): Promise<ReplicaData>;
   connect(request: ConnectionRequest): Promise<Connection>;
 }
@@ -102,6 +102,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     ...settings,
     id,
     events,
+    writeBackup: platform.writeBackup,
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });

@@ -100,7 +100,7 @@ function freePort(host: string): Promise<number> {
   });
 }
 
-function credentialsOf(tls: ReplicaOptions["tls"], id: NodeId, events: Events): CredentialSource | undefined {
+export function credentialsOf(tls: ReplicaOptions["tls"], id: NodeId, events: Events): CredentialSource | undefined {
   if (tls === undefined) return undefined;
   const onNotice = (message: string, isRefused: boolean) => {
     if (isRefused) events.notice({ kind: "credentials-refused", message });

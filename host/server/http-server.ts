@@ -6,46 +6,38 @@
 
 import type { KvResult } from "../kv/machine.js";
 import { sleep } from "../member/runtime.js";
-import { StoppedError } from "../node/errors.js";
 import type { SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";
 import { clusterRoute } from "./api/v1/cluster-routes.js";
-import { fromCluster, permit } from "./api/v1/errors.js";
+import { CLOSE_GRACE_MS, DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "./api/v1/dispatcher.js";
+import { permit } from "./api/v1/errors.js";
 import { keyRoutes, type ReadableMachine } from "./api/v1/key-routes.js";
 import { leaseRoutes } from "./api/v1/lease-routes.js";
 import { listRoutes } from "./api/v1/list-routes.js";
 import { LocalState } from "./api/v1/local-state.js";
 import { type NodeSources, nodeRoutes, statusBody } from "./api/v1/node-routes.js";
-import { refusePreconditions } from "./api/v1/preconditions.js";
 import { expectKnownHost, type HostCheckOptions } from "./auth/host-check.js";
 import { LOGIN, ROOT_ROLE } from "./auth/required-permissions.js";
 import type { Administration } from "./cluster/administration.js";
 import { expectOwnCluster, type OwnCluster } from "./cluster/cluster-check.js";
-import { ClusterError, outcomeUnknown } from "./cluster/cluster-error.js";
 import { type ClusterKind, SERVER_CLUSTER } from "./cluster/cluster-kind.js";
-import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "./cluster/error-codec.js";
 import { LeaderHistory } from "./cluster/leader-history.js";
 import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
-import { refuseForeignPage, withoutDialog } from "./net/http/browsers.js";
-import { HttpError, type HttpErrorName } from "./net/http/http-error.js";
+import type { HttpErrorName } from "./net/http/http-error.js";
 import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
-import type { HttpRequest, HttpResponse, RequestHandler } from "./net/http/message.js";
-import { RequestContext } from "./net/http/request-context.js";
-import { type BufferedResponse, errorResponse, jsonResponse, sendResponse } from "./net/http/response.js";
-import { findHandler, findRoute, type Route, type RouteAccess } from "./net/http/route.js";
+import type { RequestHandler } from "./net/http/message.js";
+import type { RequestContext } from "./net/http/request-context.js";
+import type { Route, RouteAccess } from "./net/http/route.js";
 import { ClientListener, type ClientListenerOptions } from "./net/listener.js";
 import type { RateLimiter } from "./net/rate-limiter.js";
 import type { ClientSecurity } from "./net/security.js";
 import type { Tracer } from "./net/tracer.js";
 import { Metrics, type StoreStats } from "./observe/metrics.js";
 import type { StoreService } from "./service/store-service.js";
-
-/** How many ms longer than the request timeout closing waits for a pending request. */
-const CLOSE_GRACE_MS = 1000;
 
 export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   /** Its configuration contains the HTTP addresses of the members; see member-address.ts. */
@@ -84,14 +76,9 @@ export interface HttpServerOptions extends Omit<NodeSources, "status"> {
   readonly hosts?: HostCheckOptions;
 }
 
-export const DEFAULT_REQUEST_TIMEOUT_MS = 5000;
-
 /** The routes of the port for metrics and health, by name, and how many may be connected to it. */
 const PROBED = ["metrics", "healthz", "livez", "readyz"];
 const PROBE_SLOTS = 64;
-
-/** Not definite: the bug may have come after the command was proposed. */
-const BUG = new ClusterError("internal error", "see the log of this node", false);
 
 export class HttpServer {
   readonly #history = new LeaderHistory(() => this.#runtime.timeOfDay());
@@ -99,14 +86,12 @@ export class HttpServer {
   readonly #metrics: Metrics;
   readonly #store: StoreService;
   readonly #cluster: () => OwnCluster;
-  readonly #hosts: HostCheckOptions | undefined;
   readonly #runtime: ServerRuntime;
-  readonly #routes: readonly Route[];
+  readonly #onRequest: RequestHandler;
   readonly #listener: ClientListener;
   /** For metrics and health alone. */
   readonly #probes: ClientListener;
   readonly #requestTimeout: number;
-  readonly #tracer: Tracer | undefined;
   readonly #onError: (error: unknown) => void;
   /** The requests in flight that came without a socket. */
   readonly #local = new Set<Promise<unknown>>();
@@ -126,10 +111,8 @@ export class HttpServer {
     } = options;
     const { maxCommandBytes } = node;
     this.#runtime = options.runtime ?? SYSTEM_RUNTIME;
-    this.#hosts = options.hosts;
     this.#store = store;
     this.#node = node;
-    this.#tracer = tracer;
     this.#requestTimeout = options.requestTimeout ?? DEFAULT_REQUEST_TIMEOUT_MS;
     this.#onError = options.onError ?? (() => undefined);
     const sources: NodeSources = { status: () => node.status, storage, transport };
@@ -158,7 +141,7 @@ export class HttpServer {
       keys: () => machine.size,
       metrics: this.#metrics,
     };
-    this.#routes = [
+    const routes = [
       ...keyRoutes({ node, machine, router, kind, local, store }),
       ...listRoutes(store, local),
       ...leaseRoutes({ store, maxCommandBytes }),
@@ -182,12 +165,11 @@ export class HttpServer {
         status: () => statusBody(told),
       }),
     ];
+    this.#onRequest = this.#dispatch(routes, tracer, options.hosts);
     const probed = nodeRoutes(told).filter(({ name }) => PROBED.includes(name));
     const probeRoutes = probed.map((route): Route => ({ ...route, access: "everybody" }));
     this.#probes = new ClientListener({
-      onRequest: (request, response) => {
-        this.#serve(request, response, probeRoutes).catch(this.#onError);
-      },
+      onRequest: this.#dispatch(probeRoutes, tracer),
       limiter: new ConnectionLimiter(PROBE_SLOTS),
       onError: this.#onError,
     });
@@ -272,77 +254,27 @@ export class HttpServer {
     await sleep(this.#runtime, timeout, drained.signal);
   }
 
-  readonly #onRequest: RequestHandler = (request, response) => {
-    this.#serve(request, response, this.#routes).catch(this.#onError);
-  };
-
-  async #serve(request: HttpRequest, response: HttpResponse, routes: readonly Route[]): Promise<void> {
-    const context: RequestContext = new RequestContext(request, response, {
+  #dispatch(routes: readonly Route[], tracer: Tracer | undefined, hosts?: HostCheckOptions): RequestHandler {
+    return new Dispatcher({
+      routes,
+      metrics: this.#metrics,
       budget: this.#store.budget,
       runtime: this.#runtime,
       timeout: this.#requestTimeout,
-      admit: () => (route?.access === "store" ? undefined : this.#admit(context, route?.access)),
-    });
-    const route = findRoute(routes, context.target.path);
-    const span = route === undefined ? undefined : this.#tracer?.http(request, route.path);
-    const answering = () => this.#respond(context, route, routes);
-    const reply = await (span?.run(answering) ?? answering());
-    context.end();
-    await sendResponse(request, response, reply, this.#closing, context.hasUnreadBody);
-    span?.end(reply.status);
-    const { method } = request;
-    const known = route !== undefined && Object.hasOwn(route.methods, context.method) ? method : "other";
-    const seconds = (this.#runtime.now() - context.started) / 1000;
-    // The node that sent it has counted it under its own name.
-    const name = context.forwardedBy === undefined ? (route?.name ?? "other") : "forwarded";
-    this.#metrics.observeRequest(known, name, reply.status, seconds);
+      tracer,
+      check: (context) => {
+        if (hosts !== undefined) expectKnownHost(hosts, context);
+        expectOwnCluster(this.#cluster(), context);
+      },
+      authorize: (context, access) => this.#admit(context, access),
+      isClosing: () => this.#closing,
+      onError: this.#onError,
+    }).onRequest;
   }
 
   /** @throws {HttpError} when the cluster has users, and this one may not use the resource */
   async #admit({ caller, deadline, method }: RequestContext, access: RouteAccess | undefined): Promise<void> {
-    if (access === "everybody") return;
     const required = access === "users" && method === "GET" ? LOGIN : ROOT_ROLE;
     await permit(this.#store.access, () => [required], { caller, deadline });
   }
-
-  async #respond(
-    context: RequestContext,
-    route: Route | undefined,
-    routes: readonly Route[],
-  ): Promise<BufferedResponse> {
-    try {
-      if (this.#hosts !== undefined && routes === this.#routes) expectKnownHost(this.#hosts, context);
-      expectOwnCluster(this.#cluster(), context);
-      const handle = findHandler(routes, route, context.method);
-      if (context.method !== "GET") refuseForeignPage(context.request);
-      const admitted = context.admit();
-      if (admitted !== undefined) await admitted;
-      if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);
-      return await handle(context);
-    } catch (thrown) {
-      return this.#errorResponse(thrown instanceof StoppedError ? notRunning(thrown) : thrown, context);
-    }
-  }
-
-  /** In the form that another node has asked for, or else in that of `/v1`. */
-  #errorResponse(error: unknown, context: RequestContext): BufferedResponse {
-    const isForNode = context.header("accept") === CLUSTER_ERROR_TYPE;
-    if (!(error instanceof HttpError || error instanceof ClusterError)) {
-      this.#onError(error);
-      const { code, definite, message } = BUG;
-      return isForNode ? encodeError(BUG, 500) : jsonResponse(500, { error: code, message, definite });
-    }
-    const http = error instanceof ClusterError ? fromCluster(error) : error;
-    this.refused(http.error);
-    if (!isForNode) return withoutDialog(errorResponse(http), context.request);
-    return encodeError(error instanceof ClusterError ? error : fromHttp(error), http.status, http.headers);
-  }
-}
-
-/** The API listens before the node has started, and a request can outlast its stop. Neither is a bug. */
-function notRunning({ definite }: StoppedError): ClusterError {
-  const reason = "this node is not running";
-  return definite
-    ? new ClusterError("shutting down", `${reason}: ask another`)
-    : outcomeUnknown(reason, "ask another node");
 }

@@ -1,5 +1,7 @@
 /** The exports of `metalraft/server`. */
 
+export type { ServeReplicaOptions } from "./replica/options.js";
+export { type ServedReplica, serveReplica } from "./replica/serve-replica.js";
 export {
   type MemoryServer,
   type MemoryServerOptions,

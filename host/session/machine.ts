@@ -39,7 +39,7 @@ export interface ResultCodec<Result> {
   decode(bytes: Uint8Array): Result;
 }
 
-const SNAPSHOT_VERSION = 1;
+export const SNAPSHOT_VERSION = 1;
 
 /**
  * A state machine with sessions around another one.

@@ -1,19 +1,14 @@
 /** `metalraft backup`: the whole state of a running cluster in one file, with checksums. */
 
-import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
-import { dirname } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { errorSchema } from "../../client/admin-body.js";
 import { refusedWith, requestTo, timeoutHeaders, whyUnanswered } from "../../client/admin-client.js";
+import { checkBackupName, partialNameOf, writeBackup } from "../../member/backup-file.js";
 import { BACKUP_PATH, INDEX_HEADER, TERM_HEADER } from "../../server/api/v1/backup-routes.js";
-import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
-import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
-import { FileWriter } from "../../storage/snapshot/writer.js";
 import { StorageError } from "../../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
@@ -25,7 +20,8 @@ Example:
   metalraft backup monday.backup --node 10.0.0.1:8101
 
 The file has all that was acknowledged before the command was given. The cluster goes on meanwhile. To use it, see
-metalraft restore. --timeout is how long to wait for a leader, and how long a node may say nothing.`;
+metalraft restore, or the option restore of startReplica.
+--timeout is how long to wait for a leader, and how long a node may say nothing.`;
 
 /** Longest error that is read, in bytes. */
 const MAX_ERROR_BYTES = 1 << 16;
@@ -42,7 +38,8 @@ export function backupCommand(): Command {
 }
 
 async function runBackup(file: string, flags: AdminFlags): Promise<void> {
-  expectNew(file);
+  const obstacle = checkBackupName(file);
+  if (obstacle !== undefined) throw new UsageError(obstacle);
   const deadline = performance.now() + flags.timeout * 1000;
   const told = new Set<string>();
   const tellOnce = (text: string) => {
@@ -91,28 +88,14 @@ async function tryNodes(file: string, flags: AdminFlags, leaderMs: number, repor
   return { problems, rejections };
 }
 
-function expectNew(file: string): void {
-  if (file === "") throw new UsageError("the name of the file is empty: choose one");
-  if (existsSync(file)) throw new UsageError(`${file} is there already: move it away, or choose another name`);
-}
-
 /** Writes what a node sends under another name, until all of it is there and durable. */
 async function download(response: IncomingMessage, file: string): Promise<SnapshotInfo> {
   const { [INDEX_HEADER]: index, [TERM_HEADER]: term } = response.headers;
   if (response.statusCode !== 200 || index === undefined || term === undefined) throw await errorOf(response);
-  // A name of its own, even if other backups run at the same time.
-  const partial = `${file}.${randomBytes(4).toString("hex")}.part`;
-  const names = { directory: dirname(file), partial, final: file };
-  const position = { index: Number(index), term: Number(term) };
-  const writer = new FileWriter(new CheckedFileSystem(new NodeFileSystem()), names, position, () => undefined);
+  const partial = partialNameOf(file);
   removeAtEnd(partial);
   try {
-    for await (const piece of response) await writer.write(piece);
-    expectNew(file);
-    return await writer.commit();
-  } catch (error) {
-    await writer.abort();
-    throw error;
+    return await writeBackup(file, { index: Number(index), term: Number(term) }, response, partial);
   } finally {
     removeTemporary(partial);
   }

@@ -1,7 +1,7 @@
 /** The flags that all commands against a running cluster share. */
 
 import { type Command, Option } from "#included/commander";
-import { identifyAs, logInAs } from "../../client/admin-client.js";
+import { identifyAs, logInAs, presentToken } from "../../client/admin-client.js";
 import { httpAddress, type ServiceAddress, wholeNumber } from "../flags/flags.js";
 import { addTlsFlags, clientCredentials, type TlsFlags } from "../flags/tls-flags.js";
 import { addUserFlags, loginOf, type UserFlags } from "../flags/user-flags.js";
@@ -13,6 +13,7 @@ const MAX_TIMEOUT_S = 86_400;
 
 export interface AdminFlags extends TlsFlags, UserFlags {
   readonly node?: readonly ServiceAddress[];
+  readonly token?: string;
   /** In seconds. */
   readonly timeout: number;
   readonly json?: boolean;
@@ -29,6 +30,7 @@ export function addAdminFlags(command: Command): Command {
         .env("METALRAFT_NODE")
         .argParser(addNodes),
     )
+    .addOption(new Option("--token <token>", "the adminToken of a replica").env("METALRAFT_TOKEN"))
     .option("--timeout <seconds>", "give up after this", wholeNumber(1, MAX_TIMEOUT_S), DEFAULT_TIMEOUT_S)
     .option("--json", "end with one JSON object on standard output");
 }
@@ -49,6 +51,7 @@ async function introduce(flags: AdminFlags): Promise<void> {
   identifyAs(clientCredentials(flags, flags.node));
   const login = await loginOf(flags);
   if (login !== undefined) logInAs(login);
+  else if (flags.token !== undefined) presentToken(flags.token.trim());
 }
 
 /** The nodes to ask. */

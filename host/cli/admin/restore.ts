@@ -3,11 +3,12 @@
 import { readdirSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
+import { isStoreImage } from "../../kv/restored-image.js";
+import { openBackup } from "../../member/backup-file.js";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
 import { type Restored, type RestoreTarget, restoreDirectory } from "../../server/lifecycle/restore.js";
-import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { makeDirectories, NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { SnapshotFile } from "../../storage/snapshot/file.js";
+import type { SnapshotFile } from "../../storage/snapshot/file.js";
 import { StorageError } from "../../traits/storage.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { expectOwnCertificate } from "../../transport/tls/own-certificate.js";
@@ -103,13 +104,14 @@ export async function restoreFile(file: string, target: RestoreTarget, own: Memb
 
 /**
  * Opens a backup that is sound to its end.
- * @throws {UsageError} if it is damaged, or none
+ * @throws {UsageError} if it is damaged, or not a server's
  */
 function openWhole(file: string): SnapshotFile {
   let backup: SnapshotFile | undefined;
   try {
-    backup = SnapshotFile.open(new CheckedFileSystem(new NodeFileSystem()), file);
-    backup.check();
+    backup = openBackup(file, undefined);
+    if (!isStoreImage(backup.pieces()))
+      throw new StorageError(`${file} holds another state machine than the key-value store`);
     return backup;
   } catch (error) {
     backup?.close();

@@ -2,6 +2,7 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
@@ -20,6 +21,8 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const statusSchema = v.looseObject({
   cluster: v.string(),
   identity: v.optional(v.string()),
+  /** Only replicas have one. */
+  machine: v.optional(v.string()),
   id: count,
   role: v.string(),
   term: count,
@@ -63,7 +66,7 @@ export function statusCommand(): Command {
 async function runStatus(flags: AdminFlags): Promise<void> {
   const timeoutMs = flags.timeout * 1000;
   const client = new AdminClient(nodesOf(flags));
-  const first = await client.send({ method: "GET", path: "/v1/status" }, timeoutMs);
+  const first = await client.send({ method: "GET", path: STATUS_PATH }, timeoutMs);
   if (first.kind !== "done") throw failureOf(first);
   const answered = parseBody(statusSchema, first.body);
   const { asked, seen } = await askAll(answered, client, timeoutMs);
@@ -142,11 +145,12 @@ function lostText({ http, id, problem }: Asked): string {
 async function askMember(
   { http, id, role }: { readonly id: number; readonly role: string; readonly http: string | null },
   client: AdminClient,
-  { cluster, identity }: Pick<StatusResponse, "cluster" | "identity">,
+  { cluster, identity, machine }: StatusResponse,
   timeoutMs: number,
 ): Promise<Asked> {
   const member = { id, http, voter: role !== "learner" };
-  if (http === null) return { ...member, ...(await askBoard(id, client, timeoutMs)) };
+  const relayed = `${machine === undefined ? "/v1/boards/" : MEMBER_STATUS_PREFIX}${id}`;
+  if (http === null) return { ...member, ...(await askThrough(client, relayed, timeoutMs)) };
   let address: SocketAddress;
   try {
     address = parseAddress(http);
@@ -154,7 +158,7 @@ async function askMember(
     if (!(error instanceof TransportError)) throw error;
     return { ...member, status: undefined, problem: error.message };
   }
-  const reply = await askNode(address, { method: "GET", path: "/v1/status" }, timeoutMs);
+  const reply = await askNode(address, { method: "GET", path: STATUS_PATH }, timeoutMs);
   if (reply.kind !== "done") return { ...member, ...unanswered(reply) };
   const status = parseBody(statusSchema, reply.body);
   if (status.id !== id) return { ...member, status: undefined, problem: `node ${status.id} answers there` };
@@ -170,12 +174,13 @@ function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
   return { status: undefined, problem: isRefused ? failureOf(reply).message : "it does not answer", isRefused };
 }
 
-/** A member without HTTP may be a board, which the given nodes can ask. */
-async function askBoard(id: number, client: AdminClient, timeoutMs: number): Promise<Told> {
-  const reply = await client.send({ method: "GET", path: `/v1/boards/${id}` }, timeoutMs);
+/** A member without HTTP may be a board or a replica, which the given nodes can ask. */
+async function askThrough(client: AdminClient, path: string, timeoutMs: number): Promise<Told> {
+  const reply = await client.send({ method: "GET", path }, timeoutMs);
   if (reply.kind === "done") return { status: parseBody(boardSchema, reply.body), problem: undefined };
   const error = reply.kind === "refused" ? reply.body.error : undefined;
-  if (error === "unreachable board") return { status: undefined, problem: "it does not answer" };
+  if (error === "unreachable board" || error === "unreachable member")
+    return { status: undefined, problem: "it does not answer" };
   // Only nodes of a cluster with boards know this path.
   if (error === undefined || error === "not found") {
     return { status: undefined, problem: "its HTTP address is not known" };
@@ -210,7 +215,7 @@ function table(seen: StatusResponse, asked: readonly Asked[], leader: number): s
     : "no majority of the voters knows a leader";
   const led = leader === 0 ? unled : `node ${leader} leads`;
   return [
-    `cluster ${seen.cluster}: ${led}`,
+    `${seen.machine === undefined ? `cluster ${seen.cluster}` : `machine "${seen.machine}"`}: ${led}`,
     ...columns([["node", "role", "term", "commit", "applied", "last", "snapshot", "http"], ...rows]),
     ...errors.map(({ id, problem }) => `node ${id} refuses: ${problem}`),
   ];

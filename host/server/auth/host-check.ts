@@ -36,16 +36,29 @@ export function checkHostPattern(pattern: string): string | undefined {
 
 /** @throws {HttpError} if a request names a host that another party may control */
 export function expectKnownHost(options: HostCheckOptions, request: CheckedRequest): void {
-  const { allowed = [], isProtected, listen, memberHosts } = options;
-  const header = request.header("host");
-  if (header === undefined || (allowed.length === 0 && !LOOPBACK.test(listen))) return;
-  const name = header.toLowerCase().replace(/\.?(:\d*)?$/, "");
-  // Public name servers answer for neither an address, nor a name without a dot, nor one under .localhost.
-  if (isIP(name) !== 0 || name.startsWith("[") || !name.includes(".") || name.endsWith(".localhost")) return;
-  if (isProtected() || OPEN_PATHS.includes(request.target.path)) return;
-  if ([...allowed, listen, ...memberHosts()].some((pattern) => matches(pattern.toLowerCase(), name))) return;
+  if (options.isProtected() || OPEN_PATHS.includes(request.target.path)) return;
+  const name = foreignHostOf(options, request.header("host"));
+  if (name === undefined) return;
   const reason = `this node has no users, and does not answer to the name ${JSON.stringify(name)}`;
   throw new HttpError(403, "no permission", `${reason}: use its address, or start it with --allowed-hosts`, true);
+}
+
+/** @returns the name in a Host header, if another party may control it */
+export function foreignHostOf(
+  { allowed = [], listen, memberHosts }: Omit<HostCheckOptions, "isProtected">,
+  header: string | undefined,
+): string | undefined {
+  if (header === undefined || (allowed.length === 0 && !isLoopbackHost(listen))) return undefined;
+  const name = header.toLowerCase().replace(/\.?(:\d*)?$/, "");
+  // Public name servers answer for neither an address, nor a name without a dot, nor one under .localhost.
+  if (isIP(name) !== 0 || name.startsWith("[") || !name.includes(".") || name.endsWith(".localhost")) return undefined;
+  return [...allowed, listen, ...memberHosts()].some((pattern) => matches(pattern.toLowerCase(), name))
+    ? undefined
+    : name;
+}
+
+export function isLoopbackHost(host: string): boolean {
+  return LOOPBACK.test(host);
 }
 
 function matches(pattern: string, name: string): boolean {

@@ -3,7 +3,7 @@
 import type { MemberBody, MemberChange, MembersBody, NewMember, WantedMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import type { MemberInfo } from "../../core/configuration.js";
-import type { Progress } from "../../node/raft-node.js";
+import type { NodeReport, Progress } from "../../node/raft-node.js";
 import { ClusterError } from "./cluster-error.js";
 import { formatMemberAddress, MAX_ADDRESS_BYTES, parseMemberAddress } from "./member-address.js";
 import type { AdministeredNode } from "./served-node.js";
@@ -17,8 +17,14 @@ export type Edited = readonly Row[] | undefined;
 
 /** The members as a node knows them; only the leader knows the progress of each. */
 export function membersBody(node: AdministeredNode): MembersBody {
-  const { index, joint, pending } = node.configuration();
-  const { id: own, lastIndex, leader, members, term } = node.report();
+  return membersIn(node.report(), node.configuration());
+}
+
+/** The same from a node's report. */
+export function membersIn(
+  { id: own, lastIndex, leader, members, term }: NodeReport,
+  { index, joint, pending }: { readonly index: number; readonly joint: boolean; readonly pending: boolean },
+): MembersBody {
   return {
     index,
     committed: !pending,

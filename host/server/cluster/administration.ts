@@ -4,18 +4,7 @@
  */
 
 import { type ChangedBody, MEMBERS_PATH, type MembersBody, type TransferredBody } from "../../client/admin-body.js";
-import {
-  BadChangeError,
-  BadConfigurationError,
-  ChangePendingError,
-  NoQuorumError,
-  NotCaughtUpError,
-  NoVoterError,
-  type RaftError,
-  SnapshotError,
-  TransferFailedError,
-  UnknownNodeError,
-} from "../../node/errors.js";
+import { ChangePendingError, RaftError } from "../../node/errors.js";
 import { planChange } from "../../node/membership/change-plan.js";
 import { type Edited, membersBody } from "./admin-members.js";
 import type { Boards } from "./boards.js";
@@ -31,10 +20,24 @@ export interface AdministrationOptions {
   readonly node: AdministeredNode;
   readonly router: LeaderRouter;
   readonly kind: ClusterKind;
+  /** For replicas, whose leader has no HTTP address. */
+  readonly remoteLeader?: RemoteLeader;
   /** The clock of deadlines. */
   readonly now: () => number;
   /** Rejects with a {@link ClusterError} if one of these nodes does not understand what the log has already. */
-  readonly expectCapable?: ((newMembers: Rows) => Promise<void>) | undefined;
+  readonly expectCapable?: ((newMembers: Rows, all: Rows) => Promise<void>) | undefined;
+}
+
+/** A leader without an HTTP address. Time limits are in ms. */
+export interface RemoteLeader {
+  members(timeout: number): Promise<MembersBody>;
+  /** @returns the index of the new configuration */
+  reconfigure(
+    target: Rows,
+    options: { readonly base: number; readonly force: boolean; readonly timeout: number },
+  ): Promise<number>;
+  /** @param to 0 for the best member */
+  transfer(to: number, timeout: number): Promise<TransferredBody>;
 }
 
 type Rows = ReturnType<AdministeredNode["configuration"]>["members"];
@@ -48,8 +51,11 @@ export interface Asked {
 /** The members after the change. */
 export type Edit = (members: Rows) => Edited;
 
-/** @param base the index of the configuration that was edited */
-type Submit = (target: NonNullable<Edited>, base: number) => Promise<void>;
+/**
+ * @param base the index of the configuration that was edited
+ * @returns that of the new one
+ */
+type Submit = (target: NonNullable<Edited>, base: number) => Promise<number>;
 
 /** Each method throws a {@link ClusterError} if the change was not made, or its outcome is unknown. */
 export class Administration {
@@ -59,10 +65,7 @@ export class Administration {
   members(asked: Asked): Promise<MembersBody> {
     const { node } = this.options;
     const act = async () => membersBody(node);
-    return this.#lead(asked, "none", act, async () => {
-      await node.read("index");
-      return act();
-    });
+    return this.#lead(asked, "none", act, (leader, timeout) => leader.members(timeout));
   }
 
   /** It can be repeated: if the members are already as requested, nothing changes. */
@@ -76,18 +79,27 @@ export class Administration {
       const edited = edit(members);
       if (edited !== undefined) {
         if ((asked.request.base ?? index) !== index) throw new ChangePendingError("superseded");
-        await expectCapable?.(edited.filter(({ id }) => members.every((member) => member.id !== id)));
-        await submit(edited, index);
+        await expectCapable?.(
+          edited.filter(({ id }) => members.every((member) => member.id !== id)),
+          edited,
+        );
+        return { index: await submit(edited, index) };
       }
       return { index: node.configuration().index };
     };
     const act = (timeout: number) =>
-      refusing(change((target, base) => node.reconfigure(target, { timeout, force, base })));
-    return this.#lead(asked, "once", act, async (boards, timeout) => {
+      refusing(
+        change((target, base) =>
+          node.reconfigure(target, { timeout, force, base }).then(() => node.configuration().index),
+        ),
+      );
+    return this.#lead(asked, "once", act, async (leader, timeout) => {
       const deadline = this.options.now() + timeout;
       // From then on, this node's configuration is as new as the leader's committed one.
       await node.read("index");
-      return refusing(change((target, base) => this.#askChange(target, base, boards, deadline - this.options.now())));
+      return refusing(
+        change((target, base) => leader.reconfigure(target, { base, force, timeout: deadline - this.options.now() })),
+      );
     });
   }
 
@@ -99,7 +111,7 @@ export class Administration {
       const leader = to === node.status.id ? to : await refusing(() => node.transfer(to));
       return { leader, term: node.status.term };
     };
-    return this.#lead(asked, "again", act, (boards, remaining) => refusing(() => boards.transfer(to ?? 0, remaining)));
+    return this.#lead(asked, "again", act, (leader, remaining) => refusing(() => leader.transfer(to ?? 0, remaining)));
   }
 
   /** The log does not check the caller of these requests, and a leader may not have applied the latest change of users yet. */
@@ -110,22 +122,33 @@ export class Administration {
     if (now() >= origin.deadline) throw new ClusterError("not ready", "the leader has not applied its log yet");
   }
 
-  #askChange(target: NonNullable<Edited>, base: number, boards: Boards, timeout: number): Promise<void> {
-    const { index, ...present } = this.options.node.configuration();
-    if (index !== base) throw new ChangePendingError("superseded");
-    return boards.reconfigure(planChange(present, target, "auto"), index, timeout);
+  #leadingBoard(boards: Boards): RemoteLeader {
+    const { node } = this.options;
+    return {
+      members: () => node.read("index").then(() => membersBody(node)),
+      async reconfigure(target, { base, timeout }) {
+        const { index, ...present } = node.configuration();
+        if (index !== base) throw new ChangePendingError("superseded");
+        await boards.reconfigure(planChange(present, target, "auto"), index, timeout);
+        return node.configuration().index;
+      },
+      transfer: (to, timeout) => boards.transfer(to, timeout),
+    };
   }
 
   #lead<Result>(
     { origin, request }: Asked,
     effect: "none" | "once" | "again",
     act: (remaining: number) => Promise<Result>,
-    ask: (boards: Boards, remaining: number) => Promise<Result>,
+    ask: (leader: RemoteLeader, remaining: number) => Promise<Result>,
   ): Promise<Result> {
-    const { router, kind } = this.options;
+    const { kind, remoteLeader, router } = this.options;
     const work = {
       act,
-      ask: kind.viaBoard(ask),
+      ask:
+        remoteLeader === undefined
+          ? kind.viaBoard((boards, remaining) => ask(this.#leadingBoard(boards), remaining))
+          : (remaining: number) => ask(remoteLeader, remaining),
       isDoneHere: () => false,
       effect,
       hint: HINT,
@@ -136,27 +159,26 @@ export class Administration {
   }
 }
 
-/** The codes of the node's permanent errors. If one is missing here, the leader router tries again. */
-const ERRORS: readonly (readonly [new (...args: never[]) => RaftError, ClusterErrorCode])[] = [
-  [ChangePendingError, "change pending"],
-  [NotCaughtUpError, "not caught up"],
-  [TransferFailedError, "transfer failed"],
-  [UnknownNodeError, "unknown node"],
-  [NoQuorumError, "no quorum"],
-  [NoVoterError, "no voter"],
-  [BadChangeError, "bad change"],
-  [BadConfigurationError, "bad change"],
-  [SnapshotError, "snapshot failed"],
-];
+/** The codes of the node's permanent errors, by name, as they may come from a peer. If one is missing here, the leader router tries again. */
+const ERRORS: Readonly<Record<string, ClusterErrorCode>> = {
+  ChangePendingError: "change pending",
+  NotCaughtUpError: "not caught up",
+  TransferFailedError: "transfer failed",
+  UnknownNodeError: "unknown node",
+  NoQuorumError: "no quorum",
+  NoVoterError: "no voter",
+  BadChangeError: "bad change",
+  BadConfigurationError: "bad change",
+  SnapshotError: "snapshot failed",
+};
 
 /** Turns a permanent error of the node into an error of the request. */
 export async function refusing<T>(act: () => Promise<T>): Promise<T> {
   try {
     return await act();
   } catch (error) {
-    for (const [kind, code] of ERRORS) {
-      if (error instanceof kind) throw new ClusterError(code, error.message, error.definite);
-    }
-    throw error;
+    if (!(error instanceof RaftError)) throw error;
+    const code = ERRORS[error.name];
+    throw code === undefined ? error : new ClusterError(code, error.message, error.definite);
   }
 }

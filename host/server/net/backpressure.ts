@@ -247,6 +247,21 @@ export async function sendPieces(
   if (!response.closed) response.end(end);
 }
 
+/** Like {@link sendPieces}, for pieces that are not all there yet. */
+export async function sendStream(response: HttpResponse, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  try {
+    for await (const piece of pieces) {
+      if (!response.slicer.hasTime()) await response.slicer.next();
+      await writePieces(response, [piece]);
+      if (response.closed) return;
+    }
+  } catch (error) {
+    response.destroy();
+    throw error;
+  }
+  response.end();
+}
+
 /** Writes pieces without ending the response. The first piece is written at once. An empty piece only lets other work run. */
 export async function writePieces(response: HttpResponse, pieces: Iterable<Uint8Array | string>): Promise<void> {
   let count = 0;

@@ -117,6 +117,11 @@ export class ClientListener {
     });
   }
 
+  /** The port alone no longer keeps the process alive. */
+  unref(): void {
+    this.#server.unref();
+  }
+
   /** The port listened on. */
   get port(): number {
     const address = this.#server.address();

@@ -17,11 +17,12 @@ import type { TracerStats } from "../net/tracer.js";
 export interface MetricSources {
   status(): NodeStatus;
   health(): NodeHealth;
-  transport(): TransportStats;
+  transport(): Partial<TransportStats>;
   storage(): WalStats;
   /** The leader's view of each follower's progress. */
   report(): Pick<NodeReport, "members">;
-  store(): StoreStats;
+  /** Only the key-value server has one. */
+  store?(): StoreStats;
   /** Undefined if no traces are sent. */
   readonly traces?: (() => TracerStats) | undefined;
   /** The directory on the disk to report on; undefined for a node without one. */
@@ -39,7 +40,7 @@ export interface StoreStats {
 }
 
 /** From a read in memory to a request that waits for an election; in seconds. */
-const DURATION_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
+export const DURATION_BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
 const RAFT_GAUGES = {
   term: "The newest term the node has seen.",
@@ -104,7 +105,7 @@ function processMetrics(): Registry {
 }
 
 export class Metrics {
-  readonly #registry = Registry.merge([processMetrics()]);
+  readonly registry = Registry.merge([processMetrics()]);
   readonly #requests: Histogram<"method" | "route" | "status">;
   readonly #syncs: Histogram;
   readonly #leaderChanges: Counter;
@@ -113,7 +114,7 @@ export class Metrics {
   #ledTerm = 0;
 
   constructor(sources: MetricSources) {
-    const registers = [this.#registry];
+    const registers = [this.registry];
     for (const [field, help] of entries(RAFT_GAUGES)) {
       this.#gauge(`metalraft_raft_${snakeCase(field)}`, help, () => sources.status()[field]);
     }
@@ -145,8 +146,8 @@ export class Metrics {
     for (const [field, help] of traces === undefined ? [] : entries(TRACE_COUNTERS)) {
       this.#counter(`metalraft_trace_spans_${field}_total`, help, () => traces?.()[field] ?? 0);
     }
-    for (const [field, help] of entries(STORE_GAUGES)) {
-      this.#gauge(`metalraft_store_${snakeCase(field)}`, help, () => sources.store()[field]);
+    for (const [field, help] of sources.store === undefined ? [] : entries(STORE_GAUGES)) {
+      this.#gauge(`metalraft_store_${snakeCase(field)}`, help, () => sources.store?.()[field] ?? 0);
     }
     this.#gauge("metalraft_disk_hangs", "1 while the disk takes writes and makes none durable.", () =>
       Number(sources.status().diskHangs),
@@ -181,12 +182,12 @@ export class Metrics {
   }
 
   get contentType(): string {
-    return this.#registry.contentType;
+    return this.registry.contentType;
   }
 
   /** All metrics as text. */
   async text(): Promise<string> {
-    return (await this.#registry.metrics()).replace(MISNAMED_GAUGES, "$1 untyped");
+    return (await this.registry.metrics()).replace(MISNAMED_GAUGES, "$1 untyped");
   }
 
   /** A request has been answered; `route` is one of a few names, never a key. */
@@ -244,7 +245,7 @@ export class Metrics {
     new Gauge({
       name,
       help,
-      registers: [this.#registry],
+      registers: [this.registry],
       collect() {
         this.set(read());
       },
@@ -256,7 +257,7 @@ export class Metrics {
     new Counter({
       name,
       help,
-      registers: [this.#registry],
+      registers: [this.registry],
       collect() {
         this.reset();
         this.inc(read());

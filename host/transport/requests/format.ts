@@ -64,6 +64,8 @@ export const RequestKind = {
   DESCRIBE: 17,
   JOIN: 18,
   LEAVE: 19,
+  /** A replica's status, a change of the members, or a transfer. */
+  ADMIN: 20,
   /** Kinds from 32 to 47 are those of boards. */
   BOARD: 32,
   /** Kinds from here on are free for applications. */

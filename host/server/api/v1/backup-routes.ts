@@ -3,8 +3,9 @@
  * backup` writes it to a file.
  */
 
+import type { EntryPosition } from "../../../traits/machine.js";
 import type { BackupSource } from "../../cluster/backup-source.js";
-import { sendPieces } from "../../net/backpressure.js";
+import { sendPieces, sendStream } from "../../net/backpressure.js";
 import { expectParameters } from "../../net/http/request-target.js";
 import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
@@ -22,17 +23,26 @@ async function backup(context: RequestContext, source: BackupSource): Promise<Bu
   expectParameters(context.target.query, []);
   await source.ready(context.deadline);
   await context.admit();
-  const { image, index, term } = source.take();
+  const { image, ...position } = source.take();
+  try {
+    return await sendBackup(context, position, image);
+  } finally {
+    image.return();
+  }
+}
+
+export async function sendBackup(
+  context: RequestContext,
+  { index, term }: EntryPosition,
+  pieces: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+): Promise<BufferedResponse> {
   const headers = {
     "content-type": "application/octet-stream",
     [INDEX_HEADER]: String(index),
     [TERM_HEADER]: String(term),
   };
-  try {
-    const isWanted = context.begin({ ...headers, "cache-control": "no-store" });
-    if (isWanted) await sendPieces(context.response, image);
-  } finally {
-    image.return();
-  }
+  const { response } = context;
+  const isWanted = context.begin({ ...headers, "cache-control": "no-store" });
+  if (isWanted) await (Symbol.iterator in pieces ? sendPieces(response, pieces) : sendStream(response, pieces));
   return { status: 200, headers, body: "" };
 }

@@ -1,7 +1,7 @@
 /** The routes for a node's own status, metrics, liveness and readiness. These requests are never forwarded. */
 
-import type { MemberBody } from "../../../client/admin-body.js";
-import { MemberRole } from "../../../core/abi.js";
+import { type MemberBody, STATUS_PATH } from "../../../client/admin-body.js";
+import { checkReadiness } from "../../../member/readiness.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
@@ -10,12 +10,9 @@ import { membersBody } from "../../cluster/admin-members.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
 import { expectParameters } from "../../net/http/request-target.js";
 import { type BufferedResponse, jsonResponse, textResponse } from "../../net/http/response.js";
-import type { Handler, Route } from "../../net/http/route.js";
+import type { Handler, Route, RouteAccess } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";
-
-/** How many committed entries a ready node may still have to apply: this takes it a moment. */
-const MAX_READY_LAG = 1024;
 
 /** The sources of the numbers. */
 export interface NodeSources {
@@ -56,39 +53,64 @@ export interface StatusBody extends NodeStatus {
 }
 
 export function nodeRoutes(options: NodeRoutesOptions): Route[] {
-  const { metrics } = options;
+  const { local, metrics, node } = options;
   return [
     {
       name: "status",
-      path: "/v1/status",
+      path: STATUS_PATH,
       access: "users",
       methods: { GET: plain(() => jsonResponse(200, statusBody(options))) },
     },
+    ...probeRoutes({
+      metrics,
+      metricsAccess: "users",
+      checkReadiness: () => checkReadiness(node, !local.isPartial || isWitness(node)),
+    }),
+  ];
+}
+
+/** @returns why a probe fails; undefined if it passes */
+type Check = () => string | undefined;
+
+interface ProbeOptions {
+  readonly metrics: Metrics;
+  readonly metricsAccess: RouteAccess;
+  readonly checkReadiness: Check;
+  readonly checkLiveness?: Check;
+}
+
+/** The metrics and probes of a server or a replica. */
+export function probeRoutes({ checkLiveness, checkReadiness, metrics, metricsAccess }: ProbeOptions): Route[] {
+  const open = (name: string, GET: Handler): Route => ({
+    name,
+    path: `/${name}`,
+    access: "everybody",
+    methods: { GET },
+  });
+  return [
     {
       name: "metrics",
       path: "/metrics",
-      access: "users",
+      access: metricsAccess,
       methods: { GET: plain(async () => textResponse(200, await metrics.text(), metrics.contentType)) },
     },
-    {
-      name: "healthz",
-      path: "/healthz",
-      access: "everybody",
-      methods: { GET: plain(() => textResponse(200, "ok\n")) },
-    },
-    {
-      name: "readyz",
-      path: "/readyz",
-      access: "everybody",
-      methods: { GET: probe((isVerbose) => readiness(options, isVerbose)) },
-    },
-    {
-      name: "livez",
-      path: "/livez",
-      access: "everybody",
-      methods: { GET: probe((isVerbose) => textResponse(200, isVerbose ? "[+]process ok\nok\n" : "ok\n")) },
-    },
+    open(
+      "healthz",
+      plain(() => verdict(checkLiveness?.(), "ok")),
+    ),
+    open(
+      "readyz",
+      probe((isVerbose) => verdict(checkReadiness(), isVerbose ? "[+]ready ok\nok" : "ready")),
+    ),
+    open(
+      "livez",
+      probe((isVerbose) => verdict(checkLiveness?.(), isVerbose ? "[+]process ok\nok" : "ok")),
+    ),
   ];
+}
+
+function verdict(problem: string | undefined, success: string): BufferedResponse {
+  return textResponse(problem === undefined ? 200 : 503, `${problem ?? success}\n`);
 }
 
 /** A handler of a resource without parameters. */
@@ -126,23 +148,4 @@ export function statusBody({
     transport: transport(),
     storage: storage(),
   };
-}
-
-/**
- * Ready: the disk accepts writes, and the node knows a leader, has caught up with it since its start, and has applied
- * nearly everything that it knows to be committed. A future voter is one by then: a rolling replacement waits until
- * each node is ready, and the cluster has to bear the loss of the next.
- */
-function readiness({ local, node, status }: NodeRoutesOptions, isVerbose: boolean): BufferedResponse {
-  const { applied, commit, diskHangs, leader } = status();
-  if (diskHangs) return textResponse(503, "the disk hangs: nothing that is written becomes durable\n");
-  if (node.isCorrupt) return textResponse(503, "this node's state differs from that of the other members\n");
-  if (node.health.isDamaged && !status().running)
-    return textResponse(503, "this node waits for the repair of its disk\n");
-  if (leader === 0) return textResponse(503, "no leader is known\n");
-  if (local.isPartial && !isWitness(node)) return textResponse(503, "this node is still catching up with the leader\n");
-  if ((node.roles() & MemberRole.PROMOTE) !== 0) return textResponse(503, "this node is no voter yet\n");
-  const lag = commit - applied;
-  if (lag > MAX_READY_LAG) return textResponse(503, `${lag} committed entries are still to be applied\n`);
-  return textResponse(200, isVerbose ? "[+]ready ok\nok\n" : "ready\n");
 }

@@ -15,7 +15,12 @@ const CHALLENGE = "www-authenticate";
  * cannot read the responses, but it could change something.
  * @throws {HttpError} if it tries
  */
-export function refuseForeignPage({ headers }: Asked): void {
+export function refuseForeignPage(request: Asked): void {
+  if (isForeignPage(request))
+    throw new HttpError(403, "no permission", "a page of another site may change nothing here", true);
+}
+
+export function isForeignPage({ headers }: Asked): boolean {
   const { host, origin } = headers;
   const site = headers["sec-fetch-site"];
   // A proxy may have replaced the host.
@@ -23,8 +28,7 @@ export function refuseForeignPage({ headers }: Asked): void {
   // Browsers omit the site if the page came over plain HTTP from another machine.
   const isOwn =
     site === undefined ? origin === undefined || hosts.includes(hostOf(origin)) : OWN_SITES.includes(String(site));
-  if (isOwn) return;
-  throw new HttpError(403, "no permission", "a page of another site may change nothing here", true);
+  return !isOwn;
 }
 
 /** A browser answers a challenge for a password with a dialog of its own. The explorer's page has a better one. */

@@ -22,6 +22,7 @@ export type HttpErrorName =
   | "not leader"
   | "unreachable leader"
   | "unreachable board"
+  | "unreachable member"
   | "busy"
   | "shutting down"
   | "key reused"

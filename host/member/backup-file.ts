@@ -1,0 +1,75 @@
+/** The file of a backup, for every kind of member. It is written whole or not at all, and checked to its end before it is used. */
+
+import { randomBytes } from "node:crypto";
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
+import { NodeFileSystem } from "../storage/fs/node-file-system.js";
+import { SnapshotFile } from "../storage/snapshot/file.js";
+import { BLOCK_BYTES } from "../storage/snapshot/format.js";
+import type { SnapshotInfo } from "../storage/snapshot/store.js";
+import { FileWriter } from "../storage/snapshot/writer.js";
+import type { EntryPosition } from "../traits/machine.js";
+import { StorageError } from "../traits/storage.js";
+import { decodeLabel } from "./backup-label.js";
+
+/** @returns why a backup cannot be written under this name; undefined if it can */
+export function checkBackupName(file: string): string | undefined {
+  if (file === "") return "the name of the file is empty: choose one";
+  return existsSync(file) ? `${file} is there already: move it away, or choose another name` : undefined;
+}
+
+/** The name of a backup until it is complete. It is unique, even if other backups run at the same time. */
+export function partialNameOf(file: string): string {
+  return `${file}.${randomBytes(4).toString("hex")}.part`;
+}
+
+/** @throws {StorageError} if the file exists, or cannot be written. Nothing is left behind */
+export async function writeBackup(
+  file: string,
+  position: EntryPosition,
+  pieces: AsyncIterable<Uint8Array>,
+  partial = partialNameOf(file),
+): Promise<SnapshotInfo> {
+  const expectNew = () => {
+    const problem = checkBackupName(file);
+    if (problem !== undefined) throw new StorageError(problem, file);
+  };
+  expectNew();
+  const names = { directory: dirname(file), partial, final: file };
+  const writer = new FileWriter(new CheckedFileSystem(new NodeFileSystem()), names, position, () => undefined);
+  try {
+    for await (const piece of pieces) await writer.write(piece);
+    expectNew();
+    return await writer.commit();
+  } catch (error) {
+    await writer.abort();
+    throw error;
+  }
+}
+
+/**
+ * Opens a backup that is intact to its end. The caller closes it.
+ * @param machine the full name of the replicas' machine; undefined for the key-value server
+ * @throws {StorageError} if it is damaged, or of another kind of member or another machine
+ */
+export function openBackup(file: string, machine: string | undefined): SnapshotFile {
+  const backup = SnapshotFile.open(new CheckedFileSystem(new NodeFileSystem()), file);
+  try {
+    const start = new Uint8Array(BLOCK_BYTES);
+    const found = decodeLabel(start.subarray(0, backup.read(0, start)), file)?.machine;
+    if (found !== machine) throw new StorageError(`${file} ${describeMismatch(found, machine)}`, file);
+    backup.check();
+    return backup;
+  } catch (error) {
+    backup.close();
+    throw error;
+  }
+}
+
+function describeMismatch(found: string | undefined, wanted: string | undefined): string {
+  if (found === undefined) return `is no backup of machine "${wanted}", but a key-value server's backup or a snapshot`;
+  if (wanted === undefined)
+    return `is a replica's backup of machine "${found}", for the option restore of startReplica`;
+  return `is a backup of machine "${found}", and this is machine "${wanted}"`;
+}

@@ -1,0 +1,148 @@
+/** The side of a running replica that operators use: readiness, backups, counters, and the administration of other members. */
+
+import { expectText } from "../../base/checks.js";
+import type { Machine } from "../../machine/machine.js";
+import { encodeLabel } from "../../member/backup-label.js";
+import { checkReadiness } from "../../member/readiness.js";
+import { sleep } from "../../member/runtime.js";
+import { CorruptError, StoppedError } from "../../node/errors.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import type { SnapshotInfo } from "../../storage/snapshot/store.js";
+import type { EntryPosition } from "../../traits/machine.js";
+import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
+import { DEFAULT_TIMEOUT, fullNameOf, type ReplicaParts } from "../parts.js";
+import type { QueuedMachine } from "../state/queued-machine.js";
+import { CallMonitor } from "./call-monitor.js";
+import type { PinnedSnapshots } from "./pinned-snapshots.js";
+import { RemoteAdmin } from "./remote-admin.js";
+
+const PIECE_BYTES = 256 << 10;
+/** ms between two attempts to reach a leader. */
+const RETRY_MS = 20;
+
+export interface OperationsOptions {
+  readonly machine: Machine;
+  readonly parts: ReplicaParts;
+  readonly node: RaftNode<void>;
+  readonly queue: QueuedMachine;
+  readonly snapshots: PinnedSnapshots;
+  /** The active version of the machine; 0 while the cluster has no state. */
+  version(): number;
+  /** Aborted when the replica stops. */
+  readonly signal: AbortSignal;
+}
+
+/** Stores or sends the contents of a backup. */
+export type BackupSink<Result> = (position: EntryPosition, pieces: AsyncIterable<Uint8Array>) => Promise<Result>;
+
+export class Operations {
+  readonly machine: Machine;
+  readonly parts: ReplicaParts;
+  readonly calls: CallMonitor;
+  readonly admin: RemoteAdmin;
+  readonly #options: OperationsOptions;
+  #hasCaughtUp = false;
+  #isCatchingUp = false;
+
+  constructor(options: OperationsOptions) {
+    this.#options = options;
+    this.machine = options.machine;
+    this.parts = options.parts;
+    this.calls = new CallMonitor(options.parts.runtime);
+    this.admin = new RemoteAdmin(options.node);
+  }
+
+  get hasStopped(): boolean {
+    return this.#options.signal.aborted;
+  }
+
+  /** @returns why the replica is not ready; undefined if it is */
+  checkReadiness(): string | undefined {
+    const { node, version } = this.#options;
+    return this.hasStopped ? "the replica has stopped" : checkReadiness(node, this.#hasCaughtUp && version() > 0);
+  }
+
+  /** Call this when the leader changes. */
+  leaderChanged(): void {
+    if (this.#hasCaughtUp || this.#isCatchingUp) return;
+    this.#isCatchingUp = true;
+    queueMicrotask(() => void this.#catchUp());
+  }
+
+  /**
+   * Takes a snapshot with everything that was acknowledged before the call, and reads it back. So a slow sink holds up no command,
+   * and the machine's store never has two snapshots in progress.
+   * @param options `timeout` limits only the wait for a leader
+   */
+  async backup<Result>(sink: BackupSink<Result>, options: CallOptions = {}): Promise<Result> {
+    const { node, snapshots } = this.#options;
+    await this.#awaitCurrent(options);
+    const info = await node.snapshot();
+    return snapshots.pin(info.index, () => sink(info, this.#pieces(info, options.signal)));
+  }
+
+  async backupToFile(file: string, options: CallOptions): Promise<SnapshotInfo> {
+    expectText("the file of a backup", file);
+    checkCallOptions("backup()", options, ["timeout", "signal"]);
+    const { writeBackup } = this.parts;
+    if (writeBackup === undefined) throw new TypeError("backup() needs files: call it in Node, Bun or Deno");
+    return this.backup((position, pieces) => writeBackup(file, position, pieces), options);
+  }
+
+  async *#pieces({ bytes, index }: SnapshotInfo, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+    const { snapshots } = this.#options;
+    yield encodeLabel(fullNameOf(this.machine));
+    for (let at = 0; at < bytes; at += PIECE_BYTES) {
+      const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
+      await snapshots.prefetch(index, at, piece.length);
+      this.#expectWanted(signal);
+      snapshots.read(index, at, piece);
+      yield piece;
+    }
+  }
+
+  async #awaitCurrent({ signal, timeout = this.parts.timeout ?? DEFAULT_TIMEOUT }: CallOptions): Promise<void> {
+    const { node, version } = this.#options;
+    const { runtime } = this.parts;
+    const deadline = runtime.now() + timeout;
+    for (let attempt = this.#sync(); ; ) {
+      const pause = sleep(runtime, RETRY_MS, this.#options.signal);
+      const isCurrent = await Promise.race([attempt, pause]);
+      this.#expectWanted(signal);
+      if (node.isCorrupt) throw new CorruptError();
+      if (isCurrent === true && version() > 0) return;
+      if (runtime.now() >= deadline) {
+        const reason = `no leader has confirmed within ${Math.round(timeout)} ms that this member is up to date`;
+        throw new NotAppliedError(`${reason}: a backup needs a majority of the members`);
+      }
+      if (isCurrent !== undefined) attempt = pause.then(() => this.#sync());
+    }
+  }
+
+  #expectWanted(signal: AbortSignal | undefined): void {
+    if (this.hasStopped) throw new StoppedError("the replica has stopped: there is no backup");
+    if (signal?.aborted === true)
+      throw new NotAppliedError("the signal was aborted: there is no backup", { cause: signal.reason });
+  }
+
+  async #catchUp(): Promise<void> {
+    const { node, signal } = this.#options;
+    for (let ms = 1; !signal.aborted && node.status.leader !== 0; ms = Math.min(2 * ms, RETRY_MS)) {
+      if (this.#hasCaughtUp || (await this.#sync())) break;
+      await sleep(this.parts.runtime, ms, signal);
+    }
+    this.#isCatchingUp = false;
+  }
+
+  /** @returns whether the state now has everything that was committed before the call */
+  async #sync(): Promise<boolean> {
+    try {
+      await this.#options.node.read("index");
+    } catch {
+      return false;
+    }
+    await this.#options.queue.drained();
+    this.#hasCaughtUp = true;
+    return true;
+  }
+}

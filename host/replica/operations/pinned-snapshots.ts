@@ -1,0 +1,70 @@
+/** A snapshot store that keeps a snapshot while a backup reads it, although the node has newer ones by then. */
+
+import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
+import type { EntryPosition } from "../../traits/machine.js";
+
+export class PinnedSnapshots implements SnapshotStore {
+  readonly place: string;
+  readonly #inner: SnapshotStore;
+  /** The index that each reader has pinned. */
+  readonly #pins: number[] = [];
+  /** Pinned snapshots that the node has removed. After a stop, its next run removes them. */
+  readonly #removed = new Set<number>();
+
+  constructor(inner: SnapshotStore) {
+    this.#inner = inner;
+    this.place = inner.place;
+  }
+
+  /** Keeps a snapshot until `use` has settled. */
+  async pin<Result>(index: number, use: () => Promise<Result>): Promise<Result> {
+    this.#pins.push(index);
+    try {
+      return await use();
+    } finally {
+      this.#pins.splice(this.#pins.indexOf(index), 1);
+      if (this.#removed.delete(index)) await this.remove(index).catch(() => undefined);
+    }
+  }
+
+  async remove(index: number): Promise<void> {
+    if (this.#pins.includes(index)) this.#removed.add(index);
+    else await this.#inner.remove(index);
+  }
+
+  begin(position: EntryPosition): SnapshotWriter {
+    // A repair may write a snapshot of the same index, on which the log then relies.
+    this.#removed.delete(position.index);
+    return this.#inner.begin(position);
+  }
+
+  /** A repair opens the store again, and must not find the removed snapshots. */
+  async open(): Promise<readonly number[]> {
+    return (await this.#inner.open()).filter((index) => !this.#removed.has(index));
+  }
+
+  close(): Promise<void> {
+    this.#removed.clear();
+    return this.#inner.close();
+  }
+
+  reserve(): void {
+    this.#inner.reserve?.();
+  }
+
+  info(index: number): Promise<SnapshotInfo> {
+    return this.#inner.info?.(index) ?? this.#inner.load(index);
+  }
+
+  load(index: number): Promise<LoadedSnapshot> {
+    return this.#inner.load(index);
+  }
+
+  read(index: number, offset: number, into: Uint8Array): number {
+    return this.#inner.read(index, offset, into);
+  }
+
+  prefetch(index: number, offset: number, length: number): Promise<void> | undefined {
+    return this.#inner.prefetch?.(index, offset, length);
+  }
+}

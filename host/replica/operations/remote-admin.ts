@@ -1,0 +1,91 @@
+/**
+ * The administration of another member, by peer requests. Every replica handles them, so one member with HTTP is enough.
+ *
+ * A copy of a request may arrive at any later time. So a change names the configuration that it edits, and a transfer names the term.
+ */
+
+import type { MemberInfo } from "../../core/configuration.js";
+import { decodeData, encodeData } from "../../machine/codec.js";
+import { NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.js";
+import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-node.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+
+/** A member's own view. */
+export interface MemberView extends NodeReport {
+  readonly diskDamaged: boolean;
+  readonly corrupt: boolean;
+}
+
+type Order =
+  | { readonly kind: "view" }
+  | { readonly kind: "transfer"; readonly to: NodeId; readonly term: number }
+  | {
+      readonly kind: "reconfigure";
+      readonly target: readonly MemberInfo[];
+      readonly options: ReconfigureOptions & { readonly base: number };
+    };
+
+type Failure = Pick<RaftError, "definite" | "message" | "name">;
+type Response = { readonly view: MemberView } | { readonly failure: Failure };
+
+/** An error of another member's node, under the name that it had there. */
+class RemoteError extends RaftError {
+  readonly definite: boolean;
+
+  constructor({ definite, message, name }: Failure) {
+    super(message);
+    this.name = name;
+    this.definite = definite;
+  }
+}
+
+export class RemoteAdmin {
+  constructor(private readonly node: RaftNode<void>) {
+    node.requests.handle(RequestKind.ADMIN, async (order) =>
+      encodeData(await this.#handle(decodeData(order) as Order)),
+    );
+  }
+
+  /**
+   * @param timeout in ms
+   * @returns the member's view after it has carried out the order
+   * @throws {RaftError}
+   */
+  async send(member: NodeId, order: Order, timeout: number): Promise<MemberView> {
+    const response = await (member === this.node.status.id ? this.#handle(order) : this.#ask(member, order, timeout));
+    if ("failure" in response) throw new RemoteError(response.failure);
+    return response.view;
+  }
+
+  async #ask(member: NodeId, order: Order, timeout: number): Promise<Response> {
+    if (member === 0) throw new NotLeaderError(0);
+    try {
+      const options = { timeout: Math.max(1, Math.ceil(timeout)) };
+      return decodeData(
+        await this.node.requests.request(member, RequestKind.ADMIN, encodeData(order), options),
+      ) as Response;
+    } catch (error) {
+      if (!(error instanceof PeerRequestError)) throw error;
+      if (error.reason === "closed") throw new StoppedError("the replica has stopped", false);
+      if (error.reason !== "unsupported") throw new OutcomeUnknownError(`member ${member} does not respond`);
+      const message = `member ${member} runs an earlier release of metalraft: upgrade it`;
+      return { failure: { name: error.name, message, definite: true } };
+    }
+  }
+
+  async #handle(order: Order): Promise<Response> {
+    const { node } = this;
+    try {
+      if (order.kind === "reconfigure") await node.reconfigure(order.target, order.options);
+      else if (order.kind === "transfer") {
+        if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
+        if (order.to !== node.status.id) await node.transfer(order.to);
+      } else if (order.kind !== "view") throw new TypeError("the order is of a later release");
+      return { view: { ...node.report(), diskDamaged: node.health.isDamaged, corrupt: node.isCorrupt } };
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      return { failure: { name: error.name, message: error.message, definite: error.definite } };
+    }
+  }
+}

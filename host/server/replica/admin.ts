@@ -1,0 +1,113 @@
+/** The server's administration routes at a replica. Its members have no HTTP addresses, so peer requests reach them. */
+
+import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
+import { CorruptError, NotLeaderError, RaftError } from "../../node/errors.js";
+import { NotAppliedError } from "../../replica/calls/limits.js";
+import type { MemberView } from "../../replica/operations/remote-admin.js";
+import { clusterOf } from "../../replica/parts.js";
+import type { RunningReplica } from "../../replica/replica.js";
+import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { adminRoutes } from "../api/v1/admin-routes.js";
+import { BACKUP_PATH, sendBackup } from "../api/v1/backup-routes.js";
+import { membersIn } from "../cluster/admin-members.js";
+import { type RemoteLeader, refusing } from "../cluster/administration.js";
+import { ClusterError } from "../cluster/cluster-error.js";
+import { SERVER_CLUSTER } from "../cluster/cluster-kind.js";
+import { Forwarder } from "../cluster/forwarder.js";
+import { LeaderRouter } from "../cluster/leader-router.js";
+import { httpAddressIn } from "../cluster/served-node.js";
+import { SYSTEM_RUNTIME } from "../environment/runtime.js";
+import { HttpError } from "../net/http/http-error.js";
+import { expectParameters, memberId } from "../net/http/request-target.js";
+import { type BufferedResponse, jsonResponse } from "../net/http/response.js";
+import type { RequestContext, Route } from "../net/http/route.js";
+
+/** How long a member may take for its status, in ms: a user wants to see soon that it does not respond. */
+const STATUS_TIMEOUT_MS = 1000;
+
+export function replicaAdminRoutes(replica: RunningReplica): Route[] {
+  const { id, node, operations } = replica;
+  const ownStatus = (context: RequestContext) => status(replica, id, context);
+  const memberStatus = (context: RequestContext) =>
+    status(replica, memberId(context.target.path.slice(MEMBER_STATUS_PREFIX.length)), context);
+  return [
+    { name: "status", path: STATUS_PATH, methods: { GET: ownStatus } },
+    { name: "member status", path: MEMBER_STATUS_PREFIX, methods: { GET: memberStatus } },
+    { name: "backup", path: BACKUP_PATH, methods: { GET: (context) => backup(replica, context) } },
+    ...adminRoutes({
+      node,
+      kind: SERVER_CLUSTER,
+      router: new LeaderRouter({ node, forwarder: new Forwarder(id, 0) }),
+      remoteLeader: remoteLeaderOf(replica),
+      identity: () => operations.parts.record.identity,
+      now: () => SYSTEM_RUNTIME.now(),
+      expectCapable: async (added, all) => {
+        // Only a join checks the new member's machine and data.
+        if (added.length > 0)
+          throw new ClusterError("bad change", "a replica adds itself: start it with the option join");
+        if (all.some(({ address }) => httpAddressIn(address) !== undefined))
+          throw new ClusterError(
+            "bad change",
+            "replicas know no HTTP addresses: to move one, restart it with its new address",
+          );
+      },
+    }),
+  ];
+}
+
+function remoteLeaderOf({ node, operations: { admin } }: RunningReplica): RemoteLeader {
+  return {
+    async members(timeout) {
+      const view = await admin.send(node.status.leader, { kind: "view" }, Math.min(timeout, STATUS_TIMEOUT_MS));
+      if (view.role !== "LEADER") throw new NotLeaderError(view.leader);
+      return membersOf(view);
+    },
+    async reconfigure(target, options) {
+      const view = await admin.send(node.status.leader, { kind: "reconfigure", target, options }, options.timeout);
+      return view.configurationIndex;
+    },
+    async transfer(to, timeout) {
+      const { leader, term } = await admin.send(node.status.leader, { kind: "transfer", to, term: node.term }, timeout);
+      return { leader, term };
+    },
+  };
+}
+
+function membersOf(view: MemberView) {
+  return membersIn(view, { index: view.configurationIndex, joint: view.joint, pending: view.changePending });
+}
+
+async function status(
+  { operations }: RunningReplica,
+  id: number,
+  { target }: RequestContext,
+): Promise<BufferedResponse> {
+  expectParameters(target.query, []);
+  const { admin, machine, parts } = operations;
+  const view = await admin.send(id, { kind: "view" }, STATUS_TIMEOUT_MS).catch((error: unknown) => {
+    if (!(error instanceof RaftError)) throw error;
+    if (error.definite) throw new HttpError(501, "not implemented", error.message, true);
+    throw new HttpError(504, "unreachable member", error.message, true);
+  });
+  const { identity } = parts.record;
+  return jsonResponse(200, {
+    ...view,
+    machine: machine.name,
+    cluster: formatCluster(parts.cluster ?? clusterOf(machine)),
+    identity: identity === NO_IDENTITY ? undefined : formatCluster(identity),
+    members: membersOf(view).members,
+  });
+}
+
+async function backup({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {
+  expectParameters(context.target.query, []);
+  const timeout = context.deadline - SYSTEM_RUNTIME.now();
+  try {
+    return await refusing(() =>
+      operations.backup((position, pieces) => sendBackup(context, position, pieces), { timeout }),
+    );
+  } catch (error) {
+    if (error instanceof NotAppliedError) throw new ClusterError("no leader", error.message);
+    throw error instanceof CorruptError ? new ClusterError("no state", error.message) : error;
+  }
+}

@@ -1,0 +1,81 @@
+/** The metrics of a replica: those of every node, and its calls. */
+
+import { Counter, Gauge, Histogram } from "#included/prom-client";
+import type { CompletedCall } from "../../replica/operations/call-monitor.js";
+import type { RunningReplica } from "../../replica/replica.js";
+import { WalStorage } from "../../storage/wal/wal.js";
+import { TcpTransport } from "../../transport/tcp/tcp.js";
+import { UdpTransport } from "../../transport/udp/udp.js";
+import { DURATION_BUCKETS, Metrics } from "../observe/metrics.js";
+
+const ERRORS = ["rejected", "failed", "unknown"] as const;
+
+/** @param signal ends the observation */
+export function observeReplica(replica: RunningReplica, signal: AbortSignal): Metrics {
+  const { node, operations } = replica;
+  const { disk, storage, transport } = operations.parts;
+  const metrics = new Metrics({
+    status: () => node.status,
+    health: () => node.health,
+    report: () => node.report(),
+    transport: () => (transport instanceof TcpTransport || transport instanceof UdpTransport ? transport.stats : {}),
+    storage: () => (storage instanceof WalStorage ? storage.stats : { syncs: 0, bytes: 0 }),
+    directory: disk?.directory,
+  });
+  const observeCall = machineMetrics(replica, metrics);
+  const observeSync = (ms: number) => metrics.observeSync(ms);
+  operations.calls.listeners.add(observeCall);
+  disk?.syncListeners.add(observeSync);
+  const offLeader = replica.on("leader", ({ leader, term }) => metrics.leaderChanged(leader, term));
+  signal.addEventListener("abort", () => {
+    operations.calls.listeners.delete(observeCall);
+    disk?.syncListeners.delete(observeSync);
+    offLeader();
+  });
+  return metrics;
+}
+
+function machineMetrics(replica: RunningReplica, { registry }: Metrics): (call: CompletedCall) => void {
+  const { machine } = replica.operations;
+  const registers = [registry];
+  new Gauge({
+    name: "metalraft_machine_version",
+    help: "The version of the machine that the cluster runs.",
+    labelNames: ["machine"],
+    registers,
+    collect() {
+      this.set({ machine: machine.name }, replica.version);
+    },
+  });
+  const calls = new Counter({
+    name: "metalraft_calls_total",
+    help: "Commands and queries that were called at this member, and have ended.",
+    labelNames: ["kind", "name"],
+    registers,
+  });
+  const errors = new Counter({
+    name: "metalraft_call_errors_total",
+    help: "Calls that the machine rejected, that the cluster failed to run, or whose outcome is unknown.",
+    labelNames: ["kind", "name", "outcome"],
+    registers,
+  });
+  const durations = new Histogram({
+    name: "metalraft_call_duration_seconds",
+    help: "Time from a call to its outcome.",
+    labelNames: ["kind", "name"],
+    buckets: DURATION_BUCKETS,
+    registers,
+  });
+  // Prometheus misses the first increase of a series that did not exist before.
+  for (const [kind, handlers] of Object.entries({ command: machine.commands, query: machine.queries })) {
+    for (const name of Object.keys(handlers)) {
+      calls.inc({ kind, name }, 0);
+      for (const outcome of ERRORS) errors.inc({ kind, name, outcome }, 0);
+    }
+  }
+  return ({ kind, ms, name, outcome }) => {
+    calls.inc({ kind, name });
+    durations.observe({ kind, name }, ms / 1000);
+    if (outcome !== "ok") errors.inc({ kind, name, outcome });
+  };
+}

@@ -1,0 +1,133 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { request } from "node:http";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { type ReplicaOptions, startReplica } from "../../../../host/index.js";
+import { type ServeReplicaOptions, serveReplica } from "../../../../host/server/index.js";
+import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
+import { freePorts } from "../../../support/processes/ports.js";
+import { journal } from "../../replica/machines.js";
+
+const WAIT = { timeout: 30_000 };
+
+async function start(options: ReplicaOptions = {}) {
+  const replica = await startReplica(journal, { onNotice: () => undefined, ...options });
+  onTestFinished(() => replica.stop());
+  return replica;
+}
+
+async function serve(replica: Awaited<ReturnType<typeof start>>, options: Partial<ServeReplicaOptions> = {}) {
+  const served = await serveReplica(replica, { listen: "127.0.0.1:0", ...options });
+  onTestFinished(() => served.stop());
+  const get = (path: string, headers = {}) =>
+    new Promise((resolve, reject) => {
+      const target = { host: "127.0.0.1", port: served.port, path, headers, agent: false };
+      request(target, (response) => resolve(response.resume().statusCode))
+        .on("error", reject)
+        .end();
+    });
+  const cli = (...args: string[]) => runCli([...args, "--node", `127.0.0.1:${served.port}`, "--timeout", "15"]);
+  const json = async (...args: string[]) => {
+    const { code, stderr, stdout } = await cli(...args, "--json");
+    expect(code, stderr).toBe(0);
+    return JSON.parse(stdout);
+  };
+  return { get, cli, json, metrics: async () => (await fetch(`${served.url}/metrics`)).text() };
+}
+
+/** The leader first. */
+async function startThree() {
+  const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
+  const one = (id: number) => start({ id, members, data: temporaryDirectory() });
+  const replicas = await Promise.all([one(1), one(2), one(3)]);
+  await vi.waitUntil(() => replicas.every(({ isReady }) => isReady), WAIT);
+  return replicas.sort((a, b) => Number(b.isLeader) - Number(a.isLeader));
+}
+
+describe("serveReplica", () => {
+  it("lets the commands administer the cluster through one follower", async () => {
+    const [leader, follower, other] = await startThree();
+    const { cli, json } = await serve(follower);
+    await leader.commands.add("one");
+    const status = await json("status");
+    expect(status).toMatchObject({ leader: leader.id, members: [1, 2, 3].map((id) => ({ status: { id } })) });
+    expect((await json("members")).members).toMatchObject(Array(3).fill({ match: expect.any(Number) }));
+    expect(await json("snapshot")).toMatchObject({ id: follower.id });
+    expect((await json("backup", join(temporaryDirectory(), "b"))).index).toBeGreaterThan(2);
+    expect(await json("transfer", `${other.id}`)).toMatchObject({ leader: other.id });
+    await leader.stop();
+    expect((await cli("status")).stdout).toContain("it does not answer");
+    expect((await json("remove", `${leader.id}`)).members).toHaveLength(2);
+    expect(await follower.commands.add("two")).toBe(2);
+  });
+
+  it("has every metric of the panels and alerts but the store's, and counts calls", async () => {
+    const [leader] = await startThree();
+    const { get, metrics } = await serve(leader);
+    await leader.commands.add("one");
+    await expect(leader.commands.refuse()).rejects.toThrow("not today");
+    await get("/nothing");
+    const text = await metrics();
+    const files = readdirSync("host/deploy", { recursive: true, encoding: "utf8" }).filter((name) =>
+      /\.(json|yaml)$/.test(name),
+    );
+    const used = files.flatMap(
+      (name) => readFileSync(`host/deploy/${name}`, "utf8").match(/metalraft_(?!store)\w+/g) ?? [],
+    );
+    expect(used.length).toBeGreaterThan(15);
+    expect(used.filter((name) => !text.includes(`\n${name}`))).toEqual([]);
+    expect(text).not.toContain("metalraft_store");
+    expect(text).toMatch(/wal_sync_duration_seconds_count [1-9]/);
+    expect(text).toContain('metalraft_calls_total{kind="command",name="add"} 1');
+    expect(text).toContain('metalraft_call_errors_total{kind="command",name="refuse",outcome="rejected"} 1');
+    expect(text).toContain('metalraft_call_duration_seconds_count{kind="command",name="add"} 1');
+  });
+
+  it("fails its probes when the replica has stopped", async () => {
+    const replica = await start();
+    expect(replica.isReady).toBe(true);
+    const { get } = await serve(replica);
+    expect([await get("/livez"), await get("/readyz")]).toEqual([200, 200]);
+    await replica.stop();
+    expect([await get("/livez"), await get("/readyz")]).toEqual([503, 503]);
+    expect(replica.unreadyReason).toBe("the replica has stopped");
+  });
+
+  it("refuses foreign names and pages on loopback", async () => {
+    const { get } = await serve(await start(), { allowedHosts: ["proxy.example"] });
+    for (const path of ["/v1/backup", "/metrics", "/readyz"]) {
+      expect(await get(path, { host: "other.example" })).toBe(403);
+      expect(await get(path, { origin: "http://other.example" })).toBe(403);
+      expect(await get(path, { host: "proxy.example", origin: "http://proxy.example" })).toBe(200);
+    }
+  });
+
+  it("opens only probes and metrics beyond loopback", async () => {
+    const replica = await start();
+    const closed = await serve(replica, { listen: "0.0.0.0:0" });
+    const guarded = await serve(replica, { listen: "0.0.0.0:0", adminToken: "secret" });
+    const both = async (path: string) => [await closed.get(path), await guarded.get(path)];
+    for (const path of ["/livez", "/readyz", "/metrics"]) expect(await both(path)).toEqual([200, 200]);
+    for (const path of ["/v1/status", "/v1/status/1", "/v1/members", "/v1/backup"])
+      expect(await both(path)).toEqual([403, 401]);
+    expect((await guarded.cli("snapshot", "--token", "wrong")).stderr).toContain("needs the adminToken");
+    expect(await guarded.json("snapshot", "--token", "secret")).toMatchObject({ id: 1 });
+  });
+
+  it("takes a certificate in place of the token", async () => {
+    const tls = temporaryDirectory();
+    expect(await runCli(["certs", "--directory", tls])).toMatchObject({ code: 0 });
+    const { cli, json } = await serve(await start(), { tls });
+    expect(await json("status", "--certs", tls)).toMatchObject({ leader: 1 });
+    expect((await cli("status", "--ca", join(tls, "ca.pem"))).stderr).toContain("needs a certificate");
+  });
+
+  it.each([
+    [{ admintoken: "x" }, "no field admintoken"],
+    [{ adminToken: "" }, "adminToken"],
+    [{ adminToken: "secret\n" }, "trim"],
+    [{ listen: "8201" }, "not an address"],
+  ])("refuses the options %j", async (options, message) => {
+    await expect(serve(await start(), options as object)).rejects.toThrow(message);
+  });
+});
