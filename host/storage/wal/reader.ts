@@ -9,14 +9,14 @@ import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { both, type Prefetcher } from "../fs/prefetcher.js";
 import { Batch } from "./batch.js";
-import { readLocation } from "./corrupt-record.js";
 import { damage } from "./errors.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
+import { readLocation } from "./recovery/corrupt-record.js";
+import { locateRecord } from "./recovery/tail.js";
 import type { Segment } from "./segment.js";
-import { locateRecord } from "./tail.js";
 
 /** Earlier releases let entries share a record up to this size. */
 const SHARED_RECORD_BYTES = 64 * 1024;

@@ -16,9 +16,9 @@ import { FileWindow } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { LAST_BATCH_NAME, readLogEnd } from "./last-batch.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
-import { Replay } from "./replay.js";
+import { Replay } from "./recovery/replay.js";
+import { checkTail, locateRecord, type Tail } from "./recovery/tail.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
-import { checkTail, locateRecord, type Tail } from "./tail.js";
 
 /** Bytes of a log that are read before other work continues: a few milliseconds, even if the records are small. */
 export const BYTES_PER_TICK = 256 * 1024;

@@ -7,8 +7,8 @@ import { damage } from "./errors.js";
 import { FileWindow, WINDOW_BYTES } from "./file-window.js";
 import { decodeSegmentHeader, recordSize, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
+import { locateRecord } from "./recovery/tail.js";
 import type { Segment } from "./segment.js";
-import { locateRecord } from "./tail.js";
 
 export class Scrubber {
   readonly #window: FileWindow;

@@ -3,7 +3,7 @@
 import type { HostMutant } from "../mutant.js";
 
 const PLAN = "host/node/repair/plan.ts";
-const SCAN = "host/storage/wal/scan.ts";
+const SCAN = "host/storage/wal/recovery/scan.ts";
 const WRITER = "host/storage/wal/writer.ts";
 const PLANS = ["tests/host/node/repair/plan.test.ts"];
 const STARTS = ["tests/host/node/repair/startup-repair.test.ts"];
@@ -160,7 +160,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   {
     name: "bad-last-record-taken-for-torn",
     rule: "A complete record with a wrong checksum is damage.",
-    file: "host/storage/wal/tail.ts",
+    file: "host/storage/wal/recovery/tail.ts",
     text: "return isTorn(tail, bad) ? undefined",
     instead: "return isTorn(tail, bad) || bad > 0 ? undefined",
     tests: ["tests/host/storage/wal/damage.test.ts"],
@@ -168,7 +168,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   {
     name: "checkpoint-ignored-at-the-tail",
     rule: "A log that ends before its checkpoint is damaged.",
-    file: "host/storage/wal/tail.ts",
+    file: "host/storage/wal/recovery/tail.ts",
     text: "if (bad < tail.durable)",
     instead: "if (bad < 0)",
     tests: STARTS,
@@ -200,7 +200,7 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
   {
     name: "bad-sector-taken-for-torn",
     rule: "A log whose last record cannot be read is damaged.",
-    file: "host/storage/wal/tail.ts",
+    file: "host/storage/wal/recovery/tail.ts",
     text: "tail.window.findBadSector(bad) !== undefined",
     instead: "bad < 0",
     tests: BAD_SECTORS,

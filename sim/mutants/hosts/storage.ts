@@ -4,7 +4,7 @@ import type { HostMutant } from "../mutant.js";
 
 const WRITER = "host/storage/wal/writer.ts";
 const RECOVERY = "host/storage/wal/recovery.ts";
-const REPLAY = "host/storage/wal/replay.ts";
+const REPLAY = "host/storage/wal/recovery/replay.ts";
 const FORMAT = "host/storage/wal/format.ts";
 const SNAPSHOT_WRITER = "host/storage/snapshot/writer.ts";
 

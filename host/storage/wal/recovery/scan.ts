@@ -4,17 +4,16 @@
  * and a gap at the end leaves only an upper bound on the log: the one in `last-batch`, or else as many entries as the gap has room for.
  */
 
-import { concat } from "../../base/bytes.js";
-import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
-import { entriesIn } from "../../core/entry.js";
-import type { LogScan, PeerCopies, Span, TermStart } from "../../traits/repair.js";
-import { DamageError } from "../../traits/storage.js";
-import { openStored } from "../fs/bad-sectors.js";
-import type { FileSystem, WalFile } from "../fs/file-system.js";
-import type { Checkpoint } from "./checkpoint.js";
-import { type RecordLocation, readLocation, StoredCorruptRecord } from "./corrupt-record.js";
-import { damage, describeDamage, describeMissingLog } from "./errors.js";
-import { FileWindow } from "./file-window.js";
+import { concat } from "../../../base/bytes.js";
+import { Entry, EntryFrame, EntryKind } from "../../../core/abi.js";
+import { entriesIn } from "../../../core/entry.js";
+import type { LogScan, PeerCopies, Span, TermStart } from "../../../traits/repair.js";
+import { DamageError } from "../../../traits/storage.js";
+import { openStored } from "../../fs/bad-sectors.js";
+import type { FileSystem, WalFile } from "../../fs/file-system.js";
+import type { Checkpoint } from "../checkpoint.js";
+import { damage, describeDamage, describeMissingLog } from "../errors.js";
+import { FileWindow } from "../file-window.js";
 import {
   claimedSalt,
   correctRecord,
@@ -31,12 +30,13 @@ import {
   resemblesRecordHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
-} from "./format.js";
-import { type LastBatch, readLogEnd } from "./last-batch.js";
-import type { LogState } from "./log-state.js";
-import { PEER_COPIES_NAME } from "./peer-copies.js";
-import { BYTES_PER_TICK, readFileHeader, readHeader } from "./recovery.js";
-import { listSegments, segmentFile } from "./segment.js";
+} from "../format.js";
+import { type LastBatch, readLogEnd } from "../last-batch.js";
+import type { LogState } from "../log-state.js";
+import { PEER_COPIES_NAME } from "../peer-copies.js";
+import { BYTES_PER_TICK, readFileHeader, readHeader } from "../recovery.js";
+import { listSegments, segmentFile } from "../segment.js";
+import { type RecordLocation, readLocation, StoredCorruptRecord } from "./corrupt-record.js";
 import { checkTail, locateRecord, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;

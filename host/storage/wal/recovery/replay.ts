@@ -3,14 +3,14 @@
  * does not fit is damage too.
  */
 
-import { Entry, EntryFrame, EntryKind } from "../../core/abi.js";
-import { entrySizeAt } from "../../core/entry.js";
-import { damage } from "./errors.js";
-import type { FileWindow } from "./file-window.js";
-import { getInteger, RECORD_HEADER_BYTES, RecordKind, recordIndex, recordKind, recordSize } from "./format.js";
-import { LogIndex } from "./log-index.js";
-import { LogState } from "./log-state.js";
-import type { Segment } from "./segment.js";
+import { Entry, EntryFrame, EntryKind } from "../../../core/abi.js";
+import { entrySizeAt } from "../../../core/entry.js";
+import { damage } from "../errors.js";
+import type { FileWindow } from "../file-window.js";
+import { getInteger, RECORD_HEADER_BYTES, RecordKind, recordIndex, recordKind, recordSize } from "../format.js";
+import { LogIndex } from "../log-index.js";
+import { LogState } from "../log-state.js";
+import type { Segment } from "../segment.js";
 
 export class Replay {
   readonly index = new LogIndex();

@@ -1,12 +1,12 @@
 /** A record of entries with a wrong checksum. Its bytes are never used as entries, but they bound what the node may have acknowledged. */
 
-import { Entry } from "../../core/abi.js";
-import { entriesIn } from "../../core/entry.js";
-import type { EntryPosition } from "../../traits/machine.js";
-import type { CorruptRecord } from "../../traits/repair.js";
-import { openStored, readSectors } from "../fs/bad-sectors.js";
-import type { FileSystem } from "../fs/file-system.js";
-import { findFlippedBit, getInteger, RECORD_HEADER_BYTES } from "./format.js";
+import { Entry } from "../../../core/abi.js";
+import { entriesIn } from "../../../core/entry.js";
+import type { EntryPosition } from "../../../traits/machine.js";
+import type { CorruptRecord } from "../../../traits/repair.js";
+import { openStored, readSectors } from "../../fs/bad-sectors.js";
+import type { FileSystem } from "../../fs/file-system.js";
+import { findFlippedBit, getInteger, RECORD_HEADER_BYTES } from "../format.js";
 
 export interface RecordLocation {
   readonly file: string;

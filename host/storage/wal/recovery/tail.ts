@@ -6,7 +6,7 @@
  * proves damage; so does the checkpoint. Without such a proof, the shape of the bad record decides.
  */
 
-import type { FileWindow } from "./file-window.js";
+import type { FileWindow } from "../file-window.js";
 import {
   claimedSalt,
   claimsOffset,
@@ -19,7 +19,7 @@ import {
   recordDurable,
   recordSize,
   resemblesRecordHeader,
-} from "./format.js";
+} from "../format.js";
 
 const SECTOR_BYTES = 512;
 /** A header's salt ends at this byte, and its offset follows. */
