@@ -52,6 +52,12 @@ export function codeOf(error: unknown): string | undefined {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
 }
 
+/** Whether the error, or its cause, says that the process or the system has no free file descriptor. */
+export function lacksDescriptor(error: unknown): boolean {
+  const code = codeOf(error);
+  return code === "EMFILE" || code === "ENFILE" || (error instanceof Error && lacksDescriptor(error.cause));
+}
+
 /**
  * The text of an error, for the message of another one. Any thrown value has a text, and errors need not be of this
  * realm: test runners have their own.

@@ -10,7 +10,7 @@ import type { CoreNode } from "../core/node.js";
 import type { KeptSnapshot } from "../storage/snapshot/image.js";
 import { splitImage } from "../storage/snapshot/image.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
-import { DAMAGE_HINT } from "../storage/wal/errors.js";
+import { COPY_HINT, DAMAGE_HINT } from "../storage/wal/errors.js";
 import { DamageError, type EntryRun, type Recovered, type Storage, StorageError } from "../traits/storage.js";
 import type { NodeNotice } from "./options.js";
 
@@ -79,7 +79,7 @@ export async function chooseSnapshot<Loaded>(
         cause,
       });
     }
-    const found = damages.length > 0 ? damages.join("; ") : "there is none";
+    const found = damages.length > 0 ? damages.join("; ") : `there is none (${COPY_HINT})`;
     const where = store === undefined ? "" : ` in ${store.place}`;
     const wanted = `${behind}, and no snapshot${where} reaches that far: ${found}`;
     // Without a store, no peer's snapshot could be kept.

@@ -62,6 +62,8 @@ export interface LogScan {
   readonly isVoteKnown: boolean;
   /** The log was compacted at least up to this index. */
   readonly compacted: number;
+  /** The last intact entry that is known to have been reported durable. A side file that ends before it is stale. */
+  readonly confirmed?: number;
   /** The last entry of the log before the damage. Without a term, the index is an upper bound. */
   readonly head: Pick<EntryPosition, "index"> & { readonly term: number | undefined };
   /** In the order of writing. The damage may hide a truncation, so they need not belong to one log. */

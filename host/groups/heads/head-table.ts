@@ -5,6 +5,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { isIoError, PAGE_BYTES, readStored } from "../../storage/fs/bad-sectors.js";
+import { withDescriptor } from "../../storage/fs/descriptors.js";
 import type { DirectoryLock, FileSystem, WalFile } from "../../storage/fs/file-system.js";
 import { describeDamage } from "../../storage/wal/errors.js";
 import { EMPTY_HEAD, encodeRow, type Head, ROW_BYTES, RowKind, setKind } from "./head.js";
@@ -197,12 +198,13 @@ export class HeadTable {
     for (const result of results) if (result.status === "rejected") throw result.reason;
     for (const name of [JOURNAL_NAME, HEADS_NAME]) fs.rename(`${directory}/${name}.new`, `${directory}/${name}`);
     await fs.syncFolder(directory);
-    if (fs.list(directory).includes(OBSOLETE_NAME)) await fs.remove(`${directory}/${OBSOLETE_NAME}`);
-    this.#journal = fs.open(`${directory}/${JOURNAL_NAME}`, "update");
+    if ((await withDescriptor(() => fs.list(directory))).includes(OBSOLETE_NAME))
+      await fs.remove(`${directory}/${OBSOLETE_NAME}`);
+    this.#journal = await withDescriptor(() => fs.open(`${directory}/${JOURNAL_NAME}`, "update"));
   }
 
   async #write(name: string, mode: "create" | "update", bytes: Uint8Array, at: number): Promise<void> {
-    const file = this.#options.fs.open(`${this.#options.directory}/${name}`, mode);
+    const file = await withDescriptor(() => this.#options.fs.open(`${this.#options.directory}/${name}`, mode));
     try {
       await file.write(bytes, at);
       await file.sync();

@@ -3,6 +3,7 @@
  * removal and the table of heads is lost as well, it keeps those records from passing for those of a later group with that number.
  */
 
+import { withDescriptor } from "../../storage/fs/descriptors.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 
 const DIRECTORY = "removed";
@@ -44,7 +45,7 @@ export class Tombstones {
     const updated = this.#queue.then(async () => {
       await this.#add(removals.filter(({ envelope }) => envelope > (this.#stored.at(-1)?.envelope ?? 0)));
       if ((this.#stored[0]?.envelope ?? Number.POSITIVE_INFINITY) > compacted) return;
-      const present = new Set(this.fs.list(this.#directory));
+      const present = new Set(await withDescriptor(() => this.fs.list(this.#directory)));
       const needless = this.#stored.splice(0, this.#stored.findLastIndex(({ envelope }) => envelope <= compacted) + 1);
       for (const name of needless.map(nameOf))
         if (present.has(name)) await this.fs.remove(`${this.#directory}/${name}`);
@@ -61,9 +62,9 @@ export class Tombstones {
   async #add(removals: readonly Removal[]): Promise<void> {
     const { fs } = this;
     if (removals.length === 0) return;
-    if (this.#stored.length === 0) await fs.makeFolder(this.#directory);
+    if (this.#stored.length === 0) await withDescriptor(() => fs.makeFolder(this.#directory));
     for (const removal of removals) {
-      fs.open(`${this.#directory}/${nameOf(removal)}`, "create").close();
+      await withDescriptor(() => fs.open(`${this.#directory}/${nameOf(removal)}`, "create").close());
       this.#stored.push(removal);
     }
     await fs.syncFolder(this.#directory);

@@ -56,6 +56,8 @@ export class GroupScan {
   readonly #ends = new Map<number, { readonly last: number; readonly gaps: number }>();
   #next: number;
   #hasPassedTable: boolean;
+  /** Whether the log has acknowledged writes that the table lacks. The table bounds nothing then. */
+  #isTableStale = false;
 
   /** @param explained gaps that hide one record of each owner, and so nothing else */
   constructor(options: GroupScanOptions, envelopes: Envelopes, explained: readonly Gap[]) {
@@ -81,7 +83,7 @@ export class GroupScan {
     const { upperBound } = this.#envelopes;
     // If the table proves the bound wrong, the log does not say where it ended.
     this.#skipTo(upperBound < table.envelope ? Number.POSITIVE_INFINITY : upperBound + 1);
-    if (this.gaps.length > 0 && table.isComplete) this.#adoptLastBatch();
+    if (this.gaps.length > 0 && !this.#isTableStale && table.isComplete) this.#adoptLastBatch();
     else if (this.gaps.length > 0) this.lacksGroups = true;
     else if (this.last === table.pending?.envelope) this.#adoptLastBatch();
     else if (this.last < (table.pending?.envelope ?? 0)) this.#restoreVotes();
@@ -103,6 +105,7 @@ export class GroupScan {
     this.#skipTo(envelope);
     this.#next++;
     this.last = envelope;
+    this.#isTableStale ||= this.#outdatesTable(record, envelope);
     if (this.#isRemoved(group, envelope)) return;
     if (record.type === "removed") {
       this.groups.delete(group);
@@ -116,6 +119,13 @@ export class GroupScan {
     const partial = this.#partialLogOf(group);
     partial.take(record, envelope);
     if (this.#hasPassedTable) this.#ends.set(group, { last: partial.head.last, gaps: this.gaps.length });
+  }
+
+  /** Only a node's own writes count: a rebuild writes its copies before the new table. */
+  #outdatesTable({ type }: GroupRecord, envelope: number): boolean {
+    const { scan, table } = this.#options;
+    const isReported = (type === "append" || type === "hardState") && envelope <= (scan.confirmed ?? 0);
+    return isReported && envelope > (table.pending ?? table).envelope;
   }
 
   /** The envelopes from the next one up to this one, exclusive, are lost. */

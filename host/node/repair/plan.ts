@@ -1,11 +1,32 @@
 /**
  * Decides from the members' inventories which log a damaged node takes, and where each part comes from. This file holds all safety rules of
- * a repair; docs/adr/R30-repair-from-peers.md argues them.
+ * a repair (docs/adr/R30-repair-from-peers.md). The node need not get its old log back, but it must keep every entry that was committed with
+ * its help, and never vote twice in a term.
  *
- * The node need not get its old log back. Any valid log will do that is at least as up to date as everything that the node has
- * acknowledged: that log contains every entry that was committed with the node's help.
+ * Rule 1: a lost vote. A node that may have lost its term or vote waits for every voter, and moves to the term after the highest. It gave each
+ * vote to a candidate, and each acknowledgement to a leader, whose term was durable by then. So some voter has the lost term or a later one,
+ * and the node has promised nothing in the next.
+ *
+ * Rule 2: a valid log. The new log is one that some leader had. A term has one leader, so an index and a term identify an entry and all
+ * entries before it. Spans of different members therefore fit together if each names the term before it, back to index 1 or to a snapshot
+ * with that index and term. A witness has no commands, so its entries repair only another witness.
+ *
+ * Rule 3: the node's bound. A valid log suffices if it is at least as up to date as the bound. The node helped to commit an entry by
+ * acknowledging it, so the bound is at or above that entry. A log of the same last term has the entry by its length, and a log of a later term
+ * by Leader Completeness. If the bound is a snapshot whose term is lost, any committed position from that index on takes its place.
+ *
+ * Rule 4: a current leader. A valid log also suffices if it reaches the end of a leader whose term is at least the node's. That leader has
+ * all entries that earlier terms have committed, and all that the node has acknowledged in its term. An earlier leader may lack some.
+ *
+ * Rule 5: an uncommitted end. If every voter has answered, the best valid log suffices when nothing after it can be committed: no member
+ * knows a later commit, no leader has a later entry, and for no term a quorum may have had one. Quorums are those of the newest committed
+ * configuration and of all later ones. Half of the voters count as a quorum if their lost entries may have removed a voter.
+ *
+ * Rule 6: no guess. Otherwise the node waits: for silent voters, and then for damaged peers that can be repaired, because their bounds are
+ * exact once they run. If nobody is left to wait for, it names the entries as lost. Only an operator may drop them.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { MemberRole } from "../../core/abi.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
@@ -53,25 +74,32 @@ export function planRepair(situation: Situation): Verdict {
   const voters = [...new Set(quorums.flat())];
   const silent = voters.filter((voter) => !inventories.has(voter));
   const isEveryoneHeard = quorums.length > 0 && silent.length === 0;
-  // A vote goes to a candidate, and an acknowledgement to a leader, whose term is durable. So some voter knows the lost term.
+  // Rule 1.
   if (vote === undefined && !isEveryoneHeard) return { kind: "wait", silent };
   const term = vote === undefined ? Math.max(...all.map((inventory) => inventory.term)) : own.term;
   const logs = new Logs(id, inventories);
   const repair = (plan: RepairPlan): Verdict => {
-    // With a lost vote, the node moves to a term in which nobody can have asked for it.
+    invariant(isGapless(plan), "a plan has every entry from its snapshot to its head");
     const next = Math.max(vote === undefined ? term + 1 : term, plan.head.term);
     return { kind: "repair", plan, hardState: { term: next, vote: next === own.term ? (vote ?? 0) : 0 } };
   };
+  // Rules 3 and 4.
   const bound = lowestBound(situation, term);
   const sufficient = logs.firstComplete(logs.positionsFrom(bound));
   if (sufficient !== undefined) return repair(sufficient);
+  // Rule 5.
   if (!isEveryoneHeard) return { kind: "wait", silent };
   const best = logs.firstComplete(logs.ends());
   if (best !== undefined && isNothingCommittedAfter(best.head, inventories, quorums)) return repair(best);
-  // Once they run, their bounds are exact, and may show that nothing later was committed.
+  // Rule 6.
   const repairing = voters.filter((peer) => peer !== id && isRepairable(peer, inventories));
   if (repairing.length > 0) return { kind: "wait", silent, repairing };
   return { kind: "lost", entries: logs.missing(best?.head.index ?? 0, bound.index) };
+}
+
+function isGapless({ fetches, head, snapshot }: RepairPlan): boolean {
+  const ends = [snapshot?.index ?? 0, ...fetches.map(({ last }) => last)];
+  return fetches.every(({ first }, i) => first - 1 === ends[i]) && ends.at(-1) === head.index;
 }
 
 /** Whether a peer is damaged, and a log that reaches its bound can be put together. */
@@ -88,7 +116,6 @@ function lowestBound({ endsAtSnapshot, id, inventories }: Omit<Situation, "vote"
   const { index, term: boundTerm } = (inventories.get(id) as Inventory).bound;
   const bounds = [{ index, term: Math.min(boundTerm, term) }];
   for (const peer of inventories.values()) {
-    // A leader has all that is committed, and all that this node acknowledged in its term. An earlier leader may lack some.
     if (peer.isLeader && peer.term >= term) bounds.push(peer.bound);
     if (!endsAtSnapshot) continue;
     bounds.push(...peer.snapshots.filter((snapshot) => snapshot.index >= index));
@@ -184,7 +211,7 @@ export function voterSets(inventories: readonly Inventory[]): NodeId[][] {
 
 type Sourced<T> = T & { readonly from: NodeId };
 
-/** The logs that can be put together from the members' spans. Each term has one leader, so its entries form one chain. */
+/** The valid logs that can be put together from the members' spans (rule 2). */
 class Logs {
   /** The lowest known index of each term, and the term before it if the term is known to begin there. */
   readonly #starts = new Map<number, { first: number; parent: number | undefined }>();

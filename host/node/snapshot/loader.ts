@@ -6,6 +6,7 @@
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole } from "../../core/abi.js";
 import { rolesIn } from "../../core/configuration.js";
+import { withDescriptor } from "../../storage/fs/descriptors.js";
 import { type KeptSnapshot, splitImage } from "../../storage/snapshot/image.js";
 import type { SnapshotInfo, SnapshotStore } from "../../storage/snapshot/store.js";
 import type { MakesRoom, RestoresInPieces, SnapshotSink, StateMachine } from "../../traits/machine.js";
@@ -140,7 +141,7 @@ export class StatePreparation {
   async #read({ index }: SnapshotInfo, at: number, piece: Uint8Array): Promise<Uint8Array> {
     await this.store.prefetch?.(index, at, piece.length);
     if (!this.isWanted()) throw new StoppedError();
-    return piece.subarray(0, this.store.read(index, at, piece));
+    return piece.subarray(0, await withDescriptor(() => this.store.read(index, at, piece)));
   }
 }
 

@@ -5,7 +5,7 @@
  */
 
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
-import { reasonOf } from "../../base/fs-errors.js";
+import { lacksDescriptor, reasonOf } from "../../base/fs-errors.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
@@ -466,6 +466,7 @@ function readFrom(
     return store.read(index, offset, into);
   } catch (error) {
     if (error instanceof DamageError && onDamage(error, index)) return SnapshotResult.LATER;
+    if (lacksDescriptor(error)) return SnapshotResult.LATER;
     // If the system failed to read it, the error already says what to do.
     if (!(error instanceof StorageError) || error.cause !== undefined) throw error;
     throw new StorageError(`${error.message}. ${DAMAGE_HINT}.`, error.file, error.offset);

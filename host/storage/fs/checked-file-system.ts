@@ -5,6 +5,7 @@
 
 import { describeFileError } from "../../base/fs-errors.js";
 import { StorageError } from "../../traits/storage.js";
+import { withDescriptor } from "./descriptors.js";
 import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "./file-system.js";
 
 /** Disk operations since the log was opened. */
@@ -86,7 +87,12 @@ export class CheckedFileSystem implements FileSystem {
   }
 
   syncFolder(directory: string): Promise<void> {
-    return attemptLater("sync the folder", directory, () => this.inner.syncFolder(directory), this.next);
+    return attemptLater(
+      "sync the folder",
+      directory,
+      () => withDescriptor(() => this.inner.syncFolder(directory)),
+      this.next,
+    );
   }
 }
 

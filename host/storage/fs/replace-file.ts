@@ -2,6 +2,7 @@
 
 import { dirname } from "node:path";
 import { CheckedFileSystem } from "./checked-file-system.js";
+import { withDescriptor } from "./descriptors.js";
 import type { FileSystem, WalFile } from "./file-system.js";
 import { NodeFileSystem } from "./node-file-system.js";
 
@@ -30,7 +31,7 @@ export async function replaceFileWith(
   write: (opened: WalFile) => Promise<void>,
 ): Promise<void> {
   const unfinished = file + UNFINISHED;
-  const opened = fs.open(unfinished, "create");
+  const opened = await withDescriptor(() => fs.open(unfinished, "create"));
   try {
     await write(opened);
     await opened.sync();

@@ -21,6 +21,7 @@
 import { crc32c } from "../../base/crc32c.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
+import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
@@ -108,8 +109,8 @@ export function replaceCheckpoint(fs: FileSystem, directory: string, bytes: Uint
 }
 
 export async function writeCheckpoint(fs: FileSystem, directory: string, bytes: Uint8Array): Promise<void> {
-  const exists = fs.list(directory).includes(CHECKPOINT_NAME);
-  const file = fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create");
+  const exists = await withDescriptor(() => fs.list(directory).includes(CHECKPOINT_NAME));
+  const file = await withDescriptor(() => fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create"));
   try {
     await file.write(bytes, 0);
     if (file.size() > bytes.length) file.truncate(bytes.length);

@@ -8,6 +8,10 @@ export const DAMAGE_HINT =
   "id; otherwise use metalraft recover. Never start it under its old id with any other folder: it would have " +
   "forgotten its vote";
 
+/** For intact files that do not fit together. */
+export const COPY_HINT =
+  "a directory that was copied while its node ran looks like this: make copies with replica.backup() or metalraft backup";
+
 /** The message of an error about damage, without the hint and the full stop. */
 export function withoutHint({ message }: Error): string {
   return message.replace(`. ${DAMAGE_HINT}.`, "");

@@ -5,6 +5,7 @@
 
 import { describeBadSector, PAGE_BYTES, readSectors } from "../fs/bad-sectors.js";
 import type { WalFile } from "../fs/file-system.js";
+import { isRecordHeader, isRecordSound, RECORD_HEADER_BYTES, recordSize } from "./format.js";
 
 /** Bytes read at a time. */
 export const WINDOW_BYTES = 256 * 1024;
@@ -74,4 +75,14 @@ export class FileWindow {
     this.to = offset + read.length;
     for (const sector of read.badSectors) this.badSectors.add(sector);
   }
+}
+
+/** @returns the position in the window of the record at `offset`; -1 unless it is sound and ends below `limit` */
+export function locateRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
+  const header = window.locate(offset, RECORD_HEADER_BYTES, limit);
+  if (header < 0 || !isRecordHeader(window.view, header, salt, offset)) return -1;
+  const size = recordSize(window.view, header);
+  const at = window.locate(offset, size, limit);
+  const isRead = at >= 0 && window.findBadSector(offset, offset + size) === undefined;
+  return isRead && isRecordSound(window.bytes, window.view, at) ? at : -1;
 }

@@ -22,7 +22,7 @@
  *                                                    truncate, compact, mark: nothing
  *
  * The salt is a random number. It distinguishes a segment's own records from bytes that an earlier file, or a value
- * stored by a client, left at the same offset. The durable offset distinguishes a torn tail from damage, see tail.ts.
+ * stored by a client, left at the same offset. The durable offset distinguishes a torn tail from damage, see recovery/table.ts.
  */
 
 import { crc32c } from "../../base/crc32c.js";

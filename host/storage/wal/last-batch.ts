@@ -15,6 +15,7 @@ import { crc32c } from "../../base/crc32c.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
+import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
 import {
@@ -62,7 +63,7 @@ export interface BatchBound {
 export interface LogEnd {
   /** The latest point that is known to have been durable. */
   readonly checkpoint: Checkpoint | undefined;
-  /** Undefined unless it is in the same segment. Nothing after it was reported durable. */
+  /** Nothing after it was reported durable. Undefined if the checkpoint shows that it is stale; records may show that too. */
   readonly lastBatch: LastBatch | undefined;
   readonly termStarts: readonly TermStart[];
   /** Whether that file exists, and is not intact. Earlier releases wrote none. */
@@ -76,7 +77,7 @@ export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
   const copies = readCopies(fs, directory);
   const [batch] = copies.filter((copy) => typeof copy === "object").sort((a, b) => newestFirst(a.after, b.after));
   const [checkpoint] = [saved, batch?.before].filter((point) => point !== undefined).sort(newestFirst);
-  const isCurrent = batch?.after.number === checkpoint?.number && batch?.after.salt === checkpoint?.salt;
+  const isCurrent = batch !== undefined && checkpoint !== undefined && reaches(batch.after, checkpoint);
   return {
     checkpoint,
     lastBatch: isCurrent ? batch : undefined,
@@ -84,6 +85,11 @@ export function readLogEnd(fs: FileSystem, directory: string): LogEnd {
     isCheckpointBad: !isIntact && fs.list(directory).includes(CHECKPOINT_NAME),
     isLastBatchBad: copies.includes("bad"),
   };
+}
+
+/** Whether a bound is in the segment of a durable point, and not before it. */
+function reaches(bound: Checkpoint, durable: Checkpoint): boolean {
+  return bound.number === durable.number && bound.salt === durable.salt && bound.offset >= durable.offset;
 }
 
 function readCopies(fs: FileSystem, directory: string): (LastBatch | "missing" | "bad")[] {
@@ -137,7 +143,7 @@ export class LastBatchFile implements BatchBound {
     try {
       if (this.#file === undefined) {
         await replaceFileWith(this.fs, this.#name, (file) => file.write(bytes, 0));
-        this.#file = this.fs.open(this.#name, "update");
+        this.#file = await withDescriptor(() => this.fs.open(this.#name, "update"));
       } else {
         await this.#file.write(bytes, 0);
         await this.#file.sync();

@@ -10,12 +10,11 @@ import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { both, type Prefetcher } from "../fs/prefetcher.js";
 import { Batch } from "./batch.js";
 import { damage } from "./errors.js";
-import { FileWindow, WINDOW_BYTES } from "./file-window.js";
+import { FileWindow, locateRecord, WINDOW_BYTES } from "./file-window.js";
 import { RECORD_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
 import type { RecordLocation } from "./log-index.js";
 import { readLocation } from "./recovery/corrupt-record.js";
-import { locateRecord } from "./recovery/tail.js";
 import type { Segment } from "./segment.js";
 
 /** Earlier releases let entries share a record up to this size. */

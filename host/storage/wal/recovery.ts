@@ -1,9 +1,15 @@
 /**
- * Recovery: reads the segments of a directory in order and finds the log they contain, or refuses them as damaged. It
- * changes nothing before it has read and checked everything. Then `settle` repairs the end of the log. Other work
- * continues while a long log is read.
+ * Recovery of a directory, in four steps. Only the last one changes a file. Other work continues while a long log is read.
+ *
+ *   1. `readLogEnd` (last-batch.ts) reads what the side files say about the end of the log.
+ *   2. `readHeaders` finds the segments.
+ *   3. `recover` replays their valid records. Where those stop, recovery/table.ts decides.
+ *   4. `settle` cuts a torn tail off, and makes the rest durable.
+ *
+ * If the table says "repair", recovery throws a DamageError. The node then collects the intact parts with recovery/scan.ts.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { describeBadSector, openStored, readSectors } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
@@ -11,13 +17,14 @@ import { mirroredNames } from "../fs/mirrored-file.js";
 import { OWNER_NAME } from "../fs/owner-file.js";
 import { snapshotIndex } from "../fs/snapshot-names.js";
 import { CHECKPOINT_NAME } from "./checkpoint.js";
-import { DAMAGE_HINT, damage, describeDamage, missingLog } from "./errors.js";
-import { FileWindow } from "./file-window.js";
+import { COPY_HINT, DAMAGE_HINT, damage, describeDamage, missingLog } from "./errors.js";
+import { FileWindow, locateRecord } from "./file-window.js";
 import { decodeSegmentHeader, recordDurable, recordSize, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
 import { LAST_BATCH_NAME, readLogEnd } from "./last-batch.js";
 import { PEER_COPIES_NAME } from "./peer-copies.js";
 import { Replay } from "./recovery/replay.js";
-import { checkTail, locateRecord, type Tail } from "./recovery/tail.js";
+import { decide } from "./recovery/table.js";
+import { examineTail } from "./recovery/tail.js";
 import { listSegments, Segment, segmentFile } from "./segment.js";
 
 /** Bytes of a log that are read before other work continues: a few milliseconds, even if the records are small. */
@@ -71,20 +78,23 @@ export async function recover(
       window.use(file);
       replay.begin(segment, header.state);
       const next = headers[i + 1];
-      const limit = next === undefined ? file.size() : next.previousLength;
-      await fs.prefetch?.(segment.file, 0, limit);
-      const { batch, end } = await scan(fs, replay, window, segment, limit);
+      invariant(next === undefined || next.number === header.number + 1, "segments are replayed without a gap");
+      const { number, salt } = header;
+      const isNamed = next === undefined && checkpoint?.number === number && checkpoint.salt === salt;
+      const durable = isNamed ? checkpoint.offset : (next?.previousLength ?? 0);
+      const bound = isNamed ? (lastBatch?.after.offset ?? 0) : 0;
+      // Bytes after the length that the next segment names were never of use.
+      const size = Math.min(file.size(), next?.previousLength ?? Number.POSITIVE_INFINITY);
+      await fs.prefetch?.(segment.file, 0, size);
+      const { batch, end } = await replaySegment(fs, replay, window, segment, size);
+      const decision = examineTail({ window, size, salt, durable, bound, sectorBytes: fs.sectorBytes }, end);
+      if (decision.action === "repair") throw damage(segment.file, end, window.explain(end, decision.reason));
+      invariant(end >= durable, "a segment has everything that was durable");
+      const torn = decision.action === "truncate" ? { file: segment.file, offset: end, bytes: size - end } : undefined;
+      invariant(torn === undefined || next === undefined, "only the last segment is torn");
       segment.end = end;
       segment.durable = end;
-      if (next !== undefined) {
-        checkWhole(window, segment, limit);
-      } else {
-        const { number, salt } = header;
-        const isNamed = checkpoint?.number === number && checkpoint.salt === salt;
-        const [durable, bound] = isNamed ? [checkpoint.offset, lastBatch?.after.offset ?? 0] : [0, 0];
-        const torn = tornTail({ window, size: limit, salt, durable, bound, sectorBytes: fs.sectorBytes }, segment);
-        recovered = { replay, last: segment, lastHeader: header, batch, torn };
-      }
+      recovered = { replay, last: segment, lastHeader: header, batch, torn };
     } finally {
       file.close();
     }
@@ -109,6 +119,8 @@ export function expectNoSnapshot(fs: FileSystem, directory: string): void {
  */
 export async function settle(fs: FileSystem, recovered: RecoveredLog): Promise<void> {
   const { last, torn } = recovered;
+  invariant(recovered.batch <= last.end, "the last batch begins within the log");
+  invariant(torn === undefined || torn.offset === last.end, "no replayed record is cut off");
   const file = fs.open(last.file, "update");
   try {
     if (torn !== undefined) file.truncate(torn.offset);
@@ -139,10 +151,13 @@ async function readHeaders(fs: FileSystem, directory: string, known: number): Pr
     const file = segmentFile(directory, expected);
     const sign =
       headers.length === 0 ? "the checkpoint names it" : `${segmentFile(directory, expected + 1)} follows it`;
-    return new DamageError(`${file} is missing, although ${sign}. ${DAMAGE_HINT}.`, file);
+    return new DamageError(`${file} is missing, although ${sign} (${COPY_HINT}). ${DAMAGE_HINT}.`, file);
   };
-  if (numbers.length === 0 && known > 0) throw missing();
-  if (numbers.length === 0 && fs.list(directory).some((name) => LOG_TRACES.includes(name))) throw missingLog(directory);
+  if (numbers.length === 0) {
+    const hadLog = known > 0 || fs.list(directory).some((name) => LOG_TRACES.includes(name));
+    if (decide("no segment", hadLog ? "durable" : "none") === "create") return [];
+    throw known > 0 ? missing() : missingLog(directory);
+  }
   for (const number of numbers.toReversed()) {
     if (number !== expected) throw missing();
     const header = await readHeader(fs, directory, expected--);
@@ -174,24 +189,11 @@ export async function readFileHeader(fs: FileSystem, name: string): Promise<Segm
   }
 }
 
-/** A segment that another one follows was durable up to `length`, and what lies after that was never of use. */
-function checkWhole(window: FileWindow, { end, file }: Segment, length: number): void {
-  const reason = `a bad record, and the file was durable up to byte ${length}`;
-  if (end < length) throw damage(file, end, window.explain(end, reason));
-}
-
-/** The bytes after the valid records of the last segment. */
-function tornTail(tail: Tail, { end, file }: Segment): TornTail | undefined {
-  const reason = checkTail(tail, end);
-  if (reason !== undefined) throw damage(file, end, tail.window.explain(end, reason));
-  return end === tail.size ? undefined : { file, offset: end, bytes: tail.size - end };
-}
-
 /**
  * Replays the valid records below `limit`.
  * @returns where they end, and where the batch of the last one began.
  */
-async function scan(
+async function replaySegment(
   fs: FileSystem,
   replay: Replay,
   window: FileWindow,

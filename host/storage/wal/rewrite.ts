@@ -6,6 +6,7 @@
  */
 
 import type { LogBase } from "../../traits/repair.js";
+import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { Batch } from "./batch.js";
 import { encodeMark, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
@@ -113,7 +114,7 @@ export class Rewrite {
 
 /** Removes the files of a rewrite that was not committed. Its base goes last, because that one hides the others. */
 export async function discardRewrite(fs: FileSystem, directory: string): Promise<void> {
-  const { pending } = listSegments(fs, directory);
+  const { pending } = await withDescriptor(() => listSegments(fs, directory));
   for (const name of pending) {
     await fs.remove(name);
     await fs.syncFolder(directory);

@@ -4,10 +4,9 @@ import { DamageError, StorageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import { damage } from "./errors.js";
-import { FileWindow, WINDOW_BYTES } from "./file-window.js";
+import { FileWindow, locateRecord, WINDOW_BYTES } from "./file-window.js";
 import { decodeSegmentHeader, recordSize, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { Log } from "./log.js";
-import { locateRecord } from "./recovery/tail.js";
 import type { Segment } from "./segment.js";
 
 export class Scrubber {

@@ -1,5 +1,6 @@
 /** A segment, which is one file of the log: its name, how it is created, and what memory holds of it. */
 
+import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from "./format.js";
@@ -88,7 +89,7 @@ export class Segment {
  */
 export async function createSegment(fs: FileSystem, directory: string, header: SegmentHeader): Promise<WalFile> {
   const name = segmentFile(directory, header.number);
-  const file = fs.open(name + UNFINISHED, "create");
+  const file = await withDescriptor(() => fs.open(name + UNFINISHED, "create"));
   try {
     await file.write(encodeSegmentHeader(header), 0);
     await file.sync();
@@ -97,5 +98,5 @@ export async function createSegment(fs: FileSystem, directory: string, header: S
   }
   fs.rename(name + UNFINISHED, name);
   await fs.syncFolder(directory);
-  return fs.open(name, "update");
+  return withDescriptor(() => fs.open(name, "update"));
 }

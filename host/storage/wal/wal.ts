@@ -1,6 +1,6 @@
 /**
  * Storage on disk: a write-ahead log of segments (format.ts) with group commit (writer.ts), a recovery that
- * distinguishes a torn tail from damage (recovery.ts, tail.ts), and a lock on the directory (../fs/lock/).
+ * distinguishes a torn tail from damage (recovery.ts), and a lock on the directory (../fs/lock/).
  * docs/adr/R11-storage-durability.md explains the decisions.
  *
  * Memory: two batches, each at most what the caller writes during one sync (batch.ts); 8 bytes per record for the
@@ -10,6 +10,7 @@
 import { randomBytes } from "node:crypto";
 import { expectObject } from "../../base/checks.js";
 import { type DirectoryOption, directoryOf } from "../../base/directory-option.js";
+import { lacksDescriptor } from "../../base/fs-errors.js";
 import type { LogRepair, Salvage } from "../../traits/repair.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
@@ -21,7 +22,7 @@ import { OwnerFile } from "../fs/owner-file.js";
 import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
 import { damage, missingLog } from "./errors.js";
-import { SEGMENT_HEADER_BYTES } from "./format.js";
+import { GROUPS_FORMAT_VERSION, SEGMENT_HEADER_BYTES } from "./format.js";
 import { type BatchBound, LAST_BATCH_NAME, LastBatchFile, type LogEnd, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
@@ -207,6 +208,8 @@ export class WalStorage implements Storage {
       return reader.read(index, count, into);
     } catch (error) {
       if (error instanceof DamageError && this.found(error, index)) return READ_LATER;
+      // A host of groups would take a deferred read for a lost entry.
+      if (lacksDescriptor(error) && this.version !== GROUPS_FORMAT_VERSION) return READ_LATER;
       if (!(error instanceof StorageError)) throw error;
       writer.fail(error);
       return READ_FAILED;

@@ -15,6 +15,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import type { TermStart } from "../../traits/repair.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 import { isIoError } from "../fs/bad-sectors.js";
+import { withDescriptor } from "../fs/descriptors.js";
 import type { DirectoryLock, FileSystem, WalFile } from "../fs/file-system.js";
 import type { Batch } from "./batch.js";
 import { type Checkpoint, encodeCheckpoint, replaceCheckpoint, writeCheckpoint } from "./checkpoint.js";
@@ -360,6 +361,7 @@ export class Writer {
     const { directory, fs } = this.options;
     const bytes = encodeCheckpoint(checkpoint, this.termStarts);
     const written = this.saving.then(async () => {
+      if (this.failure !== undefined) throw this.failure;
       await this.confirm();
       try {
         await writeCheckpoint(fs, directory, bytes);
@@ -436,10 +438,11 @@ export class Writer {
 
   private async remove(file: string): Promise<void> {
     if (this.failure !== undefined) return;
-    await this.confirm();
     const { directory, fs } = this.options;
+    const names = await withDescriptor(() => fs.list(directory));
+    await this.confirm();
     // The damage that led to a rewrite may be that it is gone.
-    if (fs.list(directory).includes(file.slice(directory.length + 1))) await fs.remove(file);
+    if (names.includes(file.slice(directory.length + 1))) await fs.remove(file);
     await fs.syncFolder(directory);
   }
 }

@@ -44,8 +44,8 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     name: "torn-batch-counts",
     rule: "Damage before the end of the shared log does not turn a torn last batch into a loss.",
     file: `${WAL}/group-scan.ts`,
-    text: "this.gaps.length > 0 && table.isComplete",
-    instead: "table.isComplete",
+    text: "this.gaps.length > 0 && !this.#isTableStale",
+    instead: "!this.#isTableStale",
     tests: DAMAGE,
   },
   {
@@ -174,6 +174,14 @@ export const GROUP_MUTANTS: readonly HostMutant[] = [
     file: `${WAL}/storage.ts`,
     text: "    if (log.isDamaged(this.#group)) throw groupDamage(log, this.#group);\n",
     instead: "",
+    tests: DAMAGE,
+  },
+  {
+    name: "stale-table-cuts-records",
+    rule: "A table of heads that lacks acknowledged writes bounds no group.",
+    file: `${WAL}/group-scan.ts`,
+    text: "(scan.confirmed ?? 0)",
+    instead: "0 * (scan.confirmed ?? 0)",
     tests: DAMAGE,
   },
 ];

@@ -100,17 +100,17 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
   {
     name: "wal-damage-taken-for-a-torn-tail",
     rule: "Damage to what was durable is refused, and not cut off.",
-    file: RECOVERY,
-    text: "  if (reason !== undefined) throw",
-    instead: '  if (reason === "") throw',
+    file: "host/storage/wal/recovery/tail.ts",
+    text: "proof !== undefined || end",
+    instead: "end",
     tests: WAL,
   },
   {
     name: "wal-damage-in-an-earlier-segment-ignored",
     rule: "A bad record in a segment that another one follows is damage.",
     file: RECOVERY,
-    text: "  if (end < length) throw damage(",
-    instead: "  if (end < 0) throw damage(",
+    text: "(next?.previousLength ?? 0)",
+    instead: "0",
     tests: WAL,
   },
   {

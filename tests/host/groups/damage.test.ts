@@ -172,7 +172,32 @@ async function unconfirmed(disk: FaultyDisk, write: () => Promise<unknown>): Pro
   journal?.cached.write(0, durable);
 }
 
+test("a host outlives a shortage of file descriptors", async () => {
+  const { disk, wal, writers } = await written();
+  disk.fault = (call) => (call === "open" || call === "list" ? "EMFILE" : undefined);
+  wal.checkpoint();
+  await writers[0].append(2, 7);
+  await clock.sleep(0);
+  disk.fault = () => undefined;
+  await wal.close();
+  expect(wal.failure).toBeUndefined();
+});
+
 describe("at a start", () => {
+  test("a stale table of heads cuts no intact entries", async () => {
+    const { disk, wal, writers } = await written();
+    const old = disk.contents();
+    for (const index of [7, 8, 9]) await writers[0].append(2, index);
+    await wal.close();
+    const stale = changed(disk, (files, segment) => {
+      for (const name of TABLES) files.set(name, old.get(name) as Uint8Array);
+      destroy(segment, "1/9/2");
+    });
+    const found = await find(await openWal(stale), 1);
+    expect(found).toMatchObject({ isDamaged: true, entries: [...logOf(1), "1/7/2", "1/8/2"] });
+    expect(found.last).toBeGreaterThanOrEqual(9);
+  });
+
   test("a flipped bit costs at most one entry, and no vote", async () => {
     const { disk, wal } = await written();
     await wal.close();

@@ -5,7 +5,7 @@
 
 import { Entry, EntryFrame, EntryKind } from "../../../core/abi.js";
 import { entrySizeAt } from "../../../core/entry.js";
-import { damage } from "../errors.js";
+import { COPY_HINT, damage } from "../errors.js";
 import type { FileWindow } from "../file-window.js";
 import { getInteger, RECORD_HEADER_BYTES, RecordKind, recordIndex, recordKind, recordSize } from "../format.js";
 import { LogIndex } from "../log-index.js";
@@ -54,7 +54,11 @@ export class Replay {
   finish(file: string): void {
     if (this.missing <= this.state.compacted) return;
     const range = `${this.state.compacted + 1} to ${this.missing}`;
-    throw damage(file, 0, `the log lacks the entries ${range}: the segments before it that held them are gone`);
+    throw damage(
+      file,
+      0,
+      `the log lacks the entries ${range}: the segments before it that held them are gone (${COPY_HINT})`,
+    );
   }
 
   private truncate(from: number): void {

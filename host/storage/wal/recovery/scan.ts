@@ -12,8 +12,8 @@ import { DamageError } from "../../../traits/storage.js";
 import { openStored } from "../../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../../fs/file-system.js";
 import type { Checkpoint } from "../checkpoint.js";
-import { damage, describeDamage, describeMissingLog } from "../errors.js";
-import { FileWindow } from "../file-window.js";
+import { COPY_HINT, damage, describeDamage, describeMissingLog } from "../errors.js";
+import { FileWindow, locateRecord } from "../file-window.js";
 import {
   claimedSalt,
   correctRecord,
@@ -24,6 +24,7 @@ import {
   RECORD_ALIGNMENT,
   RECORD_HEADER_BYTES,
   RecordKind,
+  recordDurable,
   recordIndex,
   recordKind,
   recordSize,
@@ -37,9 +38,11 @@ import { PEER_COPIES_NAME } from "../peer-copies.js";
 import { BYTES_PER_TICK, readFileHeader, readHeader } from "../recovery.js";
 import { listSegments, segmentFile } from "../segment.js";
 import { type RecordLocation, readLocation, StoredCorruptRecord } from "./corrupt-record.js";
-import { checkTail, locateRecord, nextRecord } from "./tail.js";
+import { examineTail, nextRecord } from "./tail.js";
 
 const UNBOUNDED = Number.MAX_SAFE_INTEGER;
+/** Another segment follows, so nothing is torn. */
+const BAD_RECORD = { action: "repair", reason: "a bad record" } as const;
 
 interface ScannedSpan extends Span {
   last: number;
@@ -62,7 +65,7 @@ export async function scan(fs: FileSystem, directory: string, snapshotIndex: num
   result.termStarts = termStarts;
   let expected = Math.min(newest, ...headers.keys());
   for (const number of [...headers.keys()].reverse()) {
-    if (number > expected) result.missing(`${segmentFile(directory, expected)} is missing`);
+    if (number > expected) result.missing(`${segmentFile(directory, expected)} is missing (${COPY_HINT})`);
     expected = number + 1;
     const next = headers.get(expected);
     await new SegmentScan(fs, result, segmentFile(directory, number)).read({
@@ -74,7 +77,7 @@ export async function scan(fs: FileSystem, directory: string, snapshotIndex: num
     });
   }
   if (checkpoint !== undefined && newest >= expected) {
-    result.missing(`${segmentFile(directory, newest)} is missing`);
+    result.missing(`${segmentFile(directory, newest)} is missing (${COPY_HINT})`);
     result.ended(checkpoint, lastBatch);
   } else if (numbers.length === 0) result.missing(describeMissingLog(directory));
   if (fs.list(directory).includes(PEER_COPIES_NAME))
@@ -106,6 +109,7 @@ class Scan implements LogScan {
   vote = 0;
   isVoteKnown = true;
   compacted = 0;
+  confirmed = 0;
   head: LogScan["head"] = { index: 0, term: 0 };
   readonly #spans: ScannedSpan[] = [];
   /** The spans since the last gap. They are one log, which ends at `head`. */
@@ -153,6 +157,11 @@ class Scan implements LogScan {
     this.#isAtSnapshot = state.lastIndex === 0;
     this.head = { index: state.last, term: state.last === 0 ? 0 : lastTerm || this.#inferLastTerm(state) };
     this.#isAtReached = true;
+  }
+
+  /** A later batch, a mark or the checkpoint shows that the records so far were reported durable. */
+  confirm(): void {
+    this.confirmed = this.#spans.at(-1)?.last ?? 0;
   }
 
   /** All is read of the segment that the checkpoint names. */
@@ -348,8 +357,11 @@ class SegmentScan {
     const bound = checkpoint === undefined ? 0 : (lastBatch?.after.offset ?? 0);
     const tail = { window, size, salt, durable, bound, sectorBytes: fs.sectorBytes };
     let isInGap = isHeaderBad;
+    /** The end of the last sound record, and the start of its batch. */
+    let [soundEnd, batch] = [0, SEGMENT_HEADER_BYTES];
     for (let offset = SEGMENT_HEADER_BYTES, paused = 0; ; ) {
       if (offset === durable && checkpoint !== undefined) scan.reached(checkpoint.state, checkpoint.lastTerm);
+      if (offset === durable && offset > SEGMENT_HEADER_BYTES) scan.confirm();
       if (offset >= limit) break;
       if (offset - paused >= BYTES_PER_TICK) {
         await fs.pause?.();
@@ -358,25 +370,32 @@ class SegmentScan {
       const at = locateRecord(window, offset, limit, salt);
       if (at >= 0) {
         const location = { file, offset, size: recordSize(window.view, at) };
+        if (recordDurable(window.view, at) > batch) scan.confirm();
+        batch = recordDurable(window.view, at);
         scan.record(window.bytes.subarray(at, at + location.size), location);
         offset += location.size;
+        soundEnd = offset;
         isInGap = false;
         continue;
       }
       // Zeros that continue a gap are part of it.
-      const reason: string | undefined = isLast && !isInGap ? checkTail(tail, offset) : "a bad record";
-      if (reason === undefined) break;
-      if (!isInGap) scan.damage.push(describeDamage(file, offset, window.explain(offset, reason)));
+      if (!isInGap) {
+        const decision = isLast ? examineTail(tail, offset) : BAD_RECORD;
+        if (decision.action !== "repair") break;
+        scan.damage.push(describeDamage(file, offset, window.explain(offset, decision.reason)));
+      }
       const next = nextRecord(window, offset, limit, salt);
       const end = offset < durable ? Math.min(durable, next) : next;
       isInGap = this.#badRecord({ file, offset, size: end - offset }, salt, limit, end < next);
       offset = end;
     }
     if (size < Math.max(SEGMENT_HEADER_BYTES, length ?? durable)) {
-      scan.damage.push(describeDamage(file, size, "it ends too early"));
+      scan.damage.push(describeDamage(file, size, `it ends too early (${COPY_HINT})`));
       scan.gap(Number.POSITIVE_INFINITY);
     }
-    if (checkpoint !== undefined) scan.ended(checkpoint, lastBatch);
+    // Only a mark follows the last batch. Any further record was written after `last-batch`, which then bounds nothing.
+    const isStale = soundEnd > bound + RECORD_HEADER_BYTES;
+    if (checkpoint !== undefined) scan.ended(checkpoint, isStale ? undefined : lastBatch);
   }
 
   /**

@@ -1,18 +1,12 @@
-/**
- * The end of a log after a crash. The last batch was not durable yet, so any of its sectors may be missing or zero, in any order. Such a
- * torn tail is cut off. Any other bad record is damage, and may hold an acknowledged write.
- *
- * Each record says below which offset the segment was durable when it was made. A sound record that names an offset above the bad one
- * proves damage; so does the checkpoint. Without such a proof, the shape of the bad record decides.
- */
+/** Collects the facts for table.ts at the place where the valid records of a segment stop. */
 
-import type { FileWindow } from "../file-window.js";
+import { COPY_HINT } from "../errors.js";
+import { type FileWindow, locateRecord } from "../file-window.js";
 import {
   claimedSalt,
   claimsOffset,
   findFlippedBit,
   isRecordHeader,
-  isRecordSound,
   isSoundAs,
   RECORD_ALIGNMENT,
   RECORD_HEADER_BYTES,
@@ -20,32 +14,45 @@ import {
   recordSize,
   resemblesRecordHeader,
 } from "../format.js";
+import { type Action, decide, type Evidence, type Finding } from "./table.js";
 
 const SECTOR_BYTES = 512;
 /** A header's salt ends at this byte, and its offset follows. */
 const SALT_END = 16;
 
-/** The last segment of a log. */
+/** A segment, and what other files say about it. */
 export interface Tail {
   readonly window: FileWindow;
-  /** The size of the file. */
+  /** The size of the file, but no more than the durable length if another segment follows. */
   readonly size: number;
   readonly salt: number;
-  /** The checkpoint's offset; 0 if it names another segment. */
+  /** The offset below which the next segment's header or a side file says that it was durable; otherwise 0. */
   readonly durable: number;
   /** The end of the last batch, if `last-batch` names this segment; otherwise 0. */
   readonly bound: number;
   readonly sectorBytes?: number | undefined;
 }
 
-/** @returns why the bad record at `bad` is damage; undefined if it begins a torn tail */
-export function checkTail(tail: Tail, bad: number): string | undefined {
-  const proof = proofOfDurability(tail, bad);
+export type TailDecision =
+  | { readonly action: Exclude<Action, "repair"> }
+  | { readonly action: "repair"; readonly reason: string };
+
+/** @param end the offset after the valid records */
+export function examineTail(tail: Tail, end: number): TailDecision {
+  // This reads the rest of the file, so the window knows its bad sectors afterwards.
+  const proof = proofOfDurability(tail, end);
+  const isDurable = proof !== undefined || end < tail.durable;
+  const evidence: Evidence = isDurable ? "durable" : end < tail.bound ? "begun" : "none";
+  const finding = classify(tail, end);
+  const action = decide(finding, evidence);
+  return action === "repair" ? { action, reason: explain(tail, end, finding, proof) } : { action };
+}
+
+function explain({ durable, size }: Tail, end: number, finding: Finding, proof: number | undefined): string {
   if (proof !== undefined) return `a bad record, which the record at byte ${proof} says was durable`;
-  if (bad < tail.durable) return `a bad or missing record, and the file was durable up to byte ${tail.durable}`;
-  // A torn write leaves sectors missing or zero, not unreadable.
-  if (tail.window.findBadSector(bad) !== undefined && tail.size - bad > RECORD_HEADER_BYTES) return "a bad record";
-  return isTorn(tail, bad) ? undefined : "a record that was written completely has a wrong checksum";
+  if (size < durable) return `a bad or missing record, and the file was durable up to byte ${durable} (${COPY_HINT})`;
+  if (end < durable) return `a bad record, and the file was durable up to byte ${durable}`;
+  return finding === "unreadable" ? "a bad record" : "a record that was written completely has a wrong checksum";
 }
 
 /** The offset of the first record header after `offset`; `limit` if there is none. */
@@ -58,16 +65,6 @@ export function nextRecord(window: FileWindow, offset: number, limit: number, sa
   return limit;
 }
 
-/** @returns the position in the window of the record at `offset`; -1 unless it is sound and ends below `limit` */
-export function locateRecord(window: FileWindow, offset: number, limit: number, salt: number): number {
-  const header = window.locate(offset, RECORD_HEADER_BYTES, limit);
-  if (header < 0 || !isRecordHeader(window.view, header, salt, offset)) return -1;
-  const size = recordSize(window.view, header);
-  const at = window.locate(offset, size, limit);
-  const isRead = at >= 0 && window.findBadSector(offset, offset + size) === undefined;
-  return isRead && isRecordSound(window.bytes, window.view, at) ? at : -1;
-}
-
 /** The offset of a record that proves that the bad one was durable. */
 function proofOfDurability({ salt, size, window }: Tail, bad: number): number | undefined {
   for (let next = nextRecord(window, bad, size, salt); next < size; next = nextRecord(window, next, size, salt)) {
@@ -77,9 +74,10 @@ function proofOfDurability({ salt, size, window }: Tail, bad: number): number | 
   return undefined;
 }
 
-function isTorn({ bound, salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: number): boolean {
-  // No vote and no entry fits.
-  if (size - bad <= RECORD_HEADER_BYTES) return true;
+function classify({ salt, sectorBytes = SECTOR_BYTES, size, window }: Tail, bad: number): Finding {
+  if (bad >= size) return "end of file";
+  if (size - bad <= RECORD_HEADER_BYTES) return "incomplete";
+  if (window.findBadSector(bad) !== undefined) return "unreadable";
   const isZero = (from: number, to: number) => window.copy(from, to - from, size).every((byte) => byte === 0);
   const isInZeroSector = (offset: number) => {
     const start = offset - (offset % sectorBytes);
@@ -90,22 +88,22 @@ function isTorn({ bound, salt, sectorBytes = SECTOR_BYTES, size, window }: Tail,
   const end = bad + recordSize(header, 0);
   // Entries may contain zeros of their own. If one bit elsewhere explains the checksum, these are no sign of a tear.
   const flipped = isOwn && end <= size ? findFlippedBit(window.copy(bad, end - bad, size)) : undefined;
-  if (flipped !== undefined) return isInZeroSector(bad + (flipped >>> 3));
+  if (flipped !== undefined) return isInZeroSector(bad + (flipped >>> 3)) ? "incomplete" : "corrupt";
   if (resemblesRecordHeader(header, 0, salt, bad)) {
     const bytes = window.copy(bad, nextRecord(window, bad, size, salt) - bad, size);
-    if (hasDamagedField(bytes, salt, bad)) return false;
+    if (hasDamagedField(bytes, salt, bad)) return "corrupt";
   }
   if (!isOwn) {
-    // Rot takes whole sectors. Foreign bytes that begin exactly where the record does are what the disk held before the write,
-    // unless the batch is known to have been written there.
     const toSector = (sectorBytes - (bad % sectorBytes)) % sectorBytes;
-    const isGarbled = claimedSalt(header, 0) === salt ? toSector === SALT_END : toSector < SALT_END || bad < bound;
     const isHeaderTorn = isInZeroSector(bad) || (toSector < RECORD_HEADER_BYTES && isInZeroSector(bad + toSector));
-    return !isGarbled || isHeaderTorn || isZero(bad, bad + RECORD_HEADER_BYTES);
+    if (isHeaderTorn || isZero(bad, bad + RECORD_HEADER_BYTES)) return "incomplete";
+    // Rot begins at the start of a sector: before the end of the salt, or exactly there if the salt is right.
+    if (claimedSalt(header, 0) === salt) return toSector === SALT_END ? "corrupt" : "incomplete";
+    return toSector < SALT_END ? "corrupt" : "foreign";
   }
-  if (end > size || isZero(end - RECORD_HEADER_BYTES, size)) return true;
-  for (let at = bad; at < end; at += sectorBytes - (at % sectorBytes)) if (isInZeroSector(at)) return true;
-  return false;
+  if (end > size || isZero(end - RECORD_HEADER_BYTES, size)) return "incomplete";
+  for (let at = bad; at < end; at += sectorBytes - (at % sectorBytes)) if (isInZeroSector(at)) return "incomplete";
+  return "corrupt";
 }
 
 /** Whether the bytes begin with a complete record of which only the salt, the offset or the length is wrong. */
