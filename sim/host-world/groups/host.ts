@@ -15,17 +15,14 @@ import { DIRECTORY } from "../disk/directory.js";
 import { describeError, isSimulated } from "../disk/errors.js";
 import { Mount } from "../disk/mount.js";
 import { Volume } from "../disk/volume.js";
-import type { ChaosTarget, Ending } from "../kernel/chaos.js";
-import { EventLabel } from "../kernel/event-queue.js";
+import type { ChaosTarget } from "../kernel/chaos.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { addressOf, SimTransport } from "../kernel/network.js";
+import { Supervisor } from "../kernel/supervisor.js";
 import { CheckedMachine } from "../nodes/checked-machine.js";
 import { type GroupContext, type HostOnDisk, snapshotDirectory } from "./context.js";
 import { type GroupRecord, IndexMachine } from "./group-record.js";
 import { rotAnywhere } from "./rot.js";
-
-/** Longest time until a process is started again, in microseconds. */
-const RESTART_TIME = 1_500_000;
 
 interface Process {
   readonly incarnation: Incarnation;
@@ -58,19 +55,15 @@ class RecordingTransport extends SimTransport {
   }
 }
 
-export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
+export class SimulatedGroupHost extends Supervisor<GroupContext> implements ChaosTarget, HostOnDisk {
   readonly state = "member";
   readonly volume: Volume;
   /** Whether its disk was damaged since it was last known to be whole. */
   mayBeDamaged = false;
   #process: Process | undefined;
-  #ending: Ending = "power";
-  #outage = 0;
 
-  constructor(
-    private readonly world: GroupContext,
-    readonly id: number,
-  ) {
+  constructor(world: GroupContext, id: number) {
+    super(world, id);
     const { faults, queue } = world;
     // No sync lies and no write strays: they lose data without a trace, and nobody replaces a host here.
     this.volume = new GroupVolume({ node: id, queue, random: world.fork(), faults, mayDamage: () => false });
@@ -91,21 +84,8 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     return this.#process?.machines[group]?.indexes ?? [];
   }
 
-  boot(): void {
-    if (this.#process?.incarnation.alive === true) return;
+  protected launch(): void {
     this.#process = this.#start();
-  }
-
-  end(ending: Ending, calls = 0, outage = 0): void {
-    const incarnation = this.#process?.incarnation;
-    if (incarnation?.alive !== true) {
-      if (ending === "power") this.volume.powerLoss(outage);
-      return;
-    }
-    this.#ending = ending;
-    this.#outage = outage;
-    if (calls === 0) this.#end();
-    else incarnation.endAfter(calls);
   }
 
   stop(): void {
@@ -125,14 +105,8 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     );
   }
 
-  pause(until: number): void {
-    if (this.#process !== undefined) this.#process.incarnation.pausedUntil = until;
-  }
-
-  /** Faults stop: planned ends of the process are cancelled. */
-  spare(): void {
-    this.#process?.incarnation.endAfter(Number.POSITIVE_INFINITY);
-    this.volume.room = Number.POSITIVE_INFINITY;
+  protected get incarnation(): Incarnation | undefined {
+    return this.#process?.incarnation;
   }
 
   /** Checks the nodes that have begun to take part. */
@@ -159,7 +133,7 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
       rate: 1,
       isTearable: () => volume.isTearable,
       onEvent: () => undefined,
-      onEnd: () => this.#end(),
+      onEnd: () => this.crash(),
     });
     const fileSystem = new Mount(volume, incarnation);
     const wal = new GroupWal({
@@ -230,17 +204,5 @@ export class SimulatedGroupHost implements ChaosTarget, HostOnDisk {
     if (isLate) this.world.probe("damage met while starting");
     else if (!isSimulated(error)) this.world.violate("node failure", `host ${this.id}: ${describeError(error)}`);
     this.end("kill");
-  }
-
-  #end(): void {
-    const { network, queue, random } = this.world;
-    const incarnation = this.#process?.incarnation;
-    if (incarnation === undefined) return;
-    incarnation.alive = false;
-    network.detach(incarnation);
-    if (this.#ending === "power") this.volume.powerLoss(this.#outage);
-    else this.volume.kill();
-    this.#ending = "power";
-    queue.at(queue.now + random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () => this.boot());
   }
 }

@@ -15,15 +15,13 @@ import { type Finding, LogRecord, type LogView } from "../disk/log-record.js";
 import { Volume } from "../disk/volume.js";
 import { Votes } from "../disk/votes.js";
 import type { Ending } from "../kernel/chaos.js";
-import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
+import { Supervisor } from "../kernel/supervisor.js";
 import type { NodeContext, Running, SimulatedHost } from "./context.js";
 import type { Generation } from "./generation.js";
 import { makeRunning } from "./running.js";
 import { maxDrift } from "./settings.js";
 
-/** Longest time until a process is started again, in microseconds. */
-const RESTART_TIME = 1_500_000;
 /** Open files of one node: the segment being written, those being read, a snapshot being read, two being
  * written, and those of a repair. */
 const MAX_OPEN_FILES = 10;
@@ -31,7 +29,7 @@ const MAX_OPEN_FILES = 10;
 /** The disk lost durable data without a trace: only the simulation knows. */
 class SilentLoss extends Error {}
 
-export class Host implements SimulatedHost {
+export class Host extends Supervisor<NodeContext> implements SimulatedHost {
   readonly volume: Volume;
   readonly log = new LogRecord();
   readonly snapshots: SnapshotRecord;
@@ -45,9 +43,6 @@ export class Host implements SimulatedHost {
   /** Highest index that it has ever applied. */
   applied = 0;
   #running: Running | undefined;
-  #ending: Ending = "power";
-  /** The power failure that ends it. */
-  #outage = 0;
   /** The state of the disk when the process began, because recovery may replace a damaged file. */
   #wasDamaged = false;
   #wasEndDamaged = false;
@@ -55,10 +50,11 @@ export class Host implements SimulatedHost {
   #awaitsRepair = false;
 
   constructor(
-    private readonly world: NodeContext,
-    readonly id: number,
+    world: NodeContext,
+    id: number,
     readonly joins: boolean,
   ) {
+    super(world, id);
     const { generation, faults, queue, settings } = world;
     const random = world.fork();
     this.generation = generation;
@@ -73,9 +69,8 @@ export class Host implements SimulatedHost {
     return this.#running?.isUp === true && this.#running.incarnation.alive ? this.#running : undefined;
   }
 
-  /** Starts a process, unless one runs or none should. */
-  boot(): void {
-    if (this.#running?.incarnation.alive === true || this.state !== "member") return;
+  protected launch(): void {
+    if (this.state !== "member") return;
     const running = this.#make();
     this.#running = running;
     // An interrupted repair may have removed the damaged files already.
@@ -93,23 +88,6 @@ export class Host implements SimulatedHost {
         if (incarnation.alive) this.#refused(error);
       },
     );
-  }
-
-  /**
-   * Ends the process now, or within a few disk calls. Power may also fail while no process runs.
-   * @param calls until then; negative: only calls made while a long write is unsynced count
-   * @param outage the number of the power failure
-   */
-  end(ending: Ending, calls = 0, outage = 0): void {
-    const incarnation = this.#running?.incarnation;
-    if (incarnation?.alive !== true) {
-      if (ending === "power") this.volume.powerLoss(outage);
-      return;
-    }
-    this.#ending = ending;
-    this.#outage = outage;
-    if (calls === 0) this.#end();
-    else incarnation.endAfter(calls);
   }
 
   /** Stops the process cleanly, like an operator, and starts it again later. */
@@ -138,15 +116,13 @@ export class Host implements SimulatedHost {
     this.boot();
   }
 
-  pause(until: number): void {
-    if (this.#running?.incarnation.alive === true) this.#running.incarnation.pausedUntil = until;
+  protected get incarnation(): Incarnation | undefined {
+    return this.#running?.incarnation;
   }
 
-  /** Faults stop: planned ends of the process are cancelled, and the disk is repaired. */
-  spare(): void {
-    const incarnation = this.#running?.incarnation;
-    incarnation?.endAfter(Number.POSITIVE_INFINITY);
-    this.volume.room = Number.POSITIVE_INFINITY;
+  /** Everything that the disk holds becomes durable, too. */
+  override spare(): void {
+    super.spare();
     this.volume.settle();
   }
 
@@ -179,7 +155,7 @@ export class Host implements SimulatedHost {
   #make(): Running {
     return makeRunning(this.world, this, {
       onEvent: () => this.world.touched(this),
-      onEnd: () => this.#end(),
+      onEnd: () => this.crash(),
       onFound: (finding) => this.#found(finding),
       onSalvage: () => this.#salvages(),
       onNotice: (notice) => this.#noticed(notice),
@@ -236,22 +212,8 @@ export class Host implements SimulatedHost {
     this.end("kill");
   }
 
-  #end(): void {
-    const running = this.#running;
-    if (running === undefined) return;
-    running.incarnation.alive = false;
-    this.world.network.detach(running.incarnation);
-    if (this.#ending === "power") {
-      if (this.volume.isTearable) this.world.probe("power failed over long writes");
-      this.volume.powerLoss(this.#outage);
-    } else this.volume.kill();
-    this.#ending = "power";
-    this.#bootLater();
-  }
-
-  #bootLater(): void {
-    const { queue, random } = this.world;
-    queue.at(queue.now + random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () => this.boot());
+  protected override exited(ending: Ending): void {
+    if (ending === "power" && this.volume.isTearable) this.world.probe("power failed over long writes");
   }
 
   /** The log was opened. */

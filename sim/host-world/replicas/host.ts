@@ -12,10 +12,10 @@ import { isSimulated } from "../disk/errors.js";
 import { Mount } from "../disk/mount.js";
 import { Volume } from "../disk/volume.js";
 import type { ChaosTarget, Ending } from "../kernel/chaos.js";
-import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import { addressOf, SimTransport } from "../kernel/network.js";
 import { Rng } from "../kernel/rng.js";
+import { Supervisor } from "../kernel/supervisor.js";
 import type { MemberHost, ReplicaContext } from "./context.js";
 import { MachineDirectory } from "./machine-directory.js";
 import { SimulatedStore } from "./simulated-store.js";
@@ -41,7 +41,7 @@ interface Process {
   isUp: boolean;
 }
 
-export class ReplicaHost implements MemberHost, ChaosTarget {
+export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHost, ChaosTarget {
   readonly volume: Volume;
   readonly directory = new MachineDirectory();
   state: MemberHost["state"] = "member";
@@ -51,16 +51,13 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
   /** Not forked from the world's: chaos must draw the same numbers whichever hosts a shrunk run has. */
   readonly #random: Rng;
   #process: Process | undefined;
-  #ending: { readonly kind: Ending; readonly outage: number } = { kind: "kill", outage: 0 };
   /** A repair may replace the damaged file, and the process still fail for it. */
   #wasDamaged = false;
   /** A process has replaced a damaged record. With an empty log it draws a new storage id, which may stop only a later process. */
   #hasLostRecord = false;
 
-  constructor(
-    private readonly world: ReplicaContext,
-    readonly id: number,
-  ) {
+  constructor(world: ReplicaContext, id: number) {
+    super(world, id);
     const { faults, queue, settings } = world;
     this.#random = new Rng((settings.seed + id * SEED_STRIDE) % 2 ** 53);
     const random = new Rng(this.#random.next());
@@ -80,8 +77,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     return this.#process?.ended ?? Promise.resolve();
   }
 
-  boot(): void {
-    if (this.#process?.incarnation.alive === true) return;
+  protected launch(): void {
     if (this.state === "retired" || this.isLost) return;
     const isRestart = this.#process !== undefined;
     const process = this.#createProcess();
@@ -93,12 +89,6 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
       },
       (error: unknown) => this.#failed(process, error, "does not start"),
     );
-  }
-
-  end(ending: Ending, calls = 0, outage = 0): void {
-    this.#ending = { kind: ending, outage };
-    if (calls !== 0 && this.#process?.incarnation.alive === true) this.#process.incarnation.endAfter(calls);
-    else this.#end();
   }
 
   stop(): void {
@@ -118,14 +108,13 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     else this.stop();
   }
 
-  pause(until: number): void {
-    if (this.#process !== undefined) this.#process.incarnation.pausedUntil = until;
+  protected get incarnation(): Incarnation | undefined {
+    return this.#process?.incarnation;
   }
 
-  /** Faults stop: a planned crash is cancelled, and the disk has room. */
-  spare(): void {
-    this.#process?.incarnation.endAfter(Number.POSITIVE_INFINITY);
-    this.volume.room = Number.POSITIVE_INFINITY;
+  /** Everything that the disk holds becomes durable, too. */
+  override spare(): void {
+    super.spare();
     this.volume.settle();
   }
 
@@ -143,7 +132,7 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
       skew: () => this.skew,
       isTearable: () => this.volume.isTearable,
       onEvent: () => undefined,
-      onEnd: () => this.#end(),
+      onEnd: () => this.crash(),
     });
     let resolveEnded = () => {};
     const ended = new Promise<void>((resolve) => {
@@ -218,20 +207,20 @@ export class ReplicaHost implements MemberHost, ChaosTarget {
     };
   }
 
-  #end(): void {
-    const { network, queue } = this.world;
-    const { kind, outage } = this.#ending;
-    const process = this.#process;
-    this.directory.crash(kind === "power" && this.#random.oneIn(2));
-    if (kind === "power") this.volume.powerLoss(outage);
-    if (process?.incarnation.alive !== true) return;
-    if (kind === "kill") this.volume.kill();
-    process.incarnation.alive = false;
+  protected override exited(): void {
+    const process = this.#process as Process;
     process.isUp = false;
-    network.detach(process.incarnation);
     process.store?.close().catch(() => undefined);
     process.resolveEnded();
-    queue.at(queue.now + this.#random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () => this.boot());
+  }
+
+  protected override interruptDisk(ending: Ending, outage: number): void {
+    this.directory.crash(ending === "power" && this.#random.oneIn(2));
+    super.interruptDisk(ending, outage);
+  }
+
+  protected override drawRestartTime(): number {
+    return this.#random.below(RESTART_TIME);
   }
 
   /** A process may fail for a fault of its disk, and while it joins or leaves. It may fail for nothing else. */

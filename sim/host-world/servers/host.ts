@@ -5,21 +5,19 @@ import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeError, isSimulated } from "../disk/errors.js";
 import { Mount } from "../disk/mount.js";
 import { Volume } from "../disk/volume.js";
-import type { ChaosTarget, Ending } from "../kernel/chaos.js";
+import type { ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
+import { Supervisor } from "../kernel/supervisor.js";
 import type { Addressee, Endpoint, ServerContext } from "./context.js";
 import type { NameService } from "./name-service.js";
 import { ServerProcess } from "./process.js";
 import { MAX_DRIFT } from "./settings.js";
 
-/** Longest time until a process is started again, in microseconds. */
-const RESTART_TIME = 1_500_000;
-
 /** The main function of a process. It may reject only because of an injected disk error. */
 export type Program = (process: ServerProcess) => Promise<void>;
 
-export class ServerHost implements ChaosTarget, Addressee {
+export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget, Addressee {
   /** The supervisor runs the program of a "member". */
   state: "member" | "retired" = "retired";
   volume: Volume;
@@ -30,16 +28,15 @@ export class ServerHost implements ChaosTarget, Addressee {
   crashes = 0;
   readonly #rate: number;
   #identity = NO_IDENTITY;
-  #ending: Ending = "power";
-  #outage = 0;
 
   constructor(
-    private readonly world: ServerContext,
-    readonly id: number,
+    world: ServerContext,
+    id: number,
     readonly name: string,
     private readonly names: NameService,
     private readonly program: Program,
   ) {
+    super(world, id);
     this.volume = this.#newVolume();
     this.#rate = 1 + MAX_DRIFT * (2 * (world.random.next() / 2 ** 32) - 1);
     names.set(name, this);
@@ -62,7 +59,7 @@ export class ServerHost implements ChaosTarget, Addressee {
   /** Keeps the program running from now on. */
   start(): void {
     this.state = "member";
-    this.#boot();
+    this.boot();
   }
 
   /** Asks the process to stop, and starts no other one. */
@@ -89,34 +86,17 @@ export class ServerHost implements ChaosTarget, Addressee {
     volume.settle();
   }
 
-  end(ending: Ending, calls = 0, outage = 0): void {
-    if (this.process === undefined) {
-      if (ending === "power") this.volume.powerLoss(outage);
-      return;
-    }
-    this.#ending = ending;
-    this.#outage = outage;
-    if (calls === 0) this.#crash();
-    else this.process.incarnation.endAfter(calls);
-  }
-
   stop(): void {
     const { process } = this;
     process?.incarnation.enter(EventLabel.SUPERVISOR, () => process.requestStop());
   }
 
-  pause(until: number): void {
-    if (this.process !== undefined) this.process.incarnation.pausedUntil = until;
+  protected get incarnation(): Incarnation | undefined {
+    return this.process?.incarnation;
   }
 
-  /** Faults stop: a planned end of the process is cancelled, and the disk has room. */
-  spare(): void {
-    this.process?.incarnation.endAfter(Number.POSITIVE_INFINITY);
-    this.volume.room = Number.POSITIVE_INFINITY;
-  }
-
-  #boot(): void {
-    if (this.process !== undefined || this.state !== "member") return;
+  protected launch(): void {
+    if (this.state !== "member") return;
     const { id, names, volume, world } = this;
     const incarnation = new Incarnation({
       id,
@@ -127,14 +107,14 @@ export class ServerHost implements ChaosTarget, Addressee {
       skew: () => this.skew,
       isTearable: () => volume.isTearable,
       onEvent: () => world.touched(this),
-      onEnd: () => this.#crash(),
+      onEnd: () => this.crash(),
     });
     const mount = new Mount(volume, incarnation);
     const process = new ServerProcess(world, this, incarnation, mount, (name) => names.resolve(name, this));
     this.process = process;
     this.program(process).then(
       () => {
-        if (incarnation.alive) this.#exit("kill");
+        if (incarnation.alive) this.exit("kill");
       },
       (error: unknown) => {
         if (!incarnation.alive) return;
@@ -145,24 +125,16 @@ export class ServerHost implements ChaosTarget, Addressee {
     );
   }
 
-  #crash(): void {
+  protected override crash(): void {
     this.crashes++;
-    this.#exit(this.#ending);
+    super.crash();
   }
 
-  #exit(ending: Ending): void {
-    const { process, volume, world } = this;
-    if (process === undefined) return;
+  protected override exited(): void {
+    const { process } = this;
     this.#identity = this.identity;
     this.process = undefined;
-    process.incarnation.alive = false;
-    process.closeEndpoint();
-    world.network.detach(process.incarnation);
-    if (ending === "power") volume.powerLoss(this.#outage);
-    else volume.kill();
-    world.queue.at(world.queue.now + world.random.below(RESTART_TIME), EventLabel.SUPERVISOR, this.id, () =>
-      this.#boot(),
-    );
+    process?.closeEndpoint();
   }
 
   /** Synced data never rots here: the worlds of nodes cover that. */
