@@ -1,7 +1,6 @@
 /** Machines that keep their state in a store of their own, such as a database. */
 
-import { expectWhole, isBytes } from "../base/checks.js";
-import { checkData, encodeData } from "./codec.js";
+import { storeOf } from "./durable-store.js";
 import {
   type BaseDefinition,
   type Commands,
@@ -12,18 +11,13 @@ import {
   type MaybePromise,
   type Queries,
   type QueriesFor,
-  type StateStore,
+  type StoreEnvironment,
 } from "./machine.js";
 import type { Inputs, NoInputs, WithInputs } from "./schema.js";
 
-/** The errors of SQLite that are about the file or the process, and not about the statement. */
-const SQLITE_FAILURE = /^SQLITE_(BUSY|CANTOPEN|CORRUPT|FULL|INTERRUPT|IOERR|LOCKED|NOMEM|NOTADB|PROTOCOL|READONLY)/;
-/** The same as primary result codes, as `node:sqlite` reports them. */
-const SQLITE_FAILURE_CODES = [5, 14, 11, 13, 9, 10, 6, 7, 26, 15, 8];
-
 type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-export interface DurableEnvironment {
+export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "notice"> {
   /** The member's id. */
   readonly id: number;
   /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */
@@ -107,8 +101,8 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
   const machine: Machine<Store, C, Q> = {
     ...base,
     initial: (store) => after(definition.initial?.(store), store),
-    openStore: async ({ directory, id }) =>
-      storeOf(definition, await definition.open({ id, directory: await directory() })),
+    openStore: async ({ directory, hasLog, id, notice }) =>
+      storeOf(definition, await definition.open({ id, directory: await directory(), hasLog, notice })),
   };
   if (definition.migrate === undefined) return machine;
   return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
@@ -117,55 +111,4 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
 /** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */
 function after<Store>(work: unknown, store: Store): MaybePromise<Store> {
   return isPromise(work) ? Promise.resolve(work).then(() => store) : store;
-}
-
-function storeOf<Store>(definition: DurableDefinition<Store, unknown, unknown>, opened: Store): StateStore<Store> {
-  const store: StateStore<Store> = {
-    state: opened,
-    durability: {
-      appliedIndex: async () => {
-        const index = await definition.appliedIndex(store.state);
-        expectWhole(`appliedIndex() of machine "${definition.name}"`, index, 0, Number.MAX_SAFE_INTEGER);
-        return index;
-      },
-      transaction: (index, apply) => definition.transaction(store.state, index, apply),
-      isFatal: (error) => definition.isFatal?.(error, store.state) ?? isStoreFailure(error),
-    },
-    async *snapshot(resume) {
-      yield* await definition.snapshot(store.state, resume);
-    },
-    restore: async (snapshot) => {
-      store.state = (await definition.restore(store.state, snapshot)) ?? store.state;
-    },
-    close: async () => void (await definition.close?.(store.state)),
-  };
-  if (definition.digest !== undefined) store.comparedState = (resume) => digestOf(definition, store.state, resume);
-  return store;
-}
-
-/** A snapshot cannot replace the digest: equal databases differ in their bytes. */
-async function* digestOf<Store>(
-  definition: DurableDefinition<Store, unknown, unknown>,
-  store: Store,
-  resume: () => void,
-): AsyncGenerator<Uint8Array> {
-  const subject = `digest() of machine "${definition.name}"`;
-  const digest = await definition.digest?.(store, resume);
-  if (digest === undefined)
-    throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
-  const isIterable =
-    typeof digest === "object" &&
-    !isBytes(digest) &&
-    [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
-  for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
-    checkData(item, subject, "item");
-    // Members may cut a stream of bytes at different offsets.
-    yield isBytes(item) ? item : encodeData(item);
-  }
-}
-
-export function isStoreFailure(error: unknown): boolean {
-  const { code, errcode, syscall } = Object(error) as { code?: unknown; errcode?: number; syscall?: unknown };
-  if (code === "ERR_SQLITE_ERROR") return SQLITE_FAILURE_CODES.includes((errcode ?? 0) & 0xff);
-  return typeof syscall === "string" || SQLITE_FAILURE.test(String(code));
 }

@@ -86,6 +86,14 @@ export interface StoreEnvironment {
   directory(): Promise<string | undefined>;
   /** For long work. */
   readonly slicer: TimeSlicer;
+  /** Whether the member has a log, which can fill an empty store again. */
+  readonly hasLog?: boolean | undefined;
+  readonly notice?: ((notice: StoreNotice) => void) | undefined;
+}
+
+export interface StoreNotice {
+  readonly kind: "store-replaced";
+  readonly message: string;
 }
 
 /** The state of one replica. The replica makes one call at a time, and waits for each. */
@@ -97,6 +105,12 @@ export interface StateStore<State = unknown> {
   snapshot(resume: () => void): AsyncIterable<Uint8Array>;
   /** The same as bytes that are equal on all members at one index. Without this method, their states are not compared. */
   comparedState?(resume: () => void): AsyncIterable<Uint8Array>;
+  /** Takes its place beside members of 0.2.0, if that release compared other bytes. */
+  formerComparedState?(resume: () => void): AsyncIterable<Uint8Array>;
+  /** About the bytes that the last comparison has read, if it gave only their hash. */
+  readonly hashedBytes?: number;
+  /** Runs a migration, and keeps none of its changes. Without this method, a migration is activated untried. */
+  rehearse?(migrate: (state: unknown) => unknown): Promise<void>;
   /** Replaces the state. If the stream throws, the state must stay as it was. */
   restore(snapshot: AsyncIterable<Uint8Array>): Promise<void>;
   close?(): MaybePromise<void>;
@@ -106,9 +120,26 @@ export interface Durability {
   /** The index of the last transaction; 0 before the first. */
   appliedIndex(): Promise<number>;
   /** Calls `apply`, and stores its changes together with the index: all or nothing. */
-  transaction(index: number, apply: () => MaybePromise<void>): MaybePromise<unknown>;
+  transaction(index: number, apply: () => MaybePromise<void>, kind?: TransactionKind): MaybePromise<unknown>;
   /** Whether a command's error is a failure of this member's store, which other members do not share. */
   isFatal(error: unknown): boolean;
+  /** Set if each entry gets a transaction of its own. A commit that the store refuses is then the outcome of that command. */
+  readonly isolation?: CommandIsolation | undefined;
+}
+
+/**
+ * For a store with {@link CommandIsolation}. A rehearsal is a migration that is rolled back. "verbatim" is for an entry that members of 0.2.0
+ * have applied too: its statements run as they did there.
+ */
+export type TransactionKind = "command" | "migration" | "rehearsal" | "verbatim";
+
+export interface CommandIsolation {
+  /** Runs a query, which cannot write. */
+  read(query: () => unknown): Promise<unknown>;
+  /** Whether the store has contents from before the replica's first start. */
+  isFirstState(): boolean;
+  /** Has the next start rebuild the store, unless a restoration does so first. */
+  markMalformed(): Promise<void>;
 }
 
 /** Names are stored with a length of one byte. */

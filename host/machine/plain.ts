@@ -1,7 +1,9 @@
 /** Machines whose state is plain data in memory. Their snapshots are automatic. */
 
+import { FieldWriter } from "../base/bytes.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import { ByteReader, concat } from "./byte-stream.js";
+import { hashInSteps } from "./equality.js";
 import {
   type BaseDefinition,
   type Commands,
@@ -17,6 +19,8 @@ import { checkState, decodeState, encodeState } from "./state-codec.js";
 
 /** Frames are joined to pieces of this size. */
 const PIECE_BYTES = 256 << 10;
+/** A hashed word has two characters of a text. */
+const BYTES_PER_WORD = 2;
 
 export interface MachineDefinition<State, C, Q, I = NoInputs> extends BaseDefinition<C, Q, State, I> {
   /** Makes the state of a new cluster. */
@@ -94,6 +98,8 @@ export function asyncError(what: string): TypeError {
 }
 
 class PlainStore<State> implements StateStore<State> {
+  hashedBytes = 0;
+
   constructor(
     public state: State,
     private readonly subject: string,
@@ -105,19 +111,33 @@ class PlainStore<State> implements StateStore<State> {
     return this.#encode(resume, true);
   }
 
-  /** Equal states may share their objects differently: a constant of the program is another object after a restore. And `migrate` may
-   * order the keys of an object differently from `initial`. */
-  comparedState(resume: () => void): AsyncGenerator<Uint8Array> {
+  async *comparedState(): AsyncGenerator<Uint8Array> {
+    const { high, low, words } = await this.slicer.finish(hashInSteps(this.state as object));
+    this.hashedBytes = BYTES_PER_WORD * words;
+    const hash = new FieldWriter(8);
+    hash.u32(low >>> 0);
+    hash.u32(high >>> 0);
+    yield hash.take();
+  }
+
+  formerComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     return this.#encode(resume, false);
   }
 
   async *#encode(resume: () => void, mayShare: boolean): AsyncGenerator<Uint8Array> {
     const { state, subject, slicer } = this;
     const shared = await slicer.finish(checkState(state, subject));
-    if (shared.size > 0 && !mayShare) throw new Error("a state that holds an object twice is not compared");
+    if (shared.size > 0 && !mayShare)
+      throw new Error("its state holds an object twice, and a member still runs metalraft 0.2.0");
     const pieces = await slicer.finish(joinFrames(encodeState(state, shared, !mayShare)));
     resume();
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
+  }
+
+  async rehearse(migrate: (state: unknown) => unknown): Promise<void> {
+    const copy = new PlainStore(this.state, this.subject, this.slicer);
+    await copy.restore(this.snapshot(() => undefined));
+    await migrate(copy.state);
   }
 
   async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {

@@ -36,6 +36,7 @@ const OPTIONS: readonly string[] = [
   ...CALLBACKS,
   "snapshot",
   "capacity",
+  "comparison",
 ] satisfies (keyof RaftNodeOptions<unknown>)[];
 
 /** @throws {TypeError | RangeError} that names the option and what to give instead */

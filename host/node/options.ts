@@ -43,6 +43,7 @@ export interface RaftNodeOptions<Result> {
   /** Returns the machine's state as bytes that are equal on all members at the same index, like `StateMachine.snapshot`. With it, the
    * members compare digests of their states, and one that differs from a majority refuses reads. */
   readonly comparedState?: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | undefined;
+  readonly comparison?: ComparisonPolicy | undefined;
   readonly observer?: Observer;
   /** Fields that differ from SERVER_CAPACITY. */
   readonly capacity?: Partial<Capacity>;
@@ -78,6 +79,14 @@ export interface SnapshotThresholds {
   readonly entries?: number;
   /** Bytes of entries. Default 64 MiB. */
   readonly bytes?: number;
+}
+
+/** Adapts the comparison of states to a kind of machine. */
+export interface ComparisonPolicy {
+  /** Whether a state of this size is compared only after a snapshot, and when a member starts. */
+  followsSnapshots(bytes: number): boolean;
+  /** The likely cause of a difference, with a hint. */
+  explain(): string;
 }
 
 export interface NodeNotice {

@@ -10,6 +10,7 @@ import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
 import { fullNameOf, type ReplicaData } from "./parts.js";
+import { OutcomeFile } from "./state/outcome-file.js";
 
 /** Locks the directory first, so that a second process does not even open the machine's store. */
 export async function openDataDirectory(
@@ -35,6 +36,7 @@ export async function openDataDirectory(
       disk: { directory, syncListeners },
       storage: new WalStorage({ ...options, directory, fileSystem, lock, onSync, describeLoss }),
       snapshots: new DiskSnapshotStore({ directory, fileSystem }),
+      outcomes: new OutcomeFile(directory, fileSystem),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);
         return `${directory}/machine`;

@@ -44,7 +44,7 @@ export interface ReplicaEvents {
 export type Listener<Name extends keyof ReplicaEvents> = (event: ReplicaEvents[Name]) => void;
 
 /** Notices that a healthy cluster gives whenever a member restarts. */
-const ROUTINE = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced"];
+const ROUTINE = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced", "activated"];
 
 export class Events {
   readonly #listeners: { readonly [Name in keyof ReplicaEvents]: Set<Listener<Name>> } = {

@@ -15,9 +15,11 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
 import type { StateObserver } from "./state/interpreter.js";
+import type { OutcomeFile } from "./state/outcome-file.js";
 
 export const DEFAULT_TIMEOUT = 30_000;
 export const DEFAULT_MAX_PENDING = 65_536;
+export const COMPARE_MODES = ["periodic", "snapshot", "never"] as const;
 
 /** The parts that hold a replica's data. */
 export interface ReplicaData {
@@ -26,6 +28,8 @@ export interface ReplicaData {
   readonly record: ReplicaRecord;
   /** For metrics. The listeners hear how many ms each sync of the log took. */
   readonly disk?: { readonly directory: string; readonly syncListeners: Set<(ms: number) => void> };
+  /** Set if the data outlives the process. A clean stop then also takes a snapshot. */
+  readonly outcomes?: OutcomeFile;
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
   /** Called last when the replica stops. */
@@ -48,6 +52,11 @@ export interface ReplicaSettings {
   readonly capacity?: Partial<Capacity> | undefined;
   /** When snapshots are taken. */
   readonly snapshot?: SnapshotThresholds | undefined;
+  /**
+   * When the members compare their states, besides at a member's start. Default: "snapshot" for a state in memory of more than 1 MiB, because
+   * commands wait meanwhile, and otherwise "periodic". The same on all members.
+   */
+  readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
   /** Ends the wait for a cluster to join. */
   readonly signal?: AbortSignal | undefined;
   /** The core to run. Default: the shipped one. */

@@ -28,8 +28,9 @@ import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./e
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
+import { ProgramGuards } from "./program/guards.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
-import { type AppliedCommand, Interpreter } from "./state/interpreter.js";
+import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
 import { type Release, releaseOf } from "./state/versions.js";
 
@@ -46,7 +47,13 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
   const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
   let store: StateStore | undefined;
   try {
-    store = await machine.openStore({ id, slicer, directory: async () => parts.directory?.() });
+    store = await machine.openStore({
+      id,
+      slicer,
+      directory: async () => parts.directory?.(),
+      hasLog: parts.record.hasRun,
+      notice: (notice) => parts.events?.notice(notice),
+    });
     return new RunningReplica(machine, parts, store, (await store.durability?.appliedIndex()) ?? 0, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
@@ -73,6 +80,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #roster: Roster<Release>;
   readonly #membership: MemberChanges;
   readonly #leadership: Leadership;
+  readonly #guards: ProgramGuards;
   readonly #identity: IdentityMonitor;
   readonly #timers: SkippingTimers;
   readonly #running = new AbortController();
@@ -94,21 +102,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       this.#resolveStopped = resolve;
     });
 
-    const changed = (index: number, command?: AppliedCommand) =>
-      this.#events.emit(
-        "change",
-        command === undefined ? { index } : { index, command: command.name, input: command.input, ...command.outcome },
-      );
-    const onChange = () => (this.#events.has("change") ? changed : undefined);
-    const interpreter = new Interpreter({ machine, store, storedIndex, observer: parts.stateObserver, onChange });
-    const onFailure = (cause: unknown) =>
-      this.#fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
-    const onDigestError = (error: unknown) =>
-      this.#events.notice({
-        kind: "digest-failed",
-        message: `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`,
-      });
-    const queue = new QueuedMachine({ interpreter, store, slicer, onFailure, onDigestError });
+    const interpreter = this.#createInterpreter(storedIndex);
+    const queue = this.#createQueue(interpreter, slicer);
     const transport = new GatedTransport(parts.transport);
     const snapshots = new PinnedSnapshots(parts.snapshots);
     const options = { ...this.#nodeOptions(queue, transport), snapshots };
@@ -119,10 +114,21 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
     const { versions } = interpreter;
     const limits = new CallLimits(runtime, timeout, maxPending);
-    const forwarding = new Forwarding(node, runtime, electionTimeout / 2);
+    const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
+    const replayEnd = Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0);
     const hasPrevious = machine.previous !== undefined;
     this.#submitter = new Submitter({ node, forwarding, versions, limits, runtime });
-    this.#queryRunner = new QueryRunner({ node, queue, interpreter, store, hasPrevious, limits, runtime });
+    this.#queryRunner = new QueryRunner({
+      node,
+      queue,
+      interpreter,
+      store,
+      hasPrevious,
+      replayEnd,
+      onError: (error) => this.#guards.readFailed(error),
+      limits,
+      runtime,
+    });
     interpreter.client = this.#submitter;
     const { signal } = this.#running;
     this.operations = new Operations({ machine, parts, node, queue, snapshots, version: () => this.version, signal });
@@ -134,7 +140,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#context = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal: this.#running.signal };
     this.#roster = new Roster(this.#context, release);
     this.#membership = new MemberChanges(this.#context, versions);
-    this.#leadership = new Leadership(this.#context, { queue, forwarding, roster: this.#roster, versions, release });
+    this.#guards = this.#createGuards(forwarding);
+    this.#leadership = new Leadership(this.#context, { queue, upgrades: this.#guards.upgrades });
     this.#identity = this.#identityMonitor(forwarding);
     if (Symbol.asyncDispose !== undefined)
       Object.defineProperty(this, Symbol.asyncDispose, { value: () => this.stop() });
@@ -235,6 +242,72 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     enter().catch((error: Error) => this.#running.signal.aborted || this.#fail(error));
   }
 
+  #createInterpreter(storedIndex: number): Interpreter {
+    const [machine, parts, store] = [this.#machine, this.#parts, this.#store];
+    const changed = (index: number, command?: AppliedCommand) =>
+      this.#events.emit(
+        "change",
+        command === undefined ? { index } : { index, command: command.name, input: command.input, ...command.outcome },
+      );
+    const onChange = () => (this.#events.has("change") ? changed : undefined);
+    return new Interpreter({
+      machine,
+      store,
+      storedIndex,
+      id: this.id,
+      journal: parts.outcomes?.journal,
+      onActivated: (before, index) => this.#guards.activated(before, index),
+      observer: parts.stateObserver,
+      onChange,
+    });
+  }
+
+  #createQueue(interpreter: Interpreter, slicer: TimeSlicer): QueuedMachine {
+    const { id, runtime } = this.#parts;
+    const onFailure = (cause: unknown) => {
+      // A stop has ended the wait for that state.
+      if (cause instanceof StateNeededError && this.#stopping !== undefined) return;
+      this.#fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
+    };
+    const onReadError = (error: unknown) => this.#guards.readFailed(error);
+    const onDigestError = (error: unknown) =>
+      this.#events.notice({
+        kind: "digest-failed",
+        message: `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`,
+      });
+    return new QueuedMachine({
+      interpreter,
+      store: this.#store,
+      slicer,
+      now: () => runtime.now(),
+      recover: (error) => this.#guards.recover(error),
+      onFailure,
+      onDigestError,
+      onReadError,
+    });
+  }
+
+  #createGuards(forwarding: Forwarding): ProgramGuards {
+    const { join, outcomes, record, runtime } = this.#parts;
+    const [machine, store, interpreter, queue] = [this.#machine, this.#store, this.#interpreter, this.#queue];
+    const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
+    if (record.facts.hasLog ? isStoreEmpty : join !== undefined)
+      queue.beforeEntries = () => this.#guards.skipEarlierPrograms();
+    outcomes?.start(runtime);
+    return new ProgramGuards(
+      {
+        ...this.#context,
+        machine,
+        store,
+        interpreter,
+        queue,
+        notice: (notice) => this.#events.notice(notice),
+        peers: () => this.#roster.peers(),
+      },
+      { releaseOf: (peer) => this.#roster.releaseOf(peer), propose: (entry) => forwarding.propose(entry) },
+    );
+  }
+
   #nodeOptions(machine: QueuedMachine, transport: GatedTransport): RaftNodeOptions<void> {
     const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, storage } = this.#parts;
     const optional = Object.entries({ capacity, core, observer, snapshot }).filter(([, value]) => value !== undefined);
@@ -251,6 +324,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       timers: this.#timers,
       runtime,
       onLeader: (leader, term) => {
+        this.#guards.leaderChanged();
         this.#leadership.changed();
         this.#identity.check();
         this.operations.leaderChanged();
@@ -258,7 +332,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.#events.emit("leader", this.#leaderEvent(leader, term));
       },
       onConfiguration: () => this.#events.emit("members", this.members),
-      comparedState: machine.isComparable ? () => machine.comparedState() : undefined,
+      comparedState:
+        machine.isComparable && this.#parts.compare !== "never" ? () => machine.comparedState() : undefined,
+      comparison: {
+        followsSnapshots: (bytes) => this.#guards.followsSnapshots(bytes, this.#parts.compare),
+        explain: () => this.#guards.edits.explain(),
+      },
       onNotice: (notice) => {
         // A damaged member may know its peers only by their messages. Its core gets none of them.
         if (notice.kind === "damage-found" && !this.node.status.running) transport.isOpen = true;
@@ -309,6 +388,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       stateObserver?.replaced?.(storedIndex, this.#store.state, this.#interpreter.versions.machine.version);
     await this.#roster.begin(isNew);
     await this.#queue.drained();
+    this.#guards.start();
     if (join !== undefined) await this.#join(join);
     else if (isNew) await this.#roster.round();
     if (!isAlone || !this.#membership.isVoter) return;
@@ -345,7 +425,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   async #close(isGraceful: boolean): Promise<void> {
-    const { record, release } = this.#parts;
+    const { outcomes, record, release } = this.#parts;
     const hadLeader = this.leader !== 0;
     // A listener of the signal may call stop(), which must find this call in progress.
     queueMicrotask(() => this.#running.abort());
@@ -355,9 +435,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#queryRunner.close();
     this.#submitter.close();
     await closeAll([
+      async () => (isGraceful && outcomes !== undefined ? this.#guards.saveState() : undefined),
       () => this.node.close({ handOver: isGraceful }),
       () => this.#queue.close(),
       async () => this.#store.close?.(),
+      async () => outcomes?.close(),
       () => record.idle(),
       async () => release?.(),
     ]).finally(() => {

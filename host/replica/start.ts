@@ -14,7 +14,14 @@ import type { Replica } from "./api.js";
 import { checkSignal, checkTimeout } from "./calls/limits.js";
 import type { Member } from "./cluster/membership.js";
 import { Events, type ReplicaNotice } from "./events.js";
-import { clusterOf, fullNameOf, type ReplicaData, type ReplicaParts, type ReplicaSettings } from "./parts.js";
+import {
+  COMPARE_MODES,
+  clusterOf,
+  fullNameOf,
+  type ReplicaData,
+  type ReplicaParts,
+  type ReplicaSettings,
+} from "./parts.js";
 import { openReplica } from "./replica.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
@@ -73,6 +80,7 @@ const OPTIONS = Object.keys({
   maxPending: 0,
   capacity: 0,
   snapshot: 0,
+  compare: 0,
   signal: 0,
   core: 0,
   observer: 0,
@@ -95,7 +103,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     parts.release?.();
     throw error;
   }
-  const settings = { capacity, core, maxPending, observer, signal, snapshot, timeout };
+  const settings = { capacity, compare: options.compare, core, maxPending, observer, signal, snapshot, timeout };
   return openReplica(machine, {
     ...parts,
     ...connection,
@@ -155,6 +163,8 @@ function checkOptions(options: ReplicaOptions): void {
   if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
   expectFunction("transport", options.transport);
   expectFunction("onNotice", options.onNotice);
+  if (options.compare !== undefined && !COMPARE_MODES.includes(options.compare))
+    throw new TypeError(`compare is ${kindOf(options.compare)}: give "periodic", "snapshot" or "never"`);
   checkTimeout(options.timeout);
   checkSignal(options.signal);
 }

@@ -1,45 +1,38 @@
-/** The store of a durable machine in one SQLite file. It works with any driver that has `exec`, `prepare` and `close`. */
+/**
+ * The store of a durable machine in one SQLite file. It works with any driver that has `exec`, `prepare` and `close`.
+ *
+ *   state.db            the database
+ *   state.db.new        a snapshot that is being restored
+ *   state.db.rebuild    marks a database that was found malformed while it ran
+ *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state. It is never read
+ */
 
-import { type FileHandle, mkdtemp, open, rename, rm } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdtemp, open, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { reasonOf } from "../../base/fs-errors.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { type DurableDefinition, isStoreFailure } from "../durable.js";
+import type { DurableDefinition, DurableEnvironment } from "../durable.js";
+import { ISOLATION, type Isolation } from "../durable-store.js";
+import { isMalformed, isStoreFailure } from "../store-errors.js";
+import { INDEX_TABLE } from "./connection.js";
+import { DatabaseFile } from "./database-file.js";
+import { type SqliteDatabase, selectNumber } from "./driver.js";
+
+export type { SqliteDatabase };
 
 const FILE = "state.db";
-const PIECE_BYTES = 1 << 20;
-/** SQLite's default, in pages. */
-const AUTOCHECKPOINT = 1000;
-/** A power failure may undo the last transactions. The log still has their commands. */
-const SETUP = `
-  PRAGMA journal_mode = WAL;
-  PRAGMA synchronous = NORMAL;
-  CREATE TABLE IF NOT EXISTS metalraft_applied (id INTEGER PRIMARY KEY CHECK (id = 1), entry INTEGER NOT NULL);`;
-
-/** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that is used. */
-export interface SqliteDatabase {
-  exec(sql: string): unknown;
-  prepare(sql: string): { get(): unknown };
-  close(): unknown;
-  readonly inTransaction?: boolean;
-  readonly isTransaction?: boolean;
-}
 
 export type SqliteStore<Database> = Pick<
   DurableDefinition<Database, unknown, unknown>,
   "open" | "appliedIndex" | "transaction" | "snapshot" | "restore" | "close" | "isFatal"
 >;
 
-interface OpenFile {
-  readonly path: string;
-  /** For snapshots. It is open as long as the connection: closing any descriptor of the file would release SQLite's locks. */
-  readonly handle: FileHandle;
-  readonly isTemporary: boolean;
-}
-
 /**
- * The functions of {@link defineDurableMachine} for a SQLite database. A snapshot is the database's file; commands continue while it is read.
- * @param connect opens a file. It is called again after a snapshot has replaced the file
+ * The functions of {@link defineDurableMachine} for a SQLite database. Each command has a transaction of its own. Commands continue while a
+ * snapshot or a digest reads the database.
+ * @param connect opens a file. It is called for two connections, and again after a snapshot has replaced the file
  * @example
  * const jobs = defineDurableMachine({
  *   name: "jobs",
@@ -51,87 +44,81 @@ interface OpenFile {
 export function sqliteStore<Database extends SqliteDatabase>(
   connect: (file: string) => Database,
 ): SqliteStore<Database> {
-  const files = new WeakMap<Database, OpenFile>();
-  const fileOf = (db: Database) => files.get(db) as OpenFile;
-  const openFile = async (path: string, isTemporary: boolean) => {
-    const db = connect(path);
-    db.exec(SETUP);
-    files.set(db, { path, isTemporary, handle: await open(path, "r") });
-    return db;
+  type Opened = { readonly file: DatabaseFile<Database>; readonly environment: DurableEnvironment };
+  const opened = new WeakMap<Database, Opened>();
+  const fileOf = (db: Database) => (opened.get(db) as Opened).file;
+  const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean) => {
+    const file = await DatabaseFile.open(path, connect, isChecked);
+    opened.set(file.writer.db, { file, environment });
+    return file.writer.db;
   };
-  const closeFile = async (db: Database) => {
-    const file = files.get(db);
-    if (!files.delete(db)) return;
-    db.close();
-    await file?.handle.close();
-  };
-  return {
-    async open({ directory }) {
-      const path = join(directory ?? (await mkdtemp(join(tmpdir(), "metalraft-sqlite-"))), FILE);
+  const store: SqliteStore<Database> & { [ISOLATION]: Isolation<Database> } = {
+    async open(environment) {
+      const path = join(environment.directory ?? (await mkdtemp(join(tmpdir(), "metalraft-sqlite-"))), FILE);
       await rm(`${path}.new`, { force: true });
-      return openFile(path, directory === undefined);
-    },
-
-    appliedIndex(db) {
-      const row = db.prepare("SELECT coalesce(max(entry), 0) AS entry FROM metalraft_applied").get();
-      return Number((row as { entry: number | bigint }).entry);
-    },
-
-    async transaction(db, index, apply) {
-      db.exec("BEGIN IMMEDIATE");
       try {
-        db.exec(`REPLACE INTO metalraft_applied VALUES (1, ${index})`);
-        await apply();
-        db.exec("COMMIT");
-      } catch (error) {
-        if (!hasNoTransaction(db)) db.exec("ROLLBACK");
-        throw error;
+        if (!existsSync(`${path}.rebuild`)) return await openFile(path, environment, true);
+      } catch (cause) {
+        if (!isMalformed(cause)) throw cause;
+        if (environment.hasLog !== true)
+          throw new Error(`${path}: ${reasonOf(cause)}. No log can rebuild it: give an intact copy`, { cause });
       }
+      await setAside(path, environment, "is malformed, and is rebuilt from the snapshot and the log");
+      return openFile(path, environment, false);
     },
 
-    async *snapshot(db, resume) {
-      const { handle } = fileOf(db);
-      const { busy } = db.prepare("PRAGMA wal_checkpoint(TRUNCATE)").get() as { busy: number | bigint };
-      if (Number(busy) !== 0) throw new Error(`another connection is reading ${fileOf(db).path}`);
-      // Until the next checkpoint, all changes go to the write-ahead log, and the file stays as it is.
-      db.exec("PRAGMA wal_autocheckpoint = 0");
-      try {
-        resume();
-        for (let position = 0; ; ) {
-          const { buffer, bytesRead } = await handle.read(new Uint8Array(PIECE_BYTES), 0, PIECE_BYTES, position);
-          if (bytesRead === 0) return;
-          position += bytesRead;
-          yield buffer.subarray(0, bytesRead);
-        }
-      } finally {
-        if (files.has(db)) db.exec(`PRAGMA wal_autocheckpoint = ${AUTOCHECKPOINT}`);
-      }
-    },
+    appliedIndex: (db) => selectNumber(db, `SELECT coalesce(max(entry), 0) FROM ${INDEX_TABLE}`),
+    transaction: (db, index, apply) => fileOf(db).writer.transaction(index, apply),
+    snapshot: (db, resume) => fileOf(db).snapshot(resume),
+    isFatal: isStoreFailure,
 
     async restore(db, snapshot) {
-      const { isTemporary, path } = fileOf(db);
+      const { environment, file } = opened.get(db) as Opened;
+      const { path } = file;
       await writeDurably(`${path}.new`, snapshot);
-      await closeFile(db);
-      // Some drivers leave them, and SQLite would apply the old file's log to the new file.
-      for (const suffix of ["-wal", "-shm"]) await rm(path + suffix, { force: true });
+      const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
+      await file.close();
+      if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
+      // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
+      else if (existsSync(`${path}-wal`)) await removeDatabase(path);
       await rename(`${path}.new`, path);
       await new NodeFileSystem().syncFolder(dirname(path));
-      return openFile(path, isTemporary);
+      return openFile(path, environment, false);
     },
 
     async close(db) {
-      const file = files.get(db);
-      await closeFile(db);
-      if (file?.isTemporary === true) await rm(dirname(file.path), { recursive: true, force: true });
+      const { environment, file } = opened.get(db) as Opened;
+      await file.close();
+      if (environment.directory === undefined) await rm(dirname(file.path), { recursive: true, force: true });
     },
 
-    // A rollback takes the earlier commands of the batch with it, and each member has batches of its own.
-    isFatal: (error, db) => isStoreFailure(error) || hasNoTransaction(db),
+    [ISOLATION]: {
+      announce(db, kind) {
+        fileOf(db).writer.kind = kind;
+      },
+      beginQuery: (db) => fileOf(db).writer.setReadOnly(true),
+      endQuery: (db) => fileOf(db).writer.reset(),
+      view: (db) => fileOf(db).view(),
+      isFirstState: (db) => fileOf(db).isFirstState,
+      markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),
+    },
   };
+  return store;
 }
 
-function hasNoTransaction(db: SqliteDatabase): boolean {
-  return (db.inTransaction ?? db.isTransaction) === false;
+async function setAside(path: string, { notice }: DurableEnvironment, reason: string): Promise<void> {
+  const kept = `${path}.replaced`;
+  if (existsSync(path)) await removeDatabase(kept);
+  for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) await rename(path + suffix, kept + suffix);
+  await removeDatabase(path);
+  notice?.({
+    kind: "store-replaced",
+    message: `${path} ${reason}. The former file is now ${kept}, which you can delete`,
+  });
+}
+
+async function removeDatabase(path: string): Promise<void> {
+  for (const suffix of ["", "-wal", "-shm", ".rebuild"]) await rm(path + suffix, { force: true });
 }
 
 async function writeDurably(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {

@@ -40,7 +40,7 @@ export interface NodeHealth {
 export interface RepairCoordinatorOptions
   extends Pick<
     RaftNodeOptions<unknown>,
-    "comparedState" | "joins" | "members" | "snapshots" | "standalone" | "storage"
+    "comparedState" | "comparison" | "joins" | "members" | "snapshots" | "standalone" | "storage"
   > {
   readonly context: NodeContext & { readonly isRestarting: boolean };
   readonly requests: PeerRequests;
@@ -88,6 +88,7 @@ export class RepairCoordinator {
         runtime,
         slicer,
         state,
+        policy: options.comparison,
         note: storage.repair,
         isSettled,
         stateBytes,

@@ -17,6 +17,7 @@ import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, type PeerRequests, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { NodeContext } from "../context.js";
+import type { ComparisonPolicy } from "../options.js";
 import type { Runtime } from "../runtime.js";
 import { hasRole } from "./inventory.js";
 import { decodeJson, encodeJson } from "./protocol.js";
@@ -58,6 +59,7 @@ type Request =
   | { readonly get: "nothing"; readonly result: Corruption; readonly compared?: readonly NodeId[] };
 
 export interface StateComparisonOptions {
+  readonly policy?: ComparisonPolicy | undefined;
   readonly context: NodeContext;
   readonly requests: PeerRequests;
   readonly runtime: Runtime;
@@ -88,6 +90,8 @@ export class StateComparison {
   #hasResult = false;
   #isRoundWanted = true;
   #lastRound = Number.NEGATIVE_INFINITY;
+  /** The index of the last round that this node has led. */
+  #lastIndex = 0;
   /** The size of the state, and the ms that its last digest took. */
   #bytes = 0;
   #cost = 0;
@@ -150,10 +154,18 @@ export class StateComparison {
 
   async #lead(): Promise<void> {
     const { context, handOver } = this.#options;
-    const interval = this.#isRoundWanted ? this.#pace() / HASTE : Math.max(INTERVAL_MS, this.#pace());
-    if (context.now() - this.#lastRound >= interval) await this.#round();
+    if (this.#isDue()) await this.#round();
     // Its responses to writes and its snapshots come from the wrong state.
     if (this.isOutlier && context.core.role === Role.LEADER) await handOver();
+  }
+
+  #isDue(): boolean {
+    const { context, policy } = this.#options;
+    const elapsed = context.now() - this.#lastRound;
+    if (this.#isRoundWanted) return elapsed >= this.#pace() / HASTE;
+    if (this.result === NO_CORRUPTION && policy?.followsSnapshots(this.#size()) === true)
+      return context.core.snapshotIndex > this.#lastIndex;
+    return elapsed >= Math.max(INTERVAL_MS, this.#pace());
   }
 
   /** Asks the leader for the result, after the start and when a round is overdue. */
@@ -196,6 +208,7 @@ export class StateComparison {
     const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
     if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return;
     this.#isRoundWanted &&= !isLeader;
+    this.#lastIndex = core.last;
     const request = {
       get: "digest",
       index: core.last,
@@ -317,10 +330,11 @@ export class StateComparison {
     this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
     if (!isNews) return;
     this.#save().catch((error: unknown) => context.fail(`node ${id} stopped while it checked its data`, error));
+    const hint = this.#options.policy?.explain();
     const message =
       outliers.length > 0
-        ? `the state of node ${outliers.join(", ")} differs from the others' at index ${index}, so it serves no reads: replace it`
-        : `the states of nodes ${disputed.join(", ")} differ at index ${index}, and no majority tells which one is right`;
+        ? `the state of node ${outliers.join(", ")} differs from the others' at index ${index}, so it serves no reads: ${hint ?? "replace it"}`
+        : `the states of nodes ${disputed.join(", ")} differ at index ${index}, and no majority tells which one is right${hint === undefined ? "" : `: ${hint}`}`;
     context.notice(
       isCorrupt ? { kind: "corrupt", message } : { kind: "states-agree", message: "the members' states agree again" },
     );

@@ -22,9 +22,14 @@ export class Forwarding {
   readonly #node: RaftNode<void>;
   readonly #runtime: MemberRuntime;
   readonly #timeout: number;
+  readonly #stampTime: () => number | undefined;
 
-  /** @param timeout of a request, in ms */
-  constructor(node: RaftNode<void>, runtime: MemberRuntime, timeout: number) {
+  /**
+   * @param timeout of a request, in ms
+   * @param stampTime the time of day for entries; undefined while the leader takes no commands
+   */
+  constructor(node: RaftNode<void>, runtime: MemberRuntime, timeout: number, stampTime: () => number | undefined) {
+    this.#stampTime = stampTime;
     this.#node = node;
     this.#runtime = runtime;
     this.#timeout = timeout;
@@ -38,7 +43,8 @@ export class Forwarding {
   append(term: number, entries: readonly Uint8Array[]): number {
     const node = this.#node;
     if (node.term !== term) return 0;
-    const time = this.#runtime.timeOfDay();
+    const time = this.#stampTime();
+    if (time === undefined) return 0;
     const random = () => this.#runtime.random();
     const refused = entries.findIndex((entry) => {
       stamp(entry, time, random);
@@ -47,9 +53,9 @@ export class Forwarding {
     return refused < 0 ? entries.length : refused;
   }
 
-  /** Proposes an entry of the leader itself. Resolves when it is committed. */
+  /** Proposes an entry of the leader itself, which must not be a command. Resolves when it is committed. */
   propose(entry: Uint8Array): Promise<void> {
-    stamp(entry, this.#runtime.timeOfDay(), () => this.#runtime.random());
+    stamp(entry, this.#stampTime() ?? 0, () => this.#runtime.random());
     return this.#node.propose(entry);
   }
 

@@ -42,6 +42,9 @@ export interface QueriesOptions {
   readonly store: StateStore;
   /** Whether the program has the code of several versions. */
   readonly hasPrevious: boolean;
+  /** An earlier run of this member has applied the log up to here. */
+  readonly replayEnd: number;
+  readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
   readonly runtime: MemberRuntime;
 }
@@ -53,6 +56,8 @@ export class QueryRunner {
   readonly #waiting = new Set<Pending>();
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
+  /** A leader has confirmed the state during this run. */
+  #isConfirmed = false;
 
   constructor(options: QueriesOptions) {
     this.#options = options;
@@ -103,13 +108,23 @@ export class QueryRunner {
       pending.obstacle = "the machine is busy";
       queue.run(() => this.#run(pending));
     };
+    const confirmed = () => {
+      this.#isConfirmed = true;
+      enqueue();
+    };
     pending.obstacle = "no leader has confirmed that this member is up to date";
     if (node.isCorrupt) this.#settle(pending, { error: new CorruptError() });
     else if (pending.isLocal && node.health.isDamaged && !node.status.running) {
       pending.obstacle = "this member waits for the repair of its disk";
       this.#retry(pending);
-    } else if (pending.isLocal) enqueue();
-    else node.read("index").then(enqueue, () => this.#retry(pending));
+    } else if (pending.isLocal && !this.#isReplaying()) enqueue();
+    else node.read("index").then(confirmed, () => this.#retry(pending));
+  }
+
+  /** After a restart, the state may lack commands that this member had completed, and only a leader can commit them again. */
+  #isReplaying(): boolean {
+    const { interpreter, replayEnd } = this.#options;
+    return !this.#isConfirmed && Math.max(interpreter.index, interpreter.storedIndex) < replayEnd;
   }
 
   #retry(pending: Pending): void {
@@ -139,9 +154,13 @@ export class QueryRunner {
     }
     const subject = `query "${pending.name}"`;
     const succeed = (result: unknown) => this.#settle(pending, { result: copyData(result, subject, "result") });
-    const fail = (error: unknown) => this.#settle(pending, { error: detachError(error) });
+    const fail = (error: unknown) => {
+      this.#options.onError(error);
+      this.#settle(pending, { error: detachError(error) });
+    };
+    const run = () => handler.call(machine.queries, store.state, decodeData(pending.input));
     try {
-      const result = handler.call(machine.queries, store.state, decodeData(pending.input));
+      const result = store.durability?.isolation?.read(run) ?? run();
       if (!isPromise(result)) return succeed(result);
       if (store.durability !== undefined) return Promise.resolve(result).then(succeed).catch(fail);
       result.then(undefined, () => undefined);

@@ -1,14 +1,9 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
-import { encodeData } from "../../machine/codec.js";
 import type { ClusterContext } from "../../member/context.js";
-import type { Roster } from "../../member/roster.js";
 import { sleep } from "../../member/runtime.js";
-import type { Forwarding } from "../calls/forwarding.js";
-import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
-import { EntryKind, encodeEntry } from "../state/entry.js";
+import type { Upgrades } from "../program/upgrades.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
-import { type Release, supports, type Versions } from "../state/versions.js";
 
 /**
  * @param signal aborted when this replica learns that it no longer leads, or stops
@@ -19,11 +14,7 @@ export type LeaderWork = (signal: AbortSignal, token: number) => unknown;
 
 export interface LeadershipOptions {
   readonly queue: QueuedMachine;
-  readonly forwarding: Forwarding;
-  readonly roster: Roster<Release>;
-  readonly versions: Versions;
-  /** The release of this program. */
-  readonly release: Release;
+  readonly upgrades: Upgrades;
 }
 
 interface Tenure {
@@ -103,45 +94,23 @@ export class Leadership {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  /** Catches up, and then activates this program's release as soon as all members have it. */
+  /** Catches up, and then keeps the log in step with the members' programs. */
   async #lead(tenure: Tenure): Promise<void> {
     const { heartbeat, node, runtime } = this.#context;
-    const { queue, release, roster, versions } = this.#options;
+    const { queue, upgrades } = this.#options;
     const { signal } = tenure.controller;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
         await node.read("index");
         await queue.drained();
-        if (roster.peers().length === 0) await this.#raiseClusterVersion();
-        // The founding needs only a majority, and a member that is alone has nobody to wait for.
-        if (versions.version === 0 || roster.peers().length === 0) await this.#activate(signal);
+        await upgrades.prepare(signal);
         tenure.isReady = true;
         this.#wake();
-        if (supports(versions.active, release) && versions.clusterVersion === NEWEST_CLUSTER_VERSION) return;
-        const peers = roster.peers();
-        const releases = await Promise.all(peers.map((peer) => roster.releaseOf(peer)));
-        const hasAll = roster.peers().every((peer) => peers.includes(peer));
-        if (hasAll && releases.every((other) => other?.clusterVersion !== undefined)) await this.#raiseClusterVersion();
-        if (hasAll && releases.every((other) => other !== undefined && supports(other, release)))
-          await this.#activate(signal);
+        await upgrades.pursue(signal);
       } catch {
         // The leader is not ready yet, or is no leader any more.
       }
       await sleep(runtime, ms, signal);
     }
-  }
-
-  async #raiseClusterVersion(): Promise<void> {
-    const { forwarding, queue, versions } = this.#options;
-    if (versions.clusterVersion === NEWEST_CLUSTER_VERSION) return;
-    await forwarding.propose(encodeEntry(EntryKind.CLUSTER_VERSION, encodeData(NEWEST_CLUSTER_VERSION)));
-    await queue.drained();
-  }
-
-  async #activate(signal: AbortSignal): Promise<void> {
-    const { forwarding, queue, release, versions } = this.#options;
-    if (signal.aborted || supports(versions.active, release)) return;
-    await forwarding.propose(encodeEntry(EntryKind.ACTIVATE, encodeData(versions.activationOf(release))));
-    await queue.drained();
   }
 }

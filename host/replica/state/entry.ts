@@ -138,7 +138,7 @@ export function contextOf({ seedHigh, seedLow }: Entry, index: number, now: numb
 }
 
 /** A bijection on 32 bits in which each input bit affects every output bit. */
-function scramble(value: number): number {
+export function scramble(value: number): number {
   const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
   return second ^ (second >>> 16);

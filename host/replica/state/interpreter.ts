@@ -10,20 +10,23 @@ import { concat } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import {
   type CommandContext,
+  type Durability,
   handlerOf,
   isPromise,
   type Machine,
   type MaybePromise,
   type StateStore,
+  type TransactionKind,
 } from "../../machine/machine.js";
-import { asyncError } from "../../machine/plain.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { checkClusterVersion } from "./cluster-version.js";
+import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
-import { decodeOutcome, detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
-import { type Activation, type SavedVersions, Versions } from "./versions.js";
+import { type Execution, execute, executeIsolated, threw } from "./execution.js";
+import { decodeOutcome, type Outcome } from "./outcome.js";
+import { OutcomeJournal } from "./outcome-journal.js";
+import { type Activation, type Release, type SavedVersions, Versions } from "./versions.js";
 
 /** Commands of one replica that may be in the log without an outcome. */
 export const SESSION_WINDOW = 4096;
@@ -80,6 +83,12 @@ export interface InterpreterOptions {
   /** The last entry whose effect the store already holds. */
   readonly storedIndex: number;
   readonly observer: StateObserver | undefined;
+  /** This member. */
+  readonly id?: number;
+  /** The outcomes of earlier runs. */
+  readonly journal?: OutcomeJournal | undefined;
+  /** An activation has been applied. */
+  onActivated?(before: Release, index: number): void;
   /** The listener for changes, if there is one at present. Without a command, the whole state has changed. */
   onChange(): ((index: number, command?: AppliedCommand) => void) | undefined;
 }
@@ -94,14 +103,36 @@ interface SnapshotHead {
   readonly sessions: Uint8Array;
 }
 
+/** This member cannot derive the state from the log, although other members may have done so. */
+export class StateNeededError extends Error {
+  override readonly name = "StateNeededError";
+  constructor(
+    readonly reason: string,
+    hint: string,
+  ) {
+    super(`${reason}: ${hint}`);
+  }
+}
+
 export class Interpreter {
   readonly versions: Versions;
+  readonly journal: OutcomeJournal;
+  /** The state up to this entry was loaded, and not computed by this program. */
+  resumedAt: number;
+  /** The last entry that may have changed the machine's state. */
+  changedAt = 0;
+  /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
+  hasFirstState: boolean;
   client: SessionClient | undefined;
   identity = NO_IDENTITY;
   /** The last entry that was applied. */
   index = 0;
   readonly #options: InterpreterOptions;
   #storedIndex: number;
+  /** The last entry that the node has passed on, the last one of an adopted state, and the last one with a transaction of its own. */
+  #logIndex = 0;
+  #adoptedIndex = 0;
+  #isolatedIndex = 0;
   #time = 0;
   #sessions = new SessionTable(LIMITS);
   /** Calls that wait until the store has the changes. */
@@ -111,6 +142,19 @@ export class Interpreter {
     this.#options = options;
     this.#storedIndex = options.storedIndex;
     this.versions = new Versions(options.machine, options.store);
+    this.journal = options.journal ?? new OutcomeJournal();
+    this.resumedAt = options.storedIndex;
+    this.hasFirstState = options.store.durability?.isolation?.isFirstState() === true;
+  }
+
+  /** The latest time of day in the log. */
+  get time(): number {
+    return this.#time;
+  }
+
+  /** Whether the state has entries that the log has yet to pass on. */
+  get isAhead(): boolean {
+    return Math.max(this.index, this.#storedIndex) > this.#logIndex;
   }
 
   /** The last entry whose effect the store held when it was opened or restored. */
@@ -123,8 +167,29 @@ export class Interpreter {
    * @throws if this member cannot apply the entry like the others
    */
   apply(bytes: Uint8Array, index: number): MaybePromise<void> {
+    this.#logIndex = index;
     if (index <= this.index) return;
     this.index = index;
+    const durability = this.#isolating(index);
+    return durability === undefined ? this.#interpret(bytes, index) : this.#applyIsolated(bytes, index, durability);
+  }
+
+  /** The store, if an entry needs a transaction of its own there. */
+  #isolating(index: number): Durability | undefined {
+    const { durability } = this.#options.store;
+    return durability?.isolation !== undefined && index > this.#storedIndex ? durability : undefined;
+  }
+
+  async #applyIsolated(bytes: Uint8Array, index: number, durability: Durability): Promise<void> {
+    await this.#interpret(bytes, index);
+    if (this.#isolatedIndex !== index && !this.hasFirstState) await durability.transaction(index, () => undefined);
+  }
+
+  #transactionKind(kind: TransactionKind): TransactionKind {
+    return this.versions.clusterVersion < ClusterVersion.V0_3 ? "verbatim" : kind;
+  }
+
+  #interpret(bytes: Uint8Array, index: number): MaybePromise<void> {
     if (!isEntry(bytes)) return;
     const entry = decodeEntry(bytes);
     this.#time = Math.max(this.#time, entry.time);
@@ -153,7 +218,7 @@ export class Interpreter {
 
   /** Everything but the machine's state. */
   snapshotHead(): Uint8Array {
-    if (this.index < this.#storedIndex) throw new Error("the machine's store is still ahead of the log");
+    if (this.isAhead || this.hasFirstState) throw new Error("the machine's store is still ahead of the log");
     const head: SnapshotHead = {
       format: this.versions.clusterVersion,
       index: this.index,
@@ -167,14 +232,24 @@ export class Interpreter {
 
   /** Loads a snapshot. The state is not read if a durable store has it already. */
   async restore(headBytes: Uint8Array, state: AsyncIterable<Uint8Array>): Promise<void> {
-    const { store } = this.#options;
     const head = decodeData(headBytes) as SnapshotHead;
+    const isNeeded = this.#options.store.durability === undefined || head.index > this.#storedIndex;
+    if (head.index >= this.#adoptedIndex) await this.#load(head, state, isNeeded);
+    this.#logIndex = head.index;
+  }
+
+  /** Loads the present state of a peer, which may be ahead of this member's log. */
+  async adopt(headBytes: Uint8Array, state: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#load(decodeData(headBytes) as SnapshotHead, state, true);
+    this.#adoptedIndex = this.index;
+  }
+
+  async #load(head: SnapshotHead, state: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
     checkClusterVersion(head.format);
     const sessions = new SessionTable(LIMITS);
     const reader = new FieldReader(head.sessions);
     sessions.read(reader, head.time);
     if (reader.fault !== undefined) throw new Error(`the snapshot's sessions cannot be read: ${reader.fault}`);
-    const isNeeded = store.durability === undefined || head.index > this.#storedIndex;
     await this.versions.load(head.versions, async () => {
       if (isNeeded) await this.#restoreStore(head.index, state);
     });
@@ -191,6 +266,8 @@ export class Interpreter {
   async #restoreStore(index: number, state: AsyncIterable<Uint8Array>): Promise<void> {
     const { machine, store } = this.#options;
     await store.restore(state);
+    this.resumedAt = index;
+    this.hasFirstState = false;
     if (store.durability === undefined) return;
     this.#storedIndex = await store.durability.appliedIndex();
     if (this.#storedIndex === index) return;
@@ -201,19 +278,44 @@ export class Interpreter {
   }
 
   #activate(activation: Activation, index: number): MaybePromise<void> {
-    const before = this.versions.version;
-    const changesState = index > this.#storedIndex;
+    const before = this.versions.active;
+    const changesState = index > this.#storedIndex && activation.version > before.version;
+    const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
       this.#notifications.push(() => this.client?.activated());
-      if (changesState && this.versions.version !== before) this.#replaced(index);
+      this.#notifications.push(() => this.#options.onActivated?.(before, index));
+      if (changesState) this.#replaced(index);
     };
-    const activating = this.versions.activate(activation, changesState);
+    const activate = () => this.versions.activate(activation, changesState && !keepsStore);
+    const kind = this.#transactionKind(this.versions.migratesTo(activation.version) ? "migration" : "command");
+    const durability = this.#isolating(index);
+    const activating = durability === undefined ? activate() : durability.transaction(index, activate, kind);
     return isPromise(activating) ? activating.then(done) : done();
+  }
+
+  /** At the founding: whether this member's store is the first state. */
+  #takesFirstState({ firstState }: Activation, index: number): boolean {
+    if (firstState === undefined && this.hasFirstState && this.versions.clusterVersion >= ClusterVersion.V0_3) {
+      throw new Error(
+        "the cluster was founded without the existing database in machine/. Move the database away, or found the cluster again with " +
+          "empty directories, and start this member first",
+      );
+    }
+    if (firstState !== undefined && (firstState !== this.#options.id || !this.hasFirstState))
+      throw new StateNeededError(
+        `the cluster began with the database of member ${firstState}`,
+        "put it into machine/ there",
+      );
+    this.hasFirstState = false;
+    if (firstState !== undefined) this.resumedAt = index;
+    return firstState !== undefined;
   }
 
   #replaced(index: number): void {
     const { observer, onChange, store } = this.#options;
-    observer?.replaced?.(index, store.state, this.versions.machine.version);
+    this.changedAt = index;
+    // Before the founding, the state is a placeholder.
+    if (this.versions.version > 0) observer?.replaced?.(index, store.state, this.versions.machine.version);
     this.#notifications.push(() => onChange()?.(index));
   }
 
@@ -227,46 +329,30 @@ export class Interpreter {
     const { machine, version } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
-    const failed = (error: unknown) => {
-      if (durability?.isFatal(error) === true) throw error;
-      this.#complete(entry, index, admission.keep, encodeError(error), { error: detachError(error) });
-    };
+    const complete = (execution: Execution) => this.#complete(entry, index, admission.keep, execution);
     if (!this.versions.hasCommand(name))
-      return failed(new TypeError(`version ${version} of the machine has no command "${name}"`));
+      return complete(threw(new TypeError(`version ${version} of the machine has no command "${name}"`)));
     const handler = handlerOf(machine.commands, name);
     if (handler === undefined) {
-      throw new Error(
-        `the log has the command "${name}", which machine "${machine.name}" lacks in this program: add it`,
-      );
+      const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
+      throw new StateNeededError(reason, "add it");
     }
     const input = decodeData(entry.body);
-    let response: Uint8Array;
-    let result: unknown;
-    try {
-      result = handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
-      if (isPromise(result)) {
-        const encoded = Promise.resolve(result).then((value) => encodeResult(name, value));
-        if (durability !== undefined)
-          return encoded.then((bytes) => this.#complete(entry, index, admission.keep, bytes), failed);
-        encoded.catch(() => undefined);
-        throw asyncError(`command "${name}"`);
-      }
-      response = encodeResult(name, result);
-    } catch (error) {
-      return failed(error);
+    const run = () => handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
+    this.changedAt = index;
+    if (durability?.isolation !== undefined) {
+      this.#isolatedIndex = index;
+      const kind = this.#transactionKind("command");
+      return executeIsolated({ entry, index, kind }, run, durability, this.journal).then(complete);
     }
-    this.#complete(entry, index, admission.keep, response, typeof result === "object" ? undefined : { result });
+    const executing = execute(name, run, durability);
+    return isPromise(executing) ? executing.then(complete) : complete(executing);
   }
 
-  /** @param own for a caller on this member: a result that needs no copy, or the error itself with its class and its stack */
-  #complete(
-    entry: Entry,
-    index: number,
-    keep: (response: Uint8Array) => void,
-    response: Uint8Array,
-    own?: Outcome,
-  ): void {
+  #complete(entry: Entry, index: number, keep: (response: Uint8Array) => void, execution: Execution): void {
     const { observer, onChange, store } = this.#options;
+    const { checksum, own, response } = execution;
+    this.journal.record(entry, index, checksum);
     keep(response);
     if (entry.session === this.client?.session) {
       this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(response)));

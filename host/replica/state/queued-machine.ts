@@ -7,21 +7,18 @@
 import { FieldWriter } from "../../base/bytes.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
-import { isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import type { MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
+import { BATCH_MS, Batches, type QueuedEntry } from "./batches.js";
+import { ClusterVersion } from "./cluster-version.js";
 import type { Interpreter } from "./interpreter.js";
 
-/** Entries in one step, which is one transaction of a durable store. */
+/** Entries in one item of the queue, and so in one transaction of a durable store. */
 const MAX_BATCH = 512;
 /** Above this, the node takes no further entries. */
 const MAX_QUEUED_BYTES = 32 << 20;
 /** The memory of a queued entry besides its bytes. */
 const BYTES_PER_ENTRY = 256;
-
-interface QueuedEntry {
-  readonly bytes: Uint8Array;
-  readonly index: number;
-}
 
 /** An error of a task stops the replica. */
 type Task = () => MaybePromise<unknown>;
@@ -30,10 +27,16 @@ export interface QueuedMachineOptions {
   readonly interpreter: Interpreter;
   readonly store: StateStore;
   readonly slicer: TimeSlicer;
+  /** A clock in ms. */
+  readonly now: () => number;
+  /** An entry could not be applied. Resolves if the state was replaced by one that has the entry. */
+  readonly recover: (error: unknown) => Promise<void>;
   /** The machine cannot continue. */
   readonly onFailure: (error: unknown) => void;
-  /** The digest of a durable store has failed. */
+  /** The state could not be read for a comparison. */
   readonly onDigestError: (error: unknown) => void;
+  /** A snapshot or a comparison has failed. */
+  readonly onReadError: (error: unknown) => void;
 }
 
 class Abandoned extends Error {
@@ -44,7 +47,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** The node then checks a snapshot before the machine gets it, and passes no entries meanwhile. */
   readonly isLarge = true;
   backlog: Promise<void> | undefined;
+  /** Runs once, before the next entry. */
+  beforeEntries: Task | undefined;
   readonly #options: QueuedMachineOptions;
+  readonly #batches: Batches;
+  /** The ms that entries have taken outside the queue since the last pause. */
+  #busy = 0;
+  #seal: "none" | "wanted" | "set" = "none";
+  #snapshots = 0;
   /** Tasks, and batches of entries. */
   #queue: (Task | QueuedEntry[])[] = [];
   #queuedBytes = 0;
@@ -57,16 +67,33 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   constructor(options: QueuedMachineOptions) {
     this.#options = options;
+    this.#batches = new Batches(options.interpreter, options.store, options.now);
+  }
+
+  /** Whether a snapshot or a comparison reads the state, or waits to do so. */
+  get isStreaming(): boolean {
+    return this.#streams.size > 0;
+  }
+
+  get isSealed(): boolean {
+    return this.#seal === "set";
+  }
+
+  /** The state stays as it is: later entries are dropped, and later snapshots fail. */
+  seal(): void {
+    this.#seal = "set";
+  }
+
+  sealAtNextSnapshot(): void {
+    this.#seal = "wanted";
   }
 
   apply(bytes: Uint8Array, { index }: EntryPosition): void {
-    const { interpreter, store } = this.#options;
-    if (this.#isClosed) return;
-    if (this.#working === undefined && store.durability === undefined) {
-      void interpreter.apply(bytes, index);
-      interpreter.notify();
-      return;
-    }
+    if (this.#isClosed || this.isSealed) return;
+    if (this.beforeEntries !== undefined) this.#push(this.beforeEntries);
+    this.beforeEntries = undefined;
+    const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
+    if (isIdle && this.#applyAtOnce(bytes, index)) return;
     const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
     if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
@@ -76,6 +103,31 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.backlog ??= new Promise((resolve) => {
       this.#endBacklog = resolve;
     });
+  }
+
+  /** @returns false if the entry has to be queued after all */
+  #applyAtOnce(bytes: Uint8Array, index: number): boolean {
+    const { interpreter, now, recover, slicer } = this.#options;
+    const begun = now();
+    try {
+      void interpreter.apply(bytes, index);
+    } catch (error) {
+      this.#push(() => recover(error));
+      return false;
+    }
+    interpreter.notify();
+    this.#busy += now() - begun;
+    if (this.#busy >= BATCH_MS) {
+      this.#busy = 0;
+      this.#push(() => slicer.next());
+    }
+    return true;
+  }
+
+  /** Like {@link run}, for a task that is asynchronous with any machine. Resolves as {@link drained} does. */
+  exclusively(task: () => Promise<void>): Promise<void> {
+    this.#push(task);
+    return this.drained();
   }
 
   /** Runs a task after all earlier work, with the state to itself. It is dropped if the machine is closed first. */
@@ -94,13 +146,31 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   }
 
   snapshotStream(): AsyncIterableIterator<Uint8Array> {
+    const stream = this.#stream((resume) => this.#readSnapshot(resume));
+    if (this.#seal === "wanted") this.seal();
+    return stream;
+  }
+
+  async *#readSnapshot(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, store } = this.#options;
-    return this.#stream(async function* (resume) {
-      const head = new FieldWriter();
-      head.value(interpreter.snapshotHead());
-      yield head.finish();
-      yield* store.snapshot(resume);
-    });
+    if (this.#snapshots > 0 && store.durability !== undefined && store.durability.isolation === undefined)
+      throw new Abandoned("the store is being sent to another member");
+    const head = new FieldWriter();
+    head.value(interpreter.snapshotHead());
+    this.#snapshots++;
+    try {
+      const pieces = store.snapshot(resume);
+      // The head waits for the first piece, so that commands do not wait for the head's way to the disk or to a peer.
+      let first: Uint8Array | undefined = head.finish();
+      for await (const piece of pieces) {
+        if (first !== undefined) yield first;
+        first = undefined;
+        yield piece;
+      }
+      if (first !== undefined) yield first;
+    } finally {
+      this.#snapshots--;
+    }
   }
 
   get isComparable(): boolean {
@@ -115,18 +185,19 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** With an error, the member takes no part in this comparison. */
   async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, onDigestError, store } = this.#options;
-    const { machine, version } = interpreter.versions;
+    const { clusterVersion, machine, version } = interpreter.versions;
     const isDurable = store.durability !== undefined;
     if (machine.version !== version) throw new Abandoned("this version stands in for another");
-    if (interpreter.index < interpreter.storedIndex) throw new Abandoned("the store is still ahead of the log");
+    if (interpreter.isAhead) throw new Abandoned("the store is still ahead of the log");
     // A database may not allow a query beside the statements of a snapshot.
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
     const restoration = this.#restoration;
+    const former = clusterVersion < ClusterVersion.V0_3 ? store.formerComparedState?.(resume) : undefined;
     try {
-      yield* store.comparedState?.(resume) ?? [];
+      yield* former ?? store.comparedState?.(resume) ?? [];
     } catch (error) {
       // After `resume`, a restoration may close the store that is being read.
-      if (isDurable && !this.#isClosed && restoration === this.#restoration) onDigestError(error);
+      if (!this.#isClosed && restoration === this.#restoration) onDigestError(error);
       throw error;
     }
   }
@@ -142,12 +213,17 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       this.#streams.delete(close);
       pause.resolve();
     };
-    const isClosed = () => this.#isClosed;
+    const { isSealed } = this;
+    const isClosed = () => this.#isClosed || isSealed;
+    const { onReadError } = this.#options;
     const pieces = (async function* () {
       try {
         await dequeued.promise;
         if (isClosed()) throw new Abandoned("the replica has stopped");
         yield* read(pause.resolve);
+      } catch (error) {
+        onReadError(error);
+        throw error;
       } finally {
         end();
       }
@@ -188,7 +264,6 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Drops the queued work, and waits for the work in progress. */
   async close(): Promise<void> {
     this.#stop();
-    for (const close of this.#streams) close();
     await this.#working;
   }
 
@@ -197,6 +272,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.#queue = [];
     this.abandonRestoration();
     this.#restoration?.discard();
+    for (const close of this.#streams) close();
   }
 
   async #restore(pipe: BytePipe): Promise<void> {
@@ -222,7 +298,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     await undefined;
     try {
       for (let work = this.#queue.shift(); work !== undefined; work = this.#queue.shift()) {
-        await (Array.isArray(work) ? this.#applyBatch(work) : work());
+        await (Array.isArray(work) ? this.#applyAll(work) : work());
         if (this.#queue.length > 0 && !slicer.hasTime()) await slicer.next();
       }
     } catch (error) {
@@ -232,37 +308,20 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.#working = undefined;
   }
 
-  async #applyBatch(batch: readonly QueuedEntry[]): Promise<void> {
-    const { interpreter, store } = this.#options;
-    const { index } = batch.at(-1) as QueuedEntry;
-    if (store.durability === undefined || index <= interpreter.storedIndex) await this.#applyFrom(batch, 0);
-    else {
-      let calls = 0;
-      let isComplete = false;
-      await store.durability.transaction(index, () => {
-        if (++calls > 1) throw new Error("transaction() of the machine must call apply() only once");
-        return this.#applyFrom(batch, 0, () => {
-          isComplete = true;
-        });
-      });
-      if (!isComplete || calls > 1)
-        throw new Error("transaction() of the machine must call apply() once, wait for it, and pass its errors on");
+  async #applyAll(entries: readonly QueuedEntry[]): Promise<void> {
+    const { recover, slicer } = this.#options;
+    for (let rest = entries; rest.length > 0 && !this.#isClosed; ) {
+      if (rest !== entries) await slicer.next();
+      try {
+        rest = rest.slice(await this.#batches.apply(rest));
+      } catch (error) {
+        await recover(error);
+      }
     }
-    interpreter.notify();
-    for (const { bytes } of batch) this.#queuedBytes -= bytes.length + BYTES_PER_ENTRY;
+    for (const { bytes } of entries) this.#queuedBytes -= bytes.length + BYTES_PER_ENTRY;
     if (this.#queuedBytes > MAX_QUEUED_BYTES / 2) return;
     this.backlog = undefined;
     this.#endBacklog?.();
-  }
-
-  /** Synchronous as long as the commands are. */
-  #applyFrom(batch: readonly QueuedEntry[], start: number, done?: () => void): MaybePromise<void> {
-    for (let at = start; at < batch.length; at++) {
-      const { bytes, index } = batch[at] as QueuedEntry;
-      const applying = this.#options.interpreter.apply(bytes, index);
-      if (isPromise(applying)) return applying.then(() => this.#applyFrom(batch, at + 1, done));
-    }
-    done?.();
   }
 }
 

@@ -3,6 +3,8 @@
  * so all of them change code and migrate the state at the same index. A member that meets a version which it lacks stops.
  */
 
+import { reasonOf } from "../../base/fs-errors.js";
+import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 
@@ -18,11 +20,20 @@ export interface Release {
 export interface Activation extends Release {
   /** The version before ran with its own code, which a later version cannot stand in for. */
   readonly needsPrevious: boolean;
+  /** At the founding: the member whose store is the first state, in place of `initial`. */
+  readonly firstState?: number;
+}
+
+export class MigrationError extends Error {
+  override readonly name = "MigrationError";
+  constructor(machine: string, version: number, cause: unknown) {
+    super(`migrate() to version ${version} of machine "${machine}" has failed: ${reasonOf(cause)}`, { cause });
+  }
 }
 
 /** The part of a snapshot's head that is about versions. */
 export interface SavedVersions extends Release {
-  /** Above `version` if the state was migrated before the activation. */
+  /** Above `version` if the state was migrated before the activation. Only 0.2.0 wrote such snapshots. */
   readonly stateVersion: number;
 }
 
@@ -66,6 +77,32 @@ export class Versions {
     return this.#machine;
   }
 
+  /** Whether the state has the shape of a version that is not active yet. The earlier program could not load a snapshot of it. */
+  get isMigratedEarly(): boolean {
+    return this.#version > 0 && this.#machine.version > this.#version && this.#machine.migrate !== undefined;
+  }
+
+  /** Whether the activation of a version would run a migration on this member. */
+  migratesTo(target: number): boolean {
+    const from = this.#machine.version;
+    return this.#machines.some(({ migrate, version }) => version > from && version <= target && migrate !== undefined);
+  }
+
+  /**
+   * Runs the migrations to a version, by default the newest, and keeps none of their changes.
+   * @throws {MigrationError}
+   */
+  async rehearse(version = (this.#machines[0] as Machine).version): Promise<void> {
+    const target = this.#machines.findLast((each) => each.version >= version)?.version ?? version;
+    if (!this.migratesTo(target)) return;
+    try {
+      await this.#store.rehearse?.((state) => this.#migrated(state, this.#machine.version, target));
+    } catch (error) {
+      if (error instanceof MigrationError || error instanceof RollbackError) throw error;
+      throw new MigrationError(this.#machine.name, target, error);
+    }
+  }
+
   hasCommand(name: string): boolean {
     return this.#commands.has(name);
   }
@@ -89,17 +126,18 @@ export class Versions {
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
     if (version > before && needsPrevious && from.version !== before) throw this.#lacksPrevious(before);
-    const to = this.#use(version, commands, version);
+    const to = this.#use(version, commands, version === before ? from.version : version);
     if (!changesState) return;
     if (before === 0) return this.#change((state) => to.initial?.(state) ?? state);
     return this.#migrate(from.version);
   }
 
   save(): SavedVersions {
-    return {
-      ...this.active,
-      stateVersion: this.#machine.migrate === undefined ? this.#version : this.#machine.version,
-    };
+    if (!this.isMigratedEarly) return { ...this.active, stateVersion: this.#version };
+    throw new Error(
+      `version ${this.#machine.version} is not active yet, and with a snapshot of its state this member could not go back: upgrade the ` +
+        "other members, or give the machine previous",
+    );
   }
 
   /**
@@ -137,10 +175,24 @@ export class Versions {
 
   /** Runs the migrations from a version up to the code that runs. */
   #migrate(from: number): MaybePromise<void> {
-    const next = this.#machines.findLast(({ version }) => version > from && version <= this.#machine.version);
-    if (next === undefined) return;
-    const changed = this.#change((state) => next.migrate?.(state, from) ?? state);
-    return isPromise(changed) ? changed.then(() => this.#migrate(next.version)) : this.#migrate(next.version);
+    return this.#change((state) => this.#migrated(state, from, this.#machine.version));
+  }
+
+  /** @returns the migrated state, or a promise of it */
+  #migrated(state: unknown, from: number, to: number): unknown {
+    const next = this.#machines.findLast(({ version }) => version > from && version <= to);
+    if (next === undefined) return state;
+    const proceed = (migrated: unknown) => this.#migrated(migrated, next.version, to);
+    const fail = (error: unknown) => {
+      throw new MigrationError(next.name, next.version, error);
+    };
+    let migrated: unknown;
+    try {
+      migrated = next.migrate?.(state, from) ?? state;
+    } catch (error) {
+      fail(error);
+    }
+    return isPromise(migrated) ? migrated.then(proceed, fail) : proceed(migrated);
   }
 
   #change(change: (state: unknown) => unknown): MaybePromise<void> {

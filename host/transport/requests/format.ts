@@ -66,6 +66,12 @@ export const RequestKind = {
   LEAVE: 19,
   /** A replica's status, a change of the members, or a transfer. */
   ADMIN: 20,
+  /** A replica's program, clock and recent outcomes. */
+  PROGRAM: 24,
+  /** Has a replica try a migration. */
+  REHEARSE: 25,
+  /** A piece of a replica's present state. */
+  STATE: 26,
   /** Kinds from 32 to 47 are those of boards. */
   BOARD: 32,
   /** Kinds from here on are free for applications. */

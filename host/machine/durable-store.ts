@@ -1,0 +1,173 @@
+/** Makes a replica's store from the functions of a durable machine. */
+
+import { expectWhole, isBytes } from "../base/checks.js";
+import { checkData, encodeData } from "./codec.js";
+import type { DurableDefinition } from "./durable.js";
+import {
+  type CommandIsolation,
+  type Durability,
+  isPromise,
+  type MaybePromise,
+  type StateStore,
+  type TransactionKind,
+} from "./machine.js";
+import { isStoreFailure } from "./store-errors.js";
+
+/** A store up to this size is copied into memory for a rehearsal. */
+const MAX_COPIED_BYTES = 64 << 20;
+
+/** The field of a definition with an {@link Isolation}. `sqliteStore` has one. */
+export const ISOLATION = Symbol.for("metalraft.isolation");
+
+/** The further functions of a store that keeps commands, queries and digests apart. */
+export interface Isolation<Store> {
+  /** Sets the kind of the next transaction. */
+  announce(store: Store, kind: TransactionKind): void;
+  beginQuery(store: Store): void;
+  endQuery(store: Store): void;
+  view(store: Store): StoreView<Store> | undefined;
+  isFirstState(store: Store): boolean;
+  markMalformed(store: Store): Promise<void>;
+}
+
+/** The store as of one moment, while commands continue. */
+export interface StoreView<Store> {
+  readonly store: Store;
+  /** Whether the application reads the store itself, and not this view. */
+  isBypassed(): boolean;
+  close(): void;
+}
+
+type Definition<Store> = DurableDefinition<Store, unknown, unknown> & { readonly [ISOLATION]?: Isolation<Store> };
+
+export function storeOf<Store>(definition: Definition<Store>, opened: Store): StateStore<Store> {
+  const hooks = definition[ISOLATION];
+  const durability: Durability = {
+    appliedIndex: async () => {
+      const index = await definition.appliedIndex(store.state);
+      expectWhole(`appliedIndex() of machine "${definition.name}"`, index, 0, Number.MAX_SAFE_INTEGER);
+      return index;
+    },
+    transaction: (index, apply, kind = "command") => {
+      hooks?.announce(store.state, kind);
+      return definition.transaction(store.state, index, apply);
+    },
+    isFatal: (error) => definition.isFatal?.(error, store.state) ?? isStoreFailure(error),
+    isolation: hooks && isolationOf(hooks, () => store.state),
+  };
+  const store: StateStore<Store> = {
+    state: opened,
+    durability,
+    async *snapshot(resume) {
+      yield* await definition.snapshot(store.state, resume);
+    },
+    restore: async (snapshot) => {
+      store.state = (await definition.restore(store.state, snapshot)) ?? store.state;
+    },
+    rehearse: async (migrate) => {
+      const index = (await durability.appliedIndex()) + 1;
+      if (hooks === undefined)
+        await rehearseAndRestore(store, (apply) => durability.transaction(index, apply), migrate);
+      else await durability.transaction(index, async () => void (await migrate(store.state)), "rehearsal");
+    },
+    close: async () => void (await definition.close?.(store.state)),
+  };
+  if (definition.digest !== undefined) store.comparedState = (resume) => readDigest(definition, store.state, resume);
+  return store;
+}
+
+function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): CommandIsolation {
+  return {
+    async read(query) {
+      hooks.beginQuery(current());
+      try {
+        return await query();
+      } finally {
+        hooks.endQuery(current());
+      }
+    },
+    isFirstState: () => hooks.isFirstState(current()),
+    markMalformed: () => hooks.markMalformed(current()),
+  };
+}
+
+/** The store may hold the changes of a rehearsal. */
+export class RollbackError extends Error {
+  override readonly name = "RollbackError";
+}
+
+/**
+ * Migrates in a transaction that then fails. A simple store changes its memory first and its file last, and undoes nothing. So it also
+ * gets its own snapshot back, unless it is too large to be such a store.
+ */
+async function rehearseAndRestore<Store>(
+  store: StateStore<Store>,
+  transaction: (apply: () => MaybePromise<void>) => unknown,
+  migrate: (state: Store) => unknown,
+): Promise<void> {
+  const copy = await copyOf(store);
+  // Nothing could undo the rehearsal of a store that takes no snapshots.
+  if (copy?.length === 0) return;
+  let hasMigrated = false;
+  const abort = () => {
+    hasMigrated = true;
+    throw new Error("the migration was only a rehearsal");
+  };
+  try {
+    await transaction(() => {
+      const migrating = migrate(store.state);
+      return isPromise(migrating) ? migrating.then(abort) : abort();
+    });
+  } catch (error) {
+    if (!hasMigrated) throw error;
+  } finally {
+    const restoring = copy && store.restore(streamOf(copy));
+    await restoring?.catch((cause) =>
+      Promise.reject(new RollbackError("restore() has failed after a rehearsal", { cause })),
+    );
+  }
+}
+
+async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[] | undefined> {
+  const pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of store.snapshot(() => undefined)) {
+    bytes += piece.length;
+    if (bytes > MAX_COPIED_BYTES) return undefined;
+    pieces.push(new Uint8Array(piece));
+  }
+  return pieces;
+}
+
+async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* pieces;
+}
+
+/** A snapshot cannot replace the digest: equal databases differ in their bytes. */
+async function* readDigest<Store>(
+  definition: Definition<Store>,
+  store: Store,
+  resume: () => void,
+): AsyncGenerator<Uint8Array> {
+  const subject = `digest() of machine "${definition.name}"`;
+  const view = definition[ISOLATION]?.view(store);
+  try {
+    const digest = await definition.digest?.(view?.store ?? store, resume);
+    if (digest === undefined)
+      throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
+    const isIterable =
+      typeof digest === "object" &&
+      !isBytes(digest) &&
+      [Symbol.iterator, Symbol.asyncIterator].some((key) => key in Object(digest));
+    let isFirst = true;
+    for await (const item of isIterable ? (digest as AsyncIterable<unknown>) : [digest]) {
+      if (isFirst && view?.isBypassed() === false) resume();
+      isFirst = false;
+      checkData(item, subject, "item");
+      // Members may cut a stream of bytes at different offsets.
+      yield isBytes(item) ? item : encodeData(item);
+    }
+  } finally {
+    view?.close();
+  }
+}

@@ -1,0 +1,120 @@
+/** An open database: a connection for commands and queries, and a second one that shows an earlier moment to snapshots and digests. */
+
+import { type FileHandle, open, stat } from "node:fs/promises";
+import type { StoreView } from "../durable-store.js";
+import { Connection, INDEX_TABLE } from "./connection.js";
+import { hasTable, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
+import { captureImage, readImage } from "./image.js";
+import { checkIntegrity } from "./integrity.js";
+
+/** A larger database is checked only with each snapshot, so that a restart stays quick. */
+const MAX_CHECKED_AT_OPEN = 256 << 20;
+/** A power failure may undo the last transactions. The log still has their commands. */
+const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = ${16 << 20}`;
+
+export class DatabaseFile<Database extends SqliteDatabase> {
+  /** The snapshots and digests that share the reader's transaction. */
+  #pins = 0;
+  #isClosed = false;
+
+  /**
+   * @param reader undefined if the application locks the database exclusively
+   * @param handle open as long as the connections: closing any descriptor of the file would release SQLite's locks
+   */
+  private constructor(
+    readonly path: string,
+    readonly writer: Connection<Database>,
+    private readonly reader: Connection<Database> | undefined,
+    private readonly handle: FileHandle,
+  ) {}
+
+  static async open<Database extends SqliteDatabase>(
+    path: string,
+    connect: (file: string) => Database,
+    isChecked: boolean,
+  ): Promise<DatabaseFile<Database>> {
+    const { size } = await stat(path).catch(() => ({ size: 0 }));
+    let writer = new Connection(connect(path));
+    let reader: Connection<Database> | undefined;
+    try {
+      if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db);
+      // The writer is opened last, for a program that keeps its latest connection in a variable.
+      if (selectValue(writer.db, "PRAGMA locking_mode") !== "exclusive")
+        [reader, writer] = [writer, new Connection(connect(path))];
+      reader?.setReadOnly(true);
+      writer.db.exec(SETUP);
+      if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
+      writer.vacuumIfDue();
+      return new DatabaseFile(path, writer, reader, await open(path, "r"));
+    } catch (error) {
+      reader?.close();
+      writer.close();
+      throw error;
+    }
+  }
+
+  /** Whether the database was there before the replica, and no entry has been applied to it. */
+  get isFirstState(): boolean {
+    return selectNumber(this.writer.db, `SELECT entry FROM ${INDEX_TABLE}`) === 0;
+  }
+
+  async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
+    const { reader, writer } = this;
+    writer.setReadOnly(false);
+    this.#pin();
+    try {
+      const image = captureImage(writer.db);
+      if (reader !== undefined) resume();
+      await checkIntegrity((reader ?? writer).db);
+      yield* readImage(this.handle, `${this.path}-wal`, image);
+    } finally {
+      this.#unpin();
+    }
+  }
+
+  /** @returns undefined if the reader is not free */
+  view(): StoreView<Database> | undefined {
+    if (this.reader === undefined || this.#pins > 0) return undefined;
+    this.writer.closeIterators();
+    this.#pin();
+    return {
+      store: this.reader.db,
+      isBypassed: () => this.writer.hasIterators,
+      close: () => {
+        // Its iterators have then ended early, without an error.
+        if (this.#isClosed) throw new Error("the database was closed while it was read");
+        this.#unpin();
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.reader?.close();
+    this.writer.close();
+    await this.handle.close();
+  }
+
+  /** A read transaction keeps later changes out of the file, whichever program checkpoints. */
+  #pin(): void {
+    if (this.#pins === 0) {
+      this.reader?.reset();
+      this.reader?.db.exec(`BEGIN; SELECT * FROM ${INDEX_TABLE}`);
+    }
+    this.#pins++;
+  }
+
+  #unpin(): void {
+    if (--this.#pins === 0 && !this.#isClosed) this.reader?.reset();
+  }
+}
+
+/** A row with the index 0 marks a database that was there before. */
+function addIndexTable(db: SqliteDatabase, hasExisted: boolean): void {
+  const isFirstState = hasExisted && selectNumber(db, "SELECT count(*) FROM sqlite_master") > 0;
+  db.exec(`BEGIN;
+    CREATE TABLE ${INDEX_TABLE} (id INTEGER PRIMARY KEY CHECK (id = 1), entry INTEGER NOT NULL);
+    ${isFirstState ? `INSERT INTO ${INDEX_TABLE} VALUES (1, 0);` : ""}
+    COMMIT`);
+}

@@ -1,0 +1,29 @@
+/** The interface of a SQLite driver, and small queries on it. */
+
+/** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that is used. */
+export interface SqliteDatabase {
+  exec(sql: string): unknown;
+  prepare(sql: string): { get(): unknown };
+  close(): unknown;
+  readonly inTransaction?: boolean;
+  readonly isTransaction?: boolean;
+}
+
+/** A statement of a driver that has iterators. */
+export interface IterableStatement<Row = unknown> {
+  get(): unknown;
+  iterate?(...parameters: unknown[]): IterableIterator<Row>;
+}
+
+/** The first column of the first row; undefined without a row. */
+export function selectValue(db: SqliteDatabase, sql: string): unknown {
+  return Object.values(db.prepare(sql).get() ?? {})[0];
+}
+
+export function selectNumber(db: SqliteDatabase, sql: string): number {
+  return Number(selectValue(db, sql));
+}
+
+export function hasTable(db: SqliteDatabase, name: string): boolean {
+  return selectNumber(db, `SELECT count(*) FROM sqlite_master WHERE name = '${name}'`) > 0;
+}

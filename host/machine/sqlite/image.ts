@@ -1,0 +1,68 @@
+/**
+ * Reads a database as one file, as of one moment. A reader in another program keeps SQLite from moving pages out of its write-ahead log. Those pages
+ * are read from there, so nothing waits for that reader. The log's layout is part of SQLite's file format:
+ *
+ *   header of 32 bytes | frame | frame ...        frame: u32 page number (big-endian, from 1), 20 more bytes, the page
+ */
+
+import { type FileHandle, open } from "node:fs/promises";
+import { type SqliteDatabase, selectNumber } from "./driver.js";
+
+/** A multiple of every page size. */
+const PIECE_BYTES = 1 << 20;
+const WAL_HEADER_BYTES = 32;
+const FRAME_HEADER_BYTES = 24;
+
+export interface Image {
+  readonly bytes: number;
+  readonly pageBytes: number;
+  /** The frames of the write-ahead log that belong to it; 0 if the database's file has them all. */
+  readonly frames: number;
+}
+
+/** The image stays valid as long as a read transaction that began before this call. */
+export function captureImage(db: SqliteDatabase): Image {
+  const row = db.prepare("PRAGMA wal_checkpoint(PASSIVE)").get() as Record<"busy" | "log" | "checkpointed", unknown>;
+  if (Number(row.busy) !== 0) throw new Error("another program is checkpointing the database");
+  const pageBytes = selectNumber(db, "PRAGMA page_size");
+  const frames = row.log === row.checkpointed ? 0 : Number(row.log);
+  return { bytes: selectNumber(db, "PRAGMA page_count") * pageBytes, pageBytes, frames };
+}
+
+export async function* readImage(file: FileHandle, walPath: string, image: Image): AsyncGenerator<Uint8Array> {
+  const { bytes, frames, pageBytes } = image;
+  const wal = frames === 0 ? undefined : await open(walPath, "r");
+  try {
+    const moved = wal && (await locatePages(wal, image));
+    for (let start = 0; start < bytes; start += PIECE_BYTES) {
+      const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - start));
+      await fill(file, piece, start);
+      for (let at = 0; wal !== undefined && at < piece.length; at += pageBytes) {
+        const offset = moved?.get(start + at);
+        if (offset !== undefined) await fill(wal, piece.subarray(at, at + pageBytes), offset);
+      }
+      yield piece;
+    }
+  } finally {
+    await wal?.close();
+  }
+}
+
+/** By a page's offset in the database, the offset of its newest copy in the log. */
+async function locatePages(wal: FileHandle, { frames, pageBytes }: Image): Promise<Map<number, number>> {
+  const offsets = new Map<number, number>();
+  const pageNumber = Buffer.alloc(4);
+  for (let frame = 0; frame < frames; frame++) {
+    const at = WAL_HEADER_BYTES + frame * (FRAME_HEADER_BYTES + pageBytes);
+    await fill(wal, pageNumber, at);
+    offsets.set((pageNumber.readUInt32BE() - 1) * pageBytes, at + FRAME_HEADER_BYTES);
+  }
+  return offsets;
+}
+
+/** Reads until `into` is full or the file ends. */
+async function fill(file: FileHandle, into: Uint8Array, position: number): Promise<void> {
+  for (let at = 0, bytesRead = 1; at < into.length && bytesRead > 0; at += bytesRead) {
+    ({ bytesRead } = await file.read(into, at, into.length - at, position + at));
+  }
+}

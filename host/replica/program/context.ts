@@ -1,0 +1,29 @@
+/** The context of the parts that guard a cluster while its programs change. */
+
+import type { Machine, StateStore } from "../../machine/machine.js";
+import type { ClusterContext } from "../../member/context.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { ReplicaNotice } from "../events.js";
+import type { Interpreter } from "../state/interpreter.js";
+import type { QueuedMachine } from "../state/queued-machine.js";
+
+export interface ProgramContext extends ClusterContext {
+  /** The newest machine of this program. */
+  readonly machine: Machine;
+  readonly store: StateStore;
+  readonly interpreter: Interpreter;
+  readonly queue: QueuedMachine;
+  notice(notice: ReplicaNotice): void;
+  /** The other members. */
+  peers(): NodeId[];
+}
+
+/** Such as "member 2" or "members 2, 3". */
+export function nameMembers(ids: readonly NodeId[]): string {
+  return `member${ids.length === 1 ? "" : "s"} ${ids.toSorted((one, other) => one - other).join(", ")}`;
+}
+
+/** Such as `command "a"` or `commands "a", "b"`. */
+export function nameCommands(names: readonly string[]): string {
+  return `command${names.length === 1 ? "" : "s"} ${names.map((name) => `"${name}"`).join(", ")}`;
+}

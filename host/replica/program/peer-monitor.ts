@@ -1,0 +1,134 @@
+/**
+ * Members tell each other about their programs: at their start, with each new leader, and then once in an election timeout. The exchange also
+ * carries their clocks and their recent outcomes.
+ */
+
+import { decodeData, encodeData } from "../../machine/codec.js";
+import { serve } from "../../member/context.js";
+import { sleep } from "../../member/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { Release } from "../state/versions.js";
+import type { ClusterClock } from "./cluster-clock.js";
+import type { ProgramContext } from "./context.js";
+import type { CodeStatus, EditDetector, OutcomeRange } from "./edit-detector.js";
+
+/** A member of 0.2.0 tells only its release. */
+export interface ProgramStatus {
+  readonly release: Release;
+  readonly code?: CodeStatus;
+  /** See `Interpreter.resumedAt`. */
+  readonly resumedAt?: number;
+  /** Its store was there before the cluster. */
+  readonly hasFirstState?: boolean;
+  /** Its last rehearsal has failed, and the next is not due yet. */
+  readonly cannotMigrate?: boolean;
+}
+
+interface Request {
+  readonly status: ProgramStatus;
+  readonly range: OutcomeRange | undefined;
+}
+
+interface Response {
+  readonly status: ProgramStatus;
+  readonly time?: number;
+  readonly slots?: Uint8Array | undefined;
+}
+
+export interface PeerMonitorOptions {
+  readonly clock: ClusterClock;
+  readonly edits: EditDetector;
+  ownStatus(): ProgramStatus;
+  /** Asks a member of 0.2.0. */
+  releaseOf(peer: NodeId): Promise<Release | undefined>;
+}
+
+export class PeerMonitor {
+  readonly #context: ProgramContext;
+  readonly #options: PeerMonitorOptions;
+  readonly #statuses = new Map<NodeId, ProgramStatus>();
+  #waiting: (() => void)[] = [];
+  #lastRound = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ProgramContext, options: PeerMonitorOptions) {
+    this.#context = context;
+    this.#options = options;
+    serve<Request, Response>(context, RequestKind.PROGRAM, async ({ range, status }, from) => {
+      this.#learn(from, status);
+      const slots = range && options.edits.respond(range);
+      return { status: options.ownStatus(), time: context.runtime.timeOfDay(), slots };
+    });
+  }
+
+  /** The latest status of each member, this one included; undefined if the member does not respond. */
+  statuses(): [NodeId, ProgramStatus | undefined][] {
+    const { id, peers } = this.#context;
+    return [id, ...peers()].map((each) => [each, each === id ? this.#options.ownStatus() : this.#statuses.get(each)]);
+  }
+
+  /** Repeats rounds until the replica stops. */
+  async run(afterRound: () => void): Promise<void> {
+    const { electionTimeout, runtime, signal } = this.#context;
+    while (!signal.aborted) {
+      await this.round();
+      if (!signal.aborted) afterRound();
+      await sleep(runtime, electionTimeout, signal);
+      this.#wake();
+    }
+  }
+
+  async round(): Promise<void> {
+    this.#lastRound = this.#context.runtime.now();
+    await Promise.all(this.#context.peers().map((peer) => this.poll(peer)));
+  }
+
+  /** Begins a round, unless one has just begun. */
+  hurry(): void {
+    const { heartbeat, runtime } = this.#context;
+    if (runtime.now() - this.#lastRound >= heartbeat) void this.round();
+  }
+
+  /** Resolves when a status arrives, and before each regular round. */
+  news(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  async poll(peer: NodeId): Promise<ProgramStatus | undefined> {
+    const { clock, edits, ownStatus } = this.#options;
+    const before = this.#statuses.get(peer);
+    const range = edits.nextRange(peer, before?.code);
+    const response = await this.#ask(peer, { status: ownStatus(), range });
+    if (response === undefined) {
+      if (this.#statuses.get(peer) === before) this.#statuses.delete(peer);
+      return undefined;
+    }
+    clock.sample(peer, response.time);
+    this.#learn(peer, response.status);
+    if (range !== undefined) edits.compareOutcomes(peer, range, response.slots);
+    return response.status;
+  }
+
+  async #ask(peer: NodeId, request: Request): Promise<Response | undefined> {
+    const { electionTimeout: timeout, node } = this.#context;
+    try {
+      return decodeData(
+        await node.requests.request(peer, RequestKind.PROGRAM, encodeData(request), { timeout }),
+      ) as Response;
+    } catch (error) {
+      if (!(error instanceof PeerRequestError) || error.reason !== "unsupported") return undefined;
+      const release = await this.#options.releaseOf(peer);
+      return release && { status: { release } };
+    }
+  }
+
+  #learn(peer: NodeId, status: ProgramStatus): void {
+    this.#statuses.set(peer, status);
+    if (status.code !== undefined) this.#options.edits.compareSources(peer, status.code);
+    this.#wake();
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}

@@ -1,0 +1,121 @@
+/** Each member tries a migration on its own state, with its own program, before the leader activates the version. */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { ask, serve } from "../../member/context.js";
+import { sleep } from "../../member/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import { RequestKind } from "../../transport/requests/peer-requests.js";
+import { MigrationError } from "../state/versions.js";
+import type { ProgramContext } from "./context.js";
+
+/** Commands may repair the data, so a failed migration is tried again: after this many election timeouts, or this many times its duration. */
+const RETRY_TIMEOUTS = 5;
+const IDLE_PER_COST = 100;
+/** Election timeouts for which a rehearsal stays {@link Rehearsals.isFresh}. */
+const FRESH_TIMEOUTS = 5;
+const MAX_ALLOWANCE = 16;
+
+interface Request {
+  readonly version: number;
+  /** The end of the leader's log. */
+  readonly index: number;
+}
+
+type Verdict = "passed" | "failed" | "behind";
+
+export class Rehearsals {
+  readonly #context: ProgramContext;
+  /** The last rehearsal that passed, and the state that it had. */
+  #passed: { readonly version: number; readonly changedAt: number } | undefined;
+  #freshUntil = 0;
+  #retryAt = Number.NEGATIVE_INFINITY;
+  #lastProblem = "";
+  /** The ms that the last rehearsal took. */
+  #cost = 0;
+  /** Peers get this many times the cost and an election timeout. It doubles while that is too little. */
+  #allowance = 1;
+
+  constructor(context: ProgramContext) {
+    this.#context = context;
+    serve<Request, Verdict>(context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
+  }
+
+  get isBackingOff(): boolean {
+    return this.#context.runtime.now() < this.#retryAt;
+  }
+
+  /**
+   * Whether a rehearsal has just passed. A long one blocks all members and causes an election. The next leader then takes no commands before it
+   * has tried to activate, because they would make another rehearsal necessary.
+   */
+  get isFresh(): boolean {
+    const { interpreter, runtime } = this.#context;
+    return this.#passed?.changedAt === interpreter.changedAt && runtime.now() < this.#freshUntil;
+  }
+
+  expire(): void {
+    this.#freshUntil = 0;
+  }
+
+  /** Whether the migration works on all members. The log must not grow meanwhile. */
+  async passEverywhere(request: Request, signal: AbortSignal): Promise<boolean> {
+    const { electionTimeout, heartbeat, id, peers, runtime } = this.#context;
+    const begun = runtime.now();
+    const hasTime = () => runtime.now() < begun + this.#cost + this.#allowance * (this.#cost + 2 * electionTimeout);
+    const verdictOf = async (member: NodeId): Promise<Verdict> => {
+      while (!signal.aborted && hasTime()) {
+        const verdict = await (member === id
+          ? this.#rehearse(request)
+          : ask<Verdict>(this.#context, member, RequestKind.REHEARSE, request));
+        if (verdict === "passed" || verdict === "failed") return verdict;
+        await sleep(runtime, heartbeat / 4, signal);
+      }
+      return "behind";
+    };
+    const verdicts = await Promise.all([...peers(), id].map(verdictOf));
+    if (verdicts.includes("behind") && !signal.aborted) {
+      this.#allowance = Math.min(2 * this.#allowance, MAX_ALLOWANCE);
+      // Commands get at least as much time as they have waited.
+      this.#retryAt = Math.max(this.#retryAt, 2 * runtime.now() - begun);
+    }
+    return verdicts.every((verdict) => verdict === "passed");
+  }
+
+  async #rehearse({ index, version }: Request): Promise<Verdict> {
+    const { node, queue, store } = this.#context;
+    let verdict: Verdict = "behind";
+    if (node.status.applied < index) return verdict;
+    await queue.exclusively(async () => {
+      // Such a store is restored afterwards, which would end a stream.
+      if (queue.isStreaming && store.durability !== undefined && store.durability.isolation === undefined) return;
+      verdict = await this.#migrate(version);
+    });
+    return verdict;
+  }
+
+  async #migrate(version: number): Promise<Verdict> {
+    const { electionTimeout, id, interpreter, notice, runtime } = this.#context;
+    const { changedAt, versions } = interpreter;
+    if (this.#passed?.version === version && this.#passed.changedAt === changedAt) return "passed";
+    if (this.isBackingOff) return "failed";
+    const begun = runtime.now();
+    const problem = await versions.rehearse(version).then(() => undefined, problemOf);
+    this.#cost = runtime.now() - begun;
+    if (problem === undefined) {
+      this.#passed = { version, changedAt };
+      this.#freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
+      return "passed";
+    }
+    this.#retryAt = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
+    const message = `on member ${id}, ${problem}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
+    if (problem !== this.#lastProblem) notice({ kind: "migration-failed", message });
+    this.#lastProblem = problem;
+    return "failed";
+  }
+}
+
+/** Any other error is a failure of this member's store, and stops it. */
+function problemOf(error: unknown): string {
+  if (error instanceof MigrationError) return reasonOf(error);
+  throw error;
+}

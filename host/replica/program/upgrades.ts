@@ -1,0 +1,174 @@
+/**
+ * The leader keeps the log in step with the members' programs. It founds the cluster, raises the cluster version, activates a version or a command
+ * when all members have it, and withdraws a command when a member no longer has it.
+ */
+
+import { encodeData } from "../../machine/codec.js";
+import { sleep } from "../../member/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
+import { EntryKind, encodeEntry } from "../state/entry.js";
+import { type Activation, type Release, releaseOf, supports } from "../state/versions.js";
+import { nameCommands, nameMembers, type ProgramContext } from "./context.js";
+import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
+import type { Rehearsals } from "./rehearsals.js";
+
+export interface UpgradesOptions {
+  readonly monitor: PeerMonitor;
+  readonly rehearsals: Rehearsals;
+  propose(entry: Uint8Array): Promise<void>;
+}
+
+export class Upgrades {
+  readonly #context: ProgramContext;
+  readonly #options: UpgradesOptions;
+  readonly #release: Release;
+  /** The signal of the tenure that waits for a rehearsal. */
+  #rehearsing: AbortSignal | undefined;
+  #lastWait = "";
+
+  constructor(context: ProgramContext, options: UpgradesOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#release = releaseOf(context.machine);
+  }
+
+  /** A migration must meet exactly the state that it was rehearsed on. */
+  get holdsCommands(): boolean {
+    return this.#rehearsing?.aborted === false || this.#options.rehearsals.isFresh;
+  }
+
+  /** The work of a leader that has caught up, before it counts as ready. */
+  async prepare(signal: AbortSignal): Promise<void> {
+    if (this.#context.interpreter.versions.version === 0) await this.#found(signal);
+    else if (this.#context.peers().length === 0) await this.#step(signal);
+    else await this.#withdraw(signal);
+  }
+
+  /** The work for the rest of its tenure. */
+  async pursue(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      await this.#step(signal);
+      await this.#options.monitor.news();
+    }
+  }
+
+  /** On any member: gives a notice when an activation begins to wait, or waits for other members than before. */
+  reportWait(): void {
+    const { interpreter, node, notice } = this.#context;
+    const { active } = interpreter.versions;
+    if (active.version === 0 || node.status.leader === 0) return;
+    const wanted = this.#releases().find((release) => !supports(active, release));
+    const members = wanted === undefined ? [] : this.#awaited(wanted);
+    const wait = wanted && members.length > 0 ? `${nameChange(active, wanted)} waits for ${nameMembers(members)}` : "";
+    const message = `the activation of ${wait}: each member must be up with the new program, or be removed`;
+    if (wait !== "" && wait !== this.#lastWait) notice({ kind: "upgrade-waits", message });
+    this.#lastWait = wait;
+  }
+
+  reportActivation(before: Release, index: number): void {
+    const { interpreter, notice } = this.#context;
+    const { active } = interpreter.versions;
+    if (!supports(before, active)) {
+      notice({
+        kind: "activated",
+        message: `the cluster has activated ${nameChange(before, active)} at index ${index}`,
+      });
+    } else if (!supports(active, before)) {
+      const message = `the cluster has withdrawn ${nameChange(active, before)}, which a member's program lacks: calls wait until all members have it`;
+      notice({ kind: "commands-withdrawn", message });
+    }
+  }
+
+  /** A founding needs only a majority, so the members that are up decide. */
+  async #found(signal: AbortSignal): Promise<void> {
+    const { heartbeat, runtime } = this.#context;
+    const { monitor } = this.#options;
+    if (monitor.statuses().some(([, status]) => status === undefined))
+      await Promise.race([monitor.round(), sleep(runtime, 2 * heartbeat, signal)]);
+    const statuses = monitor.statuses();
+    const known = statuses.flatMap(([, status]) => status ?? []);
+    const isNewest = known.every(hasNewestLibrary);
+    if (2 * known.length <= statuses.length) throw new Error("too few members have told their release");
+    if (isNewest) await this.#propose(EntryKind.CLUSTER_VERSION, NEWEST_CLUSTER_VERSION, signal);
+    const firstState = isNewest ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
+    await this.#activate(this.#release, signal, firstState === undefined ? {} : { firstState });
+  }
+
+  async #step(signal: AbortSignal): Promise<void> {
+    const { monitor, rehearsals } = this.#options;
+    await this.#withdraw(signal);
+    // A member may have gone back since its last status.
+    if (this.#canRaise() || this.#canActivate() || rehearsals.isFresh) await monitor.round();
+    if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, NEWEST_CLUSTER_VERSION, signal);
+    if (this.#canActivate()) await this.#upgrade(signal);
+    if (!signal.aborted) rehearsals.expire();
+  }
+
+  async #withdraw(signal: AbortSignal): Promise<void> {
+    const { commands, version } = this.#context.interpreter.versions.active;
+    const releases = this.#releases().filter((release) => release.version === version);
+    const common = commands.filter((name) => releases.every((release) => release.commands.includes(name)));
+    if (common.length < commands.length) await this.#activate({ version, commands: common }, signal);
+  }
+
+  async #upgrade(signal: AbortSignal): Promise<void> {
+    const { interpreter, node } = this.#context;
+    const { versions } = interpreter;
+    const { version } = this.#release;
+    if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
+      return this.#activate(this.#release, signal);
+    this.#rehearsing = signal;
+    try {
+      const index = node.status.lastIndex;
+      const hasPassed = await this.#options.rehearsals.passEverywhere({ version, index }, signal);
+      if (hasPassed && node.status.lastIndex === index) await this.#activate(this.#release, signal);
+    } finally {
+      if (this.#rehearsing === signal) this.#rehearsing = undefined;
+    }
+  }
+
+  #canRaise(): boolean {
+    if (this.#context.interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION) return false;
+    return this.#options.monitor.statuses().every(([, status]) => hasNewestLibrary(status));
+  }
+
+  #canActivate(): boolean {
+    if (supports(this.#context.interpreter.versions.active, this.#release)) return false;
+    const isBackingOff = this.#options.monitor.statuses().some(([, status]) => status?.cannotMigrate === true);
+    return !isBackingOff && this.#awaited(this.#release).length === 0;
+  }
+
+  /** The members that hold an activation up. A member of 0.2.0 cannot rehearse. */
+  #awaited(wanted: Release): NodeId[] {
+    const migrates = this.#context.interpreter.versions.migratesTo(wanted.version);
+    const isReady = (status: ProgramStatus | undefined) =>
+      status !== undefined && supports(status.release, wanted) && (!migrates || hasNewestLibrary(status));
+    return this.#options.monitor.statuses().flatMap(([member, status]) => (isReady(status) ? [] : [member]));
+  }
+
+  #releases(): Release[] {
+    return this.#options.monitor.statuses().flatMap(([, status]) => status?.release ?? []);
+  }
+
+  #activate(release: Release, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
+    const activation = this.#context.interpreter.versions.activationOf(release);
+    return this.#propose(EntryKind.ACTIVATE, { ...activation, ...more }, signal);
+  }
+
+  async #propose(kind: number, body: unknown, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    await this.#options.propose(encodeEntry(kind, encodeData(body)));
+    await this.#context.queue.drained();
+  }
+}
+
+function hasNewestLibrary(status: ProgramStatus | undefined): boolean {
+  return (status?.release.clusterVersion ?? ClusterVersion.V0_2) >= NEWEST_CLUSTER_VERSION;
+}
+
+/** The version or the commands that one release has beyond another. */
+function nameChange(from: Release, to: Release): string {
+  if (to.version !== from.version) return `version ${to.version}`;
+  return nameCommands(to.commands.filter((name) => !from.commands.includes(name)));
+}

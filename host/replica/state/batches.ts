@@ -1,0 +1,99 @@
+/** Applies entries in batches that are short enough for heartbeats to continue. */
+
+import { type Durability, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import { decodeEntry, isEntry } from "./entry.js";
+import type { Interpreter } from "./interpreter.js";
+
+/** The time that the commands of a batch may take. */
+export const BATCH_MS = 20;
+/** The expected time of a command that has not run yet. */
+const UNKNOWN_MS = BATCH_MS / 4;
+/** With each run of a command, its expected time falls to this share, unless the run took longer. */
+const DECAY = 0.5;
+/** An estimate may be wrong, so a transaction has at most this many entries, or twice as many as the one before. */
+const FIRST_LENGTH = 32;
+
+export interface QueuedEntry {
+  readonly bytes: Uint8Array;
+  readonly index: number;
+}
+
+export class Batches {
+  /** By command, its expected time in ms. */
+  readonly #costs = new Map<string, number>();
+  #lastLength = 0;
+
+  /** @param now a clock in ms */
+  constructor(
+    private readonly interpreter: Interpreter,
+    private readonly store: StateStore,
+    private readonly now: () => number,
+  ) {}
+
+  /**
+   * Applies one batch from the start of a list, and reports its outcomes.
+   * @returns its number of entries: at least one
+   */
+  async apply(entries: readonly QueuedEntry[]): Promise<number> {
+    const { durability } = this.store;
+    const sharesTransaction = durability !== undefined && durability.isolation === undefined;
+    const count = await (sharesTransaction ? this.#applyTogether(entries, durability) : this.#applyEach(entries));
+    this.interpreter.notify();
+    return count;
+  }
+
+  async #applyEach(entries: readonly QueuedEntry[]): Promise<number> {
+    const end = this.now() + BATCH_MS;
+    let count = 0;
+    for (const { bytes, index } of entries) {
+      const applying = this.interpreter.apply(bytes, index);
+      if (isPromise(applying)) await applying;
+      count++;
+      if (this.now() >= end) break;
+    }
+    return count;
+  }
+
+  /** A transaction gets its last index in advance, so its length follows from the times of earlier commands. */
+  async #applyTogether(entries: readonly QueuedEntry[], durability: Durability): Promise<number> {
+    const stored = entries.filter(({ index }) => index <= this.interpreter.storedIndex);
+    if (stored.length > 0) return this.#applyEach(stored);
+    const batch: NamedEntry[] = [];
+    let expected = 0;
+    for (const { bytes, index } of entries.slice(0, Math.max(FIRST_LENGTH, 2 * this.#lastLength))) {
+      const name = isEntry(bytes) ? decodeEntry(bytes).name : "";
+      batch.push({ bytes, index, name });
+      expected += this.#costs.get(name) ?? UNKNOWN_MS;
+      if (expected >= BATCH_MS) break;
+    }
+    let calls = 0;
+    let isComplete = false;
+    await durability.transaction((batch.at(-1) as QueuedEntry).index, () => {
+      if (++calls > 1) throw new Error("transaction() of the machine must call apply() only once");
+      return this.#applyFrom(batch, 0, () => {
+        isComplete = true;
+      });
+    });
+    if (!isComplete || calls > 1)
+      throw new Error("transaction() of the machine must call apply() once, wait for it, and pass its errors on");
+    this.#lastLength = batch.length;
+    return batch.length;
+  }
+
+  /** Synchronous as long as the commands are. */
+  #applyFrom(batch: readonly NamedEntry[], start: number, done: () => void): MaybePromise<void> {
+    for (let at = start; at < batch.length; at++) {
+      const { bytes, index, name } = batch[at] as NamedEntry;
+      const begun = this.now();
+      const measure = () => this.#costs.set(name, Math.max(this.now() - begun, DECAY * (this.#costs.get(name) ?? 0)));
+      const applying = this.interpreter.apply(bytes, index);
+      if (isPromise(applying)) return applying.then(measure).then(() => this.#applyFrom(batch, at + 1, done));
+      measure();
+    }
+    done();
+  }
+}
+
+interface NamedEntry extends QueuedEntry {
+  readonly name: string;
+}

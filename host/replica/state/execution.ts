@@ -1,0 +1,73 @@
+/** Runs the handler of one command, and checks its outcome against the journal. */
+
+import { type Durability, isPromise, type MaybePromise, type TransactionKind } from "../../machine/machine.js";
+import { asyncError } from "../../machine/plain.js";
+import { isSqliteError } from "../../machine/store-errors.js";
+import type { Entry } from "./entry.js";
+import { detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
+import { ChangedOutcomeError, checksumOf, type OutcomeJournal, REFUSED_COMMIT } from "./outcome-journal.js";
+
+export interface Execution {
+  /** The outcome as a session stores it. */
+  readonly response: Uint8Array;
+  /** For a caller on this member: a result that needs no copy, or the error itself with its class and its stack. */
+  readonly own: Outcome | undefined;
+  readonly checksum: number;
+}
+
+/** @throws a failure of this member's store */
+export function execute(name: string, run: () => unknown, durability: Durability | undefined): MaybePromise<Execution> {
+  try {
+    const result = run();
+    if (!isPromise(result)) return returned(name, result);
+    const executing = Promise.resolve(result).then((value) => returned(name, value));
+    if (durability !== undefined) return executing.catch((error) => threw(error, durability));
+    executing.catch(() => undefined);
+    throw asyncError(`command "${name}"`);
+  } catch (error) {
+    return threw(error, durability);
+  }
+}
+
+/**
+ * Like {@link execute}, in a transaction of its own that stores the index.
+ * @throws {ChangedOutcomeError} before the store keeps the changes
+ */
+export async function executeIsolated(
+  { entry, index, kind }: { readonly entry: Entry; readonly index: number; readonly kind: TransactionKind },
+  run: () => unknown,
+  durability: Durability,
+  journal: OutcomeJournal,
+): Promise<Execution> {
+  let execution: Execution | undefined;
+  const keep = (executed: Execution) => {
+    const recorded = journal.find(entry, index) ?? executed.checksum;
+    if (recorded !== executed.checksum && recorded !== REFUSED_COMMIT) throw new ChangedOutcomeError(entry.name, index);
+    execution = executed;
+  };
+  const apply = () => {
+    const executing = execute(entry.name, run, durability);
+    return isPromise(executing) ? executing.then(keep) : keep(executing);
+  };
+  try {
+    await durability.transaction(index, apply, kind);
+  } catch (error) {
+    if (execution === undefined || !isSqliteError(error)) throw error;
+    execution = { ...threw(error, durability), checksum: REFUSED_COMMIT };
+    await durability.transaction(index, () => undefined);
+  }
+  if (execution === undefined) throw new Error("transaction() of the machine must call apply(), and wait for it");
+  return execution;
+}
+
+function returned(name: string, result: unknown): Execution {
+  const outcome = { result };
+  const response = encodeResult(name, result);
+  return { response, own: typeof result === "object" ? undefined : outcome, checksum: checksumOf(outcome) };
+}
+
+/** @throws a failure of this member's store */
+export function threw(error: unknown, durability?: Durability): Execution {
+  if (durability?.isFatal(error) === true) throw error;
+  return { response: encodeError(error), own: { error: detachError(error) }, checksum: checksumOf({ error }) };
+}

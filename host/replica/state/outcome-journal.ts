@@ -1,0 +1,164 @@
+/**
+ * A checksum of the outcome of each recent command. It shows when edited code gives a command another outcome than it had: at a replay, or on
+ * another member. Format 1, little-endian:
+ *
+ *   f64 the highest recorded index | u32 its check | u32 format | slot 0 | slot 1 ...      an index has the slot `index % SLOTS`
+ *   slot:  u32 checksum of the outcome | u32 tag of the entry, XOR the scrambled checksum
+ *
+ * A slot counts only if its tag is that of the entry. So a slot that is torn, damaged, overwritten or from another log is no record, and the file
+ * needs neither syncs nor compaction.
+ */
+
+import { hashOf } from "../../machine/equality.js";
+import { isSqliteError } from "../../machine/store-errors.js";
+import { type Entry, scramble } from "./entry.js";
+import { decodeOutcome, encodeError, type Outcome } from "./outcome.js";
+
+export const OUTCOMES_FILE = "outcomes";
+/** More than the log holds between two snapshots by default. */
+export const SLOTS = 1 << 18;
+const SLOT_BYTES = 8;
+const HEADER_BYTES = 16;
+export const JOURNAL_BYTES = HEADER_BYTES + SLOTS * SLOT_BYTES;
+const FORMAT = 1;
+const ENGINE_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError];
+
+/** The checksum of an error whose wording may change with the release of Node or SQLite. */
+const ENGINE_ERROR = 1;
+/** The checksum of a command whose transaction the store did not commit. */
+export const REFUSED_COMMIT = 2;
+
+/** A replay has given a command another outcome than it had. */
+export class ChangedOutcomeError extends Error {
+  override readonly name = "ChangedOutcomeError";
+  constructor(
+    readonly command: string,
+    readonly index: number,
+  ) {
+    super(
+      `command "${command}" at index ${index} has another outcome than when it first ran: the program was edited, or the command is not ` +
+        "deterministic. Start the earlier program once and stop it cleanly, or give the edited machine a higher version and the earlier one " +
+        `as previous. To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory`,
+    );
+  }
+}
+
+export function checksumOf(outcome: Outcome): number {
+  if ("result" in outcome) return hashOf(outcome.result).low;
+  const { error } = outcome;
+  if (isSqliteError(error) || ENGINE_ERRORS.some((kind) => error instanceof kind)) return ENGINE_ERROR;
+  const stored = decodeOutcome(encodeError(error));
+  return ~hashOf(stored).low;
+}
+
+export class OutcomeJournal {
+  /** The highest index that has been recorded, in any run. */
+  last = 0;
+  /** Called when the first record after {@link takeChanges} is added. */
+  onChange: (() => void) | undefined;
+  #view: DataView;
+  /** By slot, for the commands of this run. */
+  readonly #names: string[] = [];
+  #firstChanged: number | undefined;
+
+  /** @param stored the contents of the file */
+  constructor(stored: Uint8Array = new Uint8Array(0)) {
+    this.#view = resized(stored, Math.max(stored.length, HEADER_BYTES));
+    const last = this.#view.getFloat64(0, true);
+    if (this.#view.getInt32(8, true) === hashOf(last).low) this.last = last;
+  }
+
+  get hasChanges(): boolean {
+    return this.#firstChanged !== undefined;
+  }
+
+  /** The checksum that an earlier run has recorded. */
+  find(entry: Entry, index: number): number | undefined {
+    const at = this.#offsetOf(index);
+    return tagAt(this.#view, at) === tagOf(entry, index) ? this.#view.getInt32(at, true) : undefined;
+  }
+
+  /** @throws {ChangedOutcomeError} */
+  record(entry: Entry, index: number, checksum: number): void {
+    const recorded = this.find(entry, index);
+    if (recorded !== undefined && recorded !== checksum) throw new ChangedOutcomeError(entry.name, index);
+    // The replay of a long log must not overwrite the records that it has yet to reach.
+    if (index <= this.last - SLOTS) return;
+    this.#names[index % SLOTS] = entry.name;
+    if (recorded !== undefined) return;
+    const at = this.#offsetOf(index);
+    this.#view.setInt32(at, checksum, true);
+    this.#view.setInt32(at + 4, tagOf(entry, index) ^ scramble(checksum), true);
+    this.last = Math.max(this.last, index);
+    if (this.#firstChanged !== undefined) return;
+    this.#firstChanged = index;
+    this.onChange?.();
+  }
+
+  /** Forgets all records. */
+  clear(): void {
+    new Uint8Array(this.#view.buffer).fill(0);
+    this.#firstChanged = 0;
+  }
+
+  /** The writes that bring the file up to date. */
+  takeChanges(): { readonly at: number; readonly bytes: Uint8Array }[] {
+    if (this.#firstChanged === undefined) return [];
+    const writes = [];
+    for (let index = Math.max(this.#firstChanged, this.last - SLOTS + 1); index <= this.last; ) {
+      const bytes = this.slots(index, this.last);
+      writes.push({ at: this.#offsetOf(index), bytes });
+      index += bytes.length / SLOT_BYTES;
+    }
+    this.#firstChanged = undefined;
+    this.#view.setFloat64(0, this.last, true);
+    this.#view.setInt32(8, hashOf(this.last).low, true);
+    this.#view.setUint32(12, FORMAT, true);
+    return [...writes, { at: 0, bytes: new Uint8Array(this.#view.buffer.slice(0, HEADER_BYTES)) }];
+  }
+
+  /** A copy of the slots from one index to another, or to {@link endOfLap}. */
+  slots(first: number, last: number): Uint8Array {
+    const [start, end] = [this.#offsetOf(first), this.#offsetOf(Math.min(last, endOfLap(first))) + SLOT_BYTES];
+    return new Uint8Array(this.#view.buffer.slice(start, end));
+  }
+
+  /** The first command that has another outcome in the {@link slots} of a peer. Its name is known if it ran in this process. */
+  compare(first: number, slots: Uint8Array): { readonly index: number; readonly name: string | undefined } | undefined {
+    const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
+    for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
+      const own = this.#offsetOf(index);
+      if (tagAt(theirs, at) === tagAt(this.#view, own) && theirs.getInt32(at) !== this.#view.getInt32(own))
+        return { index, name: this.#names[index % SLOTS] };
+    }
+    return undefined;
+  }
+
+  /** The memory grows on demand. */
+  #offsetOf(index: number): number {
+    const at = HEADER_BYTES + (index % SLOTS) * SLOT_BYTES;
+    if (at + SLOT_BYTES > this.#view.byteLength)
+      this.#view = resized(new Uint8Array(this.#view.buffer), Math.min(4 * at, JOURNAL_BYTES));
+    return at;
+  }
+}
+
+/** The last index before the slots begin again at 0. */
+export function endOfLap(index: number): number {
+  return index - (index % SLOTS) + SLOTS - 1;
+}
+
+/** Never 0, which is the tag of an empty slot. */
+function tagOf({ seedLow }: Entry, index: number): number {
+  return scramble(index) ^ seedLow || 1;
+}
+
+function tagAt(view: DataView, at: number): number {
+  return view.getInt32(at + 4, true) ^ scramble(view.getInt32(at, true));
+}
+
+function resized(bytes: Uint8Array, length: number): DataView {
+  const copy = new Uint8Array(length);
+  copy.set(bytes);
+  return new DataView(copy.buffer);
+}
