@@ -94,6 +94,8 @@ backup:
   bucket: ""
   # How many stay. Only the backups that this release made of this cluster count, and are ever deleted.
   keep: 14
+  # A Job that takes longer fails, so that the next one can start.
+  deadlineSeconds: 3600
   # Of the containers that make, upload and fetch a backup.
   resources:
     requests: { cpu: 100m, memory: 128Mi }

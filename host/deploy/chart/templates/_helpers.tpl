@@ -153,9 +153,11 @@ args:
     owner="{{ .Release.Namespace }}.{{ include "metalraft.name" . }}$identity";
     file="/backups/$(date -u +%Y-%m-%dT%H-%M-%SZ).$owner.backup";
     find /backups -maxdepth 1 -name "{{ include "metalraft.backupTime" . }}.$owner.backup.*.part" -mmin +60 -delete;
-    metalraft backup "$file" {{ $node }}
-    && find /backups -maxdepth 1 -name "{{ include "metalraft.backupTime" . }}.$owner.backup" ! -path "$file"
-    | sort -r | tail -n +{{ .Values.backup.keep }} | xargs -r rm --
+    metalraft backup "$file" {{ $node }} || exit 1;
+    older=$(find /backups -maxdepth 1 -name "{{ include "metalraft.backupTime" . }}.$owner.backup" ! -path "$file")
+    && echo "$older" | sort -r | tail -n +{{ .Values.backup.keep }} | xargs -r rm --
+    || { echo "the backup is stored, but old backups were not rotated" >&2; exit 1; }
+terminationMessagePolicy: FallbackToLogsOnError
 volumeMounts:
   - { name: backups, mountPath: /backups }
   {{- include "metalraft.secretMounts" . | trim | nindent 2 }}

@@ -23,6 +23,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # A Job that hangs would block all later ones.
+      activeDeadlineSeconds: {{ .Values.backup.deadlineSeconds | default 3600 | int64 }}
       template:
         metadata:
           labels: {{- include "metalraft.clientLabels" . | nindent 12 }}
@@ -42,11 +44,16 @@ spec:
                 - { name: BUCKET, value: {{ printf "s3:%s" (trimSuffix "/" .Values.backup.bucket) | quote }} }
               command: [sh, -c]
               args:
-                - >-
-                  file=$(ls /backups); rclone copy /backups "$BUCKET"
-                  && rclone lsf --files-only --include "{{ include "metalraft.backupTime" . }}.${file#*.}" "$BUCKET"
-                  | grep -vxF "$file" | sort -r | tail -n +{{ .Values.backup.keep }}
-                  | while read -r name; do rclone deletefile "$BUCKET/$name" || exit 1; done
+                - |
+                  unrotated() { echo "the backup is stored, but old backups were not rotated: $1" >&2; exit 1; }
+                  file=$(ls /backups)
+                  rclone copy /backups "$BUCKET" || exit 1
+                  names=$(rclone lsf --files-only --include "{{ include "metalraft.backupTime" . }}.${file#*.}" "$BUCKET") ||
+                    unrotated "cannot list $BUCKET (s3:ListBucket)"
+                  for name in $(echo "$names" | grep -vxF "$file" | sort -r | tail -n +{{ .Values.backup.keep }}); do
+                    rclone deletefile "$BUCKET/$name" || unrotated "cannot delete $name (s3:DeleteObject)"
+                  done
+              terminationMessagePolicy: FallbackToLogsOnError
               volumeMounts:
                 - { name: backups, mountPath: /backups, readOnly: true }
           {{- else }}
