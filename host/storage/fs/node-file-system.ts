@@ -13,6 +13,7 @@ import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/d
 import { prefetch } from "./prefetch.js";
 import { removeFile } from "./remove-file.js";
 import { readWhole, writeWhole } from "./whole.js";
+import { isWindows, renameOnWindows, syncDirectoryOnWindows } from "./windows.js";
 
 const FLAGS: Readonly<Record<OpenMode, string>> = { read: "r", update: "r+", create: "w+" };
 /**
@@ -72,7 +73,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   rename(from: string, to: string): void {
-    fs.renameSync(from, to);
+    if (isWindows()) renameOnWindows(from, to);
+    else fs.renameSync(from, to);
   }
 
   remove(file: string): Promise<void> {
@@ -80,6 +82,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async syncFolder(directory: string): Promise<void> {
+    if (isWindows()) return syncDirectoryOnWindows(directory);
     const handle = await fs.promises.open(directory, "r");
     try {
       await handle.sync();

@@ -4,11 +4,13 @@
  */
 
 import { type FileHandle, open, unlink } from "node:fs/promises";
+import { isWindows } from "./windows.js";
 
 const STEP_BYTES = 8 << 20;
 
 export async function removeFile(file: string): Promise<void> {
-  const handle = await openIfPossible(file);
+  // On Windows, the name of an open file may stay until it is closed.
+  const handle = isWindows() ? undefined : await openIfPossible(file);
   try {
     await unlink(file);
     // If this fails, all that is left is freed when the file is closed.

@@ -32,6 +32,7 @@ export class DiskError extends Error {
 export class Mount implements FileSystem {
   /** A file that fails to open again would be lost. That is rot, which must leave a copy; so a random error comes once. */
   private failedToOpen: string | undefined;
+  readonly handles = new Set<{ readonly inode: Inode }>();
 
   constructor(
     private readonly volume: Volume,
@@ -88,6 +89,9 @@ export class Mount implements FileSystem {
     this.call("rename");
     const inode = this.volume.names.get(from);
     if (inode === undefined) throw new DiskError("ENOENT");
+    const replaced = this.volume.names.get(to);
+    if (this.volume.options.isWindows === true && [...this.handles].some((handle) => handle.inode === replaced))
+      throw new DiskError("EPERM");
     this.volume.changeName({ name: to, inode, from });
   }
 
@@ -173,10 +177,11 @@ class SimFile implements WalFile {
   constructor(
     private readonly mount: Mount,
     private readonly volume: Volume,
-    private readonly inode: Inode,
+    readonly inode: Inode,
     private readonly writable: boolean,
   ) {
     volume.openFiles++;
+    mount.handles.add(this);
   }
 
   size(): number {
@@ -208,6 +213,7 @@ class SimFile implements WalFile {
 
   async sync(): Promise<void> {
     if (!this.open) throw new DiskError("EBADF");
+    if (this.volume.options.isWindows === true && !this.writable) throw new DiskError("EPERM");
     const { inode, mount } = this;
     const { site, options } = this.volume;
     const { faults, random } = options;
@@ -245,6 +251,7 @@ class SimFile implements WalFile {
     if (this.inFlight > 0 && this.mount.alive) throw new Error("a file was closed while calls on it were under way");
     if (!this.open) throw new DiskError("EBADF");
     this.open = false;
+    this.mount.handles.delete(this);
     if (this.mount.alive) this.volume.openFiles--;
     this.mount.call("close");
   }

@@ -32,6 +32,8 @@ export interface VolumeOptions {
   readonly faults: Faults;
   /** The unit in which writes tear. Default: 512. */
   readonly sectorBytes?: number;
+  /** Whether the rules of Windows hold: no sync of a read-only handle, and no rename over an open file. */
+  readonly isWindows?: boolean;
   /** Whether durable data on this disk may be destroyed now, because the others do not need it. */
   readonly mayDamage: () => boolean;
 }

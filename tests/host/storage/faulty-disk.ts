@@ -1,6 +1,7 @@
 /**
  * The simulator's disk (sim/host-world/disk/) under a test's control: the test makes calls fail, holds them back, and cuts the power. A crash
  * keeps any of the unsynced sectors and names, in any order. A failed sync leaves data that is read back and never reaches the disk.
+ * It has the rules of Windows, which are the strictest.
  */
 
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
@@ -38,7 +39,15 @@ export class FaultyDisk {
   constructor(sectorBytes = SECTOR_BYTES) {
     const queue = this.#queue;
     const faults = new Faults(new Map(), new Rng(1), queue);
-    this.volume = new Volume({ node: 1, queue, random: new Rng(1), faults, sectorBytes, mayDamage: () => false });
+    this.volume = new Volume({
+      node: 1,
+      queue,
+      random: new Rng(1),
+      faults,
+      sectorBytes,
+      isWindows: true,
+      mayDamage: () => false,
+    });
   }
 
   /** A disk with just these files, all durable. */

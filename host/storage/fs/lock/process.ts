@@ -4,7 +4,7 @@
  * A process id alone is not enough: ids are reused, and each container has its own. Together with the start time, boot
  * id and process-id namespace it identifies a process that this one can see. Nobody here can tell whether a process in
  * another container or on another host runs, or a worker thread of any process; directory-lock.ts watches its lock file
- * instead.
+ * instead. The same holds for any other process on a system without /proc, where its id may have been reused.
  */
 
 import { readFileSync, readlinkSync } from "node:fs";
@@ -24,7 +24,7 @@ const ENDED_STATES = ["Z", "X"];
 /** Identifies a process, even if another one has the same id before, after, or in another container. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In clock ticks since the system started; "0" if unknown. */
+  /** In clock ticks since the system started, or without /proc in ms since 1970; "0" if unknown. */
   readonly startTime: string;
   /** Random for each start of the system; "0" if unknown. */
   readonly bootId: string;
@@ -40,7 +40,8 @@ export interface ProcessIdentity {
 export function identify(pid: number): ProcessIdentity {
   return {
     pid,
-    startTime: readStat(pid)?.[STAT_START_TIME] ?? UNKNOWN,
+    startTime:
+      readStat(pid)?.[STAT_START_TIME] ?? (pid === process.pid ? `${Math.floor(performance.timeOrigin)}` : UNKNOWN),
     bootId: readIfThere("/proc/sys/kernel/random/boot_id")?.trim() ?? UNKNOWN,
     namespace: namespaceOf(pid),
     host: hostname(),
@@ -53,15 +54,17 @@ type Liveness = "running" | "ended" | "unknown";
 /** Whether an owner runs: "unknown" if `self` cannot see it. */
 export function livenessOf(owner: ProcessIdentity, self: ProcessIdentity): Liveness {
   const liveness = processLivenessOf(owner, self);
-  const isThisThread = owner.pid === self.pid && owner.thread === self.thread;
-  // A worker thread may have ended, and its process still run.
-  return liveness === "running" && owner.thread !== 0 && !isThisThread ? "unknown" : liveness;
+  const isThisThread = owner.pid === self.pid && owner.startTime === self.startTime && owner.thread === self.thread;
+  // A worker thread may have ended, and its process still run. Without /proc, the running process may be another one.
+  const isUncertain = owner.thread !== 0 || owner.bootId === UNKNOWN;
+  return liveness === "running" && isUncertain && !isThisThread ? "unknown" : liveness;
 }
 
 /** Whether the process of an owner runs. */
 export function processLivenessOf(owner: ProcessIdentity, self: ProcessIdentity): Liveness {
   // It ran on another host, or on this one before its last start.
   if (owner.bootId !== self.bootId) return "unknown";
+  if (owner.bootId === UNKNOWN && ![UNKNOWN, self.host].includes(owner.host)) return "unknown";
   if (owner.namespace !== UNKNOWN && owner.namespace !== self.namespace) return "unknown";
   if (isRunning(owner)) return "running";
   const isVisible = owner.namespace !== UNKNOWN || [UNKNOWN, INITIAL_NAMESPACE].includes(self.namespace);

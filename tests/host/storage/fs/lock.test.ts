@@ -60,7 +60,7 @@ describe("one owner at a time", () => {
     await second.close();
   });
 
-  test("another process is refused, and told who has the directory", () => {
+  test.runIf(HAS_PROC)("another process is refused, and told who has the directory", () => {
     lockDirectory(directory, otherIdentity());
     expect(() => lockDirectory(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
     expect(readdirSync(directory)).toHaveLength(1);
@@ -196,6 +196,42 @@ describe("an owner in another container or on another host", () => {
     const lock = lockDirectory(directory);
     for (const name of readdirSync(directory)) rmSync(join(directory, name));
     expect(await lock.lost).toBeInstanceOf(StorageError);
+    lock.release();
+  });
+});
+
+describe("without /proc", () => {
+  const blind = (identity: ProcessIdentity) => ({ ...identity, bootId: "0", namespace: "0" });
+
+  /** Takes the lock without waiting, and calls `between` in place of each wait. */
+  function lockAtOnce(between: (step: number) => void = () => undefined): DirectoryLock {
+    const taking = take(directory, blind(identify(process.pid)), { timeout: 0 });
+    for (let count = 1; ; count++) {
+      const step = taking.next();
+      if (step.done === true) return step.value;
+      between(count);
+    }
+  }
+
+  test("a dead owner whose process id was reused is no obstacle", () => {
+    writeLock(lockFile(directory, blind(otherIdentity())), blind(otherIdentity()));
+    lockAtOnce().release();
+    expect(readdirSync(directory)).toEqual([]);
+  });
+
+  test.each([
+    ["here", {}],
+    ["on another host", { host: "elsewhere", pid: 2 ** 22 + 1 }],
+  ])("an owner that runs %s keeps the directory", (_, difference) => {
+    const owner = { ...blind(otherIdentity()), ...difference };
+    const file = lockFile(directory, owner);
+    writeLock(file, owner);
+    expect(() => lockAtOnce((step) => utimesSync(file, step, step))).toThrow(`in use by process ${owner.pid}`);
+  });
+
+  test("a second instance in the same thread is refused", () => {
+    const lock = lockAtOnce();
+    expect(() => lockAtOnce()).toThrow("in use by this process");
     lock.release();
   });
 });

@@ -1,0 +1,62 @@
+/** Windows' rules for files, on the simulated disk and imitated in Node's own module. */
+
+import fs from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { defineMachine, startReplica } from "../../../../host/index.js";
+import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { DiskError, FaultyDisk } from "../faulty-disk.js";
+
+/** Every directory refuses its sync with this code, and every rename fails once. */
+function imitateWindows(code: string): void {
+  const { renameSync } = fs;
+  const { open } = fs.promises;
+  let renames = 0;
+  vi.spyOn(process, "platform", "get").mockReturnValue("win32");
+  vi.spyOn(fs, "renameSync").mockImplementation((from, to) => {
+    if (renames++ % 2 === 0) throw new DiskError("EPERM");
+    renameSync(from, to);
+  });
+  vi.spyOn(fs.promises, "open").mockImplementation(async (path, flags = "r", mode) => {
+    if (flags !== "r" && !fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return open(path, flags, mode);
+    return Object.assign(await open(path, "r"), { sync: () => Promise.reject(new DiskError(code)) });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+}
+
+test("a durable replica runs and restarts", async () => {
+  const data = `${temporaryDirectory()}/data`;
+  const counter = defineMachine({
+    name: "counter",
+    initial: () => ({ n: 0 }),
+    commands: { add: (state) => ++state.n },
+  });
+  imitateWindows("EPERM");
+  for (const expected of [1, 2]) {
+    const replica = await startReplica(counter, { data });
+    expect(await replica.commands.add()).toBe(expected);
+    await replica.node.snapshot();
+    await replica.stop();
+  }
+});
+
+test("an I/O error in the sync of a directory is reported", async () => {
+  const directory = temporaryDirectory();
+  imitateWindows("EIO");
+  await expect(new NodeFileSystem().syncFolder(directory)).rejects.toThrow("EIO");
+});
+
+test("the disk of the storage tests syncs no read-only handle, and replaces no open file", async () => {
+  const disk = FaultyDisk.of(new Map(["d/a", "d/b"].map((name) => [name, Uint8Array.of(1)]))).mount();
+  const file = disk.open("d/a", "read");
+  await expect(file.sync()).rejects.toThrow("EPERM");
+  expect(() => disk.rename("d/b", "d/a")).toThrow("EPERM");
+  file.close();
+  disk.rename("d/b", "d/a");
+  expect(disk.list("d")).toEqual(["a"]);
+});
