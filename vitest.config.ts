@@ -4,9 +4,12 @@
  */
 
 import { availableParallelism } from "node:os";
+import { relative } from "node:path";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
+import { skippedOn } from "./host/tools/testing/platforms.mjs";
+import { finishedFiles } from "./host/tools/testing/quick-record.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 300_000;
@@ -39,12 +42,14 @@ const exclude = [
   "tests/e2e/kubernetes/**",
   "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
+  ...skippedOn().flatMap(({ files }) => files),
+  ...finishedFiles().map((file) => relative(".", file)),
 ];
 const common = {
   pool: "forks" as const,
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
-  setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts"],
+  setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts", "tests/support/passed-before.ts"],
   expect: { poll: { timeout: 60_000 } },
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },

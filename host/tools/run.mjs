@@ -15,7 +15,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run benchmarks; --help lists them
   test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
-                        the other parts need and run everything: every engine, whole searches, more random runs
+                        the other parts need and run everything: every engine, whole searches, more random runs;
+                        with --rest, all but what the last npm test has passed
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
@@ -98,8 +99,10 @@ const TASKS = {
   },
   async test(args) {
     const { test } = await import("./testing/test.mjs");
-    const names = args.filter((argument) => argument !== "--all");
-    process.exitCode = (await test(names, names.length < args.length ? "all" : "quick")) ? 0 : 1;
+    const names = args.filter((argument) => !["--all", "--rest"].includes(argument));
+    process.exitCode = (await test(names, names.length < args.length ? "all" : "quick", args.includes("--rest")))
+      ? 0
+      : 1;
   },
   async build() {
     const { buildOrThrow } = await import("./build.mjs");

@@ -19,6 +19,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} failed
  * @property {number} [skipped]
  * @property {readonly string[]} [failures] A line for each failed test that has a name.
+ * @property {import("./quick-record.mjs").PassedFiles} [files] Of a run of vitest.
  *
  * @typedef {object} Part
  * @property {string} name Its name on the command line and in the summary.
@@ -26,6 +27,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
  * @property {boolean} [isLong] It needs more than Node, or takes long: `npm test` runs it only by name.
+ * @property {boolean} [isScaled] `npm test` runs only some of it.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
  * @property {(extent: Extent) => Promise<Tally>} run Shows what failed on standard error.
@@ -217,7 +219,7 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** How many seeds the campaign runs, from 1 on. All of them together reach every rare path; a quick run is too short for that. */
+/** How many seeds the campaign runs. Those from 1 on reach every rare path together. A quick run takes the ones after them. */
 const CAMPAIGN_RUNS = { quick: 150, all: 6000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
@@ -231,7 +233,8 @@ async function runCampaign(extent) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
     const runs = CAMPAIGN_RUNS[extent];
-    const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
+    const first = extent === "all" ? 1 : CAMPAIGN_RUNS.all + 1;
+    const bounds = ["--seed", `${first}`, "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
     const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
@@ -271,6 +274,7 @@ export const PARTS = [
     cores: 2,
     // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
+    isScaled: true,
     run: runVitest,
   },
   {
@@ -298,7 +302,13 @@ export const PARTS = [
     missing: runtimesAreMissing,
     run: (extent) => runVitest(extent, "--config", "tests/runtimes/vitest.config.ts"),
   },
-  { name: "campaign", title: "fixed seeds, each with its own mix of faults", cores: 2, run: runCampaign },
+  {
+    name: "campaign",
+    title: "fixed seeds, each with its own mix of faults",
+    cores: 2,
+    isScaled: true,
+    run: runCampaign,
+  },
   { name: "style", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", title: "white-box tests of the core", cores: 1, run: runAsPect },
   {

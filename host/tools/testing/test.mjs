@@ -7,6 +7,8 @@ import { availableParallelism } from "node:os";
 import { allowInstalling } from "../packages.mjs";
 import { progress } from "../process.mjs";
 import { PARTS, sum } from "./parts.mjs";
+import { skippedOn } from "./platforms.mjs";
+import { REST_VARIABLE, readQuickRecord, writeQuickRecord } from "./quick-record.mjs";
 import { runSideBySide } from "./schedule.mjs";
 
 /** @import { Extent, Part, Tally } from "./parts.mjs" */
@@ -112,21 +114,39 @@ async function announceInstalling(parts) {
   allowInstalling(true);
 }
 
+/** @returns {Result} */
+function quickResult() {
+  const { passed, seconds } = readQuickRecord();
+  return { name: "npm test", leftOut: undefined, tally: { passed, failed: 0 }, seconds };
+}
+
 /**
  * @param {readonly string[]} names The parts to run; all when empty.
  * @param {Extent} extent
+ * @param {boolean} [isRest] Leaves out what the last `npm test` has passed, and counts it in the summary.
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
-export async function test(names, extent) {
-  const parts = chosenParts(names, extent);
+export async function test(names, extent, isRest = false) {
+  const isQuickRun = names.length === 0 && extent === "quick";
+  if (isQuickRun) writeQuickRecord(undefined);
+  const earlier = isRest ? [quickResult()] : [];
+  if (isRest) process.env[REST_VARIABLE] = "yes";
+  const parts = chosenParts(names, extent).filter(({ isLong, isScaled }) => !isRest || isLong || isScaled);
+  for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
   if (extent === "all") await announceInstalling(parts);
   const jobs = parts.map((part) => {
     const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
     return { name: part.name, cores: part.cores, after, run: () => runPart(part, extent) };
   });
-  const notRun = names.length > 0 ? [] : PARTS.filter((part) => !parts.includes(part)).map(({ name }) => name);
-  const { text, ok } = conclude(await runSideBySide(jobs, availableParallelism()), underCi(), notRun);
+  const notRun = isQuickRun ? PARTS.filter((part) => !parts.includes(part)).map(({ name }) => name) : [];
+  const results = await runSideBySide(jobs, availableParallelism());
+  const { text, ok } = conclude([...earlier, ...results], underCi(), notRun);
+  if (isQuickRun && ok) {
+    const tallies = results.map(({ tally }) => tally);
+    const files = Object.assign({}, ...tallies.map((tally) => tally.files));
+    writeQuickRecord({ passed: sum(tallies).passed, seconds: Math.round(process.uptime()), files });
+  }
   process.stdout.write(text);
   return ok;
 }

@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { progress, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
+import { passedBefore } from "./quick-record.mjs";
 
 /** @import { Extent, Tally } from "./parts.mjs" */
 
@@ -53,6 +54,20 @@ export function readVitest(report, status) {
   };
 }
 
+/**
+ * @param {string | undefined} report
+ * @returns {import("./quick-record.mjs").PassedFiles}
+ */
+function passedFiles(report) {
+  /** @type {{ name: string, assertionResults: TestOutcome[] }[]} */
+  const files = report === undefined ? [] : JSON.parse(report).testResults;
+  const entries = files.map(({ assertionResults, name }) => {
+    const names = assertionResults.filter(({ status }) => status === "passed").map(({ fullName }) => fullName);
+    return [name, { names, isWhole: names.length === assertionResults.length }];
+  });
+  return Object.fromEntries(entries);
+}
+
 /** @param {string} name */
 function failureLine(name, message = "") {
   const [reason = ""] = stripVTControlCharacters(message).split("\n");
@@ -89,7 +104,11 @@ export async function runVitest(extent, ...args) {
     const report = readIfThere(file);
     if (report === undefined)
       progress(`vitest ended with status ${status} and no report: a test's process may have crashed`);
-    return readVitest(report, status);
+    const tally = readVitest(report, status);
+    const files = passedFiles(report);
+    const before = passedBefore();
+    const notRepeated = Object.keys(files).reduce((count, name) => count + (before[name]?.names.length ?? 0), 0);
+    return { ...tally, skipped: Math.max(0, (tally.skipped ?? 0) - notRepeated), files };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -181,7 +181,8 @@ test("closing does not wait for clients that say nothing", async () => {
   const listener = await startListener();
   const client = new Client(listener.port);
   await client.asks("P");
-  await listener.close(60_000);
+  // Longer than the test may take.
+  await listener.close(3_600_000);
   await client.closed;
 });
 

@@ -1,0 +1,51 @@
+/** The record of a passed `npm test`, by which `npm run test:all -- --rest` repeats nothing. */
+
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "../process.mjs";
+
+/**
+ * @typedef {object} PassedFile
+ * @property {readonly string[]} names Its passed tests, each with its suites.
+ * @property {boolean} isWhole None was skipped.
+ *
+ * @typedef {Readonly<Record<string, PassedFile>>} PassedFiles By absolute path.
+ *
+ * @typedef {object} QuickRecord
+ * @property {number} passed The tests of all parts.
+ * @property {number} seconds
+ * @property {PassedFiles} files
+ */
+
+const FILE = join(ROOT, "build/quick-tests.json");
+/** Set while the rest runs. */
+export const REST_VARIABLE = "METALRAFT_REST";
+/** A file with this text has tests that do more under the same name in a long run. */
+const SCALED = /\bbyExtent\b|\bTAKES_ALL\b/;
+/** These directories have a test for each engine that is built. */
+const BY_ENGINE = /\/tests\/(contract|firmware)\//;
+
+/** @param {QuickRecord | undefined} record Undefined removes it. */
+export function writeQuickRecord(record) {
+  if (record === undefined) return rmSync(FILE, { force: true });
+  const files = Object.entries(record.files).filter(([file]) => !SCALED.test(readFileSync(file, "utf8")));
+  writeFileSync(FILE, JSON.stringify({ ...record, files: Object.fromEntries(files) }));
+}
+
+/** @returns {QuickRecord} */
+export function readQuickRecord() {
+  if (!existsSync(FILE)) throw new Error("--rest needs a passed npm test: run that first");
+  return JSON.parse(readFileSync(FILE, "utf8"));
+}
+
+/** The tests that this run need not repeat. @returns {PassedFiles} */
+export function passedBefore() {
+  return process.env[REST_VARIABLE] === undefined ? {} : readQuickRecord().files;
+}
+
+/** The files in which this run would find no further test. */
+export function finishedFiles() {
+  return Object.entries(passedBefore()).flatMap(([file, { isWhole }]) =>
+    isWhole && !BY_ENGINE.test(file) ? [file] : [],
+  );
+}
