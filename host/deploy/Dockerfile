@@ -15,7 +15,7 @@ FROM --platform=${BUILDPLATFORM:-$NATIVE} ${BASE} AS install
 # A default here would replace the builder's value.
 ARG TARGETARCH
 WORKDIR /metalraft
-COPY package.json package-lock.json ./
+COPY LICENSE package.json package-lock.json ./
 RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund --os=linux --libc=glibc \
       --cpu="$(echo "${TARGETARCH:-$(node -p process.arch)}" | sed 's/amd64/x64/')" \
   && mkdir /data

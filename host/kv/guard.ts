@@ -7,8 +7,6 @@ import { FieldReader, FieldWriter } from "../base/bytes.js";
 import type { AuthStore } from "./auth/auth-store.js";
 
 const MARK = 4;
-/** Bytes that a guard adds. */
-export const GUARD_BYTES = 9;
 
 /** @param revision of the auth store; 0 where there are no users: the entry stays as it is */
 export function guarded(entry: Uint8Array, revision: number): Uint8Array {

@@ -35,7 +35,12 @@ import { progress, ROOT, runNode } from "./process.mjs";
 const PACKAGES_STEP = {
   name: "packages",
   title: "bundling packages (esbuild)",
-  inputs: ["host/tools/included.mjs", "host/tools/bundle-packages.mjs", "package-lock.json"],
+  inputs: [
+    "host/tools/included.mjs",
+    "host/tools/bundle-packages.mjs",
+    "host/tools/package/notices.mjs",
+    "package-lock.json",
+  ],
   matching: /./,
   outputs: ["build/packages/LICENCES.md"],
   stamp: "build/packages.stamp.json",

@@ -1,6 +1,7 @@
 /**
  * Most packages that the sources use are part of this one, so that a program which embeds a node does not
  * install them. Each is a module in build/packages/, which the sources import as "#included/NAME" (package.json says where that is).
+ * The module of a package under `dependencies` only re-exports it, so that a user's `npm audit` and `overrides` reach it.
  */
 
 import { join } from "node:path";
@@ -18,15 +19,15 @@ export const INCLUDED_DIRECTORY = join(ROOT, "build/packages");
  * @typedef {object} Source
  * @property {string} from The package, or one of its entry points.
  * @property {readonly string[]} [names] The exports that are used; by default, all.
- * @property {string} [types] Its declarations, below node_modules/, which are copied. Without them, the types resolve only
- *   in a checkout, so they must not appear in what this package exports.
+ * @property {string} [types] Its declarations, below node_modules/, which are copied. Without them, a bundled package's types
+ *   resolve only in a checkout, so they must not appear in what this package exports.
  */
 
 /** The sources of each module, by its name. @type {Readonly<Record<string, readonly Source[]>>} */
 export const INCLUDED = {
   cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
-  "eventsource-parser": [{ from: "eventsource-parser", types: "eventsource-parser/dist/index.d.ts" }],
+  "eventsource-parser": [{ from: "eventsource-parser" }],
   "lru-cache": [{ from: "lru-cache", names: ["LRUCache"] }],
   opentelemetry: [
     {
@@ -65,11 +66,11 @@ export const INCLUDED = {
   pino: [{ from: "pino", types: "pino/pino.d.ts" }],
   "prom-client": [{ from: "prom-client", types: "prom-client/index.d.ts" }],
   protobuf: [
-    { from: "@bufbuild/protobuf", types: "@bufbuild/protobuf/dist/esm/index.d.ts" },
-    { from: "@bufbuild/protobuf/codegenv2", types: "@bufbuild/protobuf/dist/esm/codegenv2/index.d.ts" },
-    { from: "@bufbuild/protobuf/wire", types: "@bufbuild/protobuf/dist/esm/wire/index.d.ts" },
+    { from: "@bufbuild/protobuf" },
+    { from: "@bufbuild/protobuf/codegenv2" },
+    { from: "@bufbuild/protobuf/wire" },
   ],
   sha2: [{ from: "@noble/hashes/sha2.js", names: ["sha256"] }],
-  valibot: [{ from: "valibot", types: "valibot/dist/index.d.mts" }],
+  valibot: [{ from: "valibot" }],
   yaml: [{ from: "yaml", names: ["isMap", "isScalar", "isSeq", "LineCounter", "parseDocument"] }],
 };

@@ -25,6 +25,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   lint                  lint and check the format of everything
   format                rewrite everything in the project's format
   reference             write the pages of the library's reference to build/reference/
+  advisories            look up security advisories for the packages that users get
   package-smoke         pack the npm package, install it in a temporary folder and use it
 `;
 
@@ -136,6 +137,12 @@ const TASKS = {
   async reference() {
     const { runNode } = await import("./process.mjs");
     process.exitCode = (await runNode("node_modules/typedoc/bin/typedoc", [])).status;
+  },
+  async advisories() {
+    const { buildExplorer } = await import("./build.mjs");
+    await buildExplorer();
+    const { checkAdvisories } = await import("./package/advisories.mjs");
+    await checkAdvisories();
   },
   async "package-smoke"() {
     const { buildOrThrow } = await import("./build.mjs");

@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vite";
+import { writeNotices } from "../../host/tools/package/notices.mjs";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -18,13 +19,26 @@ function withoutNode(): Plugin {
   };
 }
 
+const OUTPUT = here("../../build/explorer");
+/** The files in the page and in its workers. */
+const inputs: string[] = [];
+
+const listInputs: Plugin = {
+  name: "list-inputs",
+  generateBundle() {
+    // The id of a virtual module begins with a zero byte.
+    inputs.push(...[...this.getModuleIds()].filter((id) => !id.startsWith("\0")));
+  },
+};
+const notices: Plugin = { name: "notices", writeBundle: () => writeNotices(OUTPUT, inputs) };
+
 export default defineConfig({
   root: here("page"),
   base: "./",
   publicDir: false,
-  plugins: [withoutNode()],
+  plugins: [withoutNode(), listInputs, notices],
   esbuild: { jsx: "automatic", jsxImportSource: "preact" },
-  worker: { format: "es", plugins: () => [withoutNode()] },
-  build: { outDir: here("../../build/explorer"), emptyOutDir: true, target: "es2022", reportCompressedSize: false },
+  worker: { format: "es", plugins: () => [withoutNode(), listInputs] },
+  build: { outDir: OUTPUT, emptyOutDir: true, target: "es2022", reportCompressedSize: false },
   server: { fs: { allow: [here("../..")] } },
 });

@@ -35,9 +35,16 @@ describe("imports", () => {
     ]);
   });
 
-  it("who embeds a node installs what a node needs, and nothing for the server", () => {
+  it("users install what a node needs, and the parsers of network input", () => {
     const { dependencies } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
-    expect(Object.keys(dependencies)).toEqual(["@assemblyscript/loader", "@node-rs/crc32"]);
+    expect(Object.keys(dependencies)).toEqual([
+      "@assemblyscript/loader",
+      "@bufbuild/protobuf",
+      "@node-rs/crc32",
+      "cborg",
+      "eventsource-parser",
+      "valibot",
+    ]);
   });
 
   it("the library loads neither the server's HTTP service nor the command line nor a simulator", () => {

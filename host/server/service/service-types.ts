@@ -22,16 +22,6 @@ export interface LeaseGrantRequest {
   readonly id?: bigint | undefined;
 }
 
-export interface LeaseTimeToLive {
-  readonly id: bigint;
-  /** Remaining seconds, and parts of one; -1 if there is no such lease. */
-  readonly ttl: number;
-  /** The `ttl` with which the lease was granted; 0 if there is none. */
-  readonly grantedTtl: number;
-  /** The attached keys, if they were requested. */
-  readonly keys: readonly Uint8Array[];
-}
-
 export interface StoreStatus {
   readonly header: Header;
   /** How many bytes of memory the store takes, and how many of them are in use. */
@@ -47,12 +37,4 @@ export interface StoreStatus {
   readonly appliedIndex: number;
   readonly committedIndex: number;
   readonly isLearner: boolean;
-}
-
-export interface StoreHash {
-  readonly header: Header;
-  /** Equal on all members for the same revision. */
-  readonly hash: number;
-  readonly hashRevision: number;
-  readonly compactRevision: number;
 }

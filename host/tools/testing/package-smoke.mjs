@@ -25,7 +25,7 @@ const REQUIRED_FILES = [
   "dist/sim/index.d.ts",
 ];
 const ALLOWED_FILES =
-  /^(package\.json|(.+\/)?README\.md|LICENSE|docs\/.+|firmware\/(examples|wasm\/assembly)\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
+  /^(package\.json|(.+\/)?README\.md|LICENSE|SECURITY\.md|docs\/.+|firmware\/(examples|wasm\/assembly)\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
 const FORBIDDEN_FILES = /^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
 /** Uses every entry of the exports map. Runs in a process of its own. */
@@ -33,11 +33,15 @@ const CONSUMER_JS = `
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import * as host from "metalraft";
+import * as replica from "metalraft/replica";
 import * as server from "metalraft/server";
 import * as sim from "metalraft/sim";
 if (Object.keys(host).length === 0) throw new Error('"metalraft" exports nothing');
 if (Object.keys(server).length === 0) throw new Error('"metalraft/server" exports nothing');
 if (Object.keys(sim).length === 0) throw new Error('"metalraft/sim" exports nothing');
+for (const name of ["startReplica", ...Object.keys(replica)]) {
+  if (replica[name] !== host[name]) throw new Error(name + ' differs between "metalraft" and "metalraft/replica"');
+}
 const wasm = fileURLToPath(import.meta.resolve("metalraft/metalraft.wasm"));
 new WebAssembly.Module(readFileSync(wasm));
 JSON.parse(readFileSync(fileURLToPath(import.meta.resolve("metalraft/package.json")), "utf8"));
@@ -48,6 +52,7 @@ const CONSUMER_TS = `
 import * as host from "metalraft";
 import * as server from "metalraft/server";
 import * as sim from "metalraft/sim";
+export { startReplica } from "metalraft/replica";
 export const names: readonly string[] = [host, server, sim].flatMap(Object.keys);
 // @ts-expect-error: there is no such export
 export const missingInHost = host.thisIsNotExported;
