@@ -37,9 +37,11 @@ export function writeNotices(directory, inputs) {
  * @returns {{ name: string, version: string, license: string, text: string }}
  */
 function readPackage(directory) {
-  const read = (/** @type {string} */ file) => readFileSync(join(directory, file), "utf8").trim();
-  const { license, name, version } = JSON.parse(read("package.json"));
-  const files = readdirSync(directory).filter((file) => /^(licen[cs]e|notice)\b/i.test(file));
+  const { license, name, version } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+  // The loader is part of the compiler's repository, and only the compiler's package has their licence.
+  const source = name === "@assemblyscript/loader" ? join(ROOT, "node_modules/assemblyscript") : directory;
+  const read = (/** @type {string} */ file) => readFileSync(join(source, file), "utf8").trim();
+  const files = readdirSync(source).filter((file) => /^(licen[cs]e|notice)\b/i.test(file));
   if (files.length === 0) throw new Error(`${directory} has no file with its licence, so it cannot be bundled`);
   return { name, version, license, text: files.map(read).join("\n\n") };
 }
