@@ -40,6 +40,7 @@ const exclude = [
   "tests/e2e/etcd/**",
   "tests/e2e/guide/**",
   "tests/e2e/kubernetes/**",
+  "tests/e2e/upgrade/**",
   "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
   ...skippedOn().flatMap(({ files }) => files),

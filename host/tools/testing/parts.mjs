@@ -193,12 +193,25 @@ async function guideToolsAreMissing() {
   return together([debian, await missing(await guideImages())]);
 }
 
+async function upgradeIsMissing() {
+  const { missing } = await import("../firmware.mjs");
+  const { missing: releaseIsMissing } = await import("./previous-release.mjs");
+  return together([await missing(await guideImages()), await releaseIsMissing()]);
+}
+
 /** @returns {Promise<Tally>} */
-async function runGuide(/** @type {Extent} */ extent) {
+async function runUpgrade(/** @type {Extent} */ extent) {
+  const { buildPreviousRelease } = await import("./previous-release.mjs");
+  await buildPreviousRelease();
+  return runWithBoards(extent, "tests/e2e/upgrade/vitest.config.ts");
+}
+
+/** @returns {Promise<Tally>} */
+async function runWithBoards(/** @type {Extent} */ extent, /** @type {string} */ config) {
   const { buildFirmware } = await import("../firmware.mjs");
   const failed = (await buildFirmware(await guideImages())).find(({ ok }) => !ok);
   if (failed !== undefined) return verdict(false, failed.output);
-  return runVitest(extent, "--config", "tests/e2e/guide/vitest.config.ts");
+  return runVitest(extent, "--config", config);
 }
 
 /** @returns {Promise<Tally>} */
@@ -292,7 +305,16 @@ export const PARTS = [
     after: ["firmware"],
     isLong: true,
     missing: guideToolsAreMissing,
-    run: runGuide,
+    run: (extent) => runWithBoards(extent, "tests/e2e/guide/vitest.config.ts"),
+  },
+  {
+    name: "upgrade",
+    title: "rolling upgrades from the previous release",
+    cores: 1,
+    after: ["firmware"],
+    isLong: true,
+    missing: upgradeIsMissing,
+    run: runUpgrade,
   },
   {
     name: "runtimes",

@@ -1,21 +1,13 @@
-/**
- * Boards and servers of an earlier release beside those of this one. METALRAFT_EARLIER is a clone of that release, after
- * `npm run build` and `node host/tools/firmware.mjs posix-fast`.
- */
+/** Boards and servers of the previous release beside those of this one. */
 
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { boardIsBuilt } from "../../support/processes/board.js";
 import { type Kind, ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
 import { Kept } from "../../support/processes/kept.js";
+import { OLDER } from "./older.js";
 
-const EARLIER = process.env["METALRAFT_EARLIER"] ?? "";
-const OLDER: StartOptions = {
-  program: join(EARLIER, "build/firmware/posix-fast/metalraft-node"),
-  script: join(EARLIER, "dist/host/cli/main.js"),
-};
 const ALL = [1, 2, 3];
 const KINDS: Kind[][] = [
   ["board", "board", "board"],
@@ -52,8 +44,8 @@ async function plan({ isEncrypted, kinds }: (typeof CASES)[number]) {
   return { cluster, exercise, replace, start };
 }
 
-describe.skipIf(!boardIsBuilt || EARLIER === "").each(CASES)("$kinds, encrypted: $isEncrypted", (one) => {
-  it("upgrade node by node, go back, and get an identity with the last", { timeout: 180_000 }, async () => {
+describe.each(CASES)("$kinds, encrypted: $isEncrypted", (one) => {
+  it("upgrade node by node, go back, and keep their identity", async () => {
     const { cluster, exercise, replace, start } = await plan(one);
     await Promise.all(ALL.map((id) => start(id, OLDER)));
     await exercise();
