@@ -131,14 +131,42 @@ int mr_flash_log_image_begin(mr_flash_log *log, uint64_t index, uint64_t term) {
   return MR_FLASH_OK;
 }
 
+/* Writes a piece of the incoming image, or of the durable one. */
+static int put_piece_of(mr_flash_log *log, uint32_t id, uint32_t number, const uint8_t *bytes, uint32_t length) {
+  const flash_body body = {bytes, 0, length};
+  const flash_record record = {.kind = FLASH_PIECE_OF_IMAGE, .index = (uint64_t)id << 32 | number};
+  uint32_t address;
+  const int result = mr_flash_ring_put(log, record.kind, record.index, &body, &address);
+  if (result == MR_FLASH_OK) mr_flash_moved(log, &record, address);
+  return result;
+}
+
 /* Writes the buffered bytes as piece `number`. */
 static int put_piece(mr_flash_log *log, uint32_t number, uint32_t length) {
-  const flash_body body = {log->piece_buffer, 0, length};
-  const uint64_t name = (uint64_t)log->incoming_id << 32 | number;
-  uint32_t address;
-  const int result = mr_flash_ring_put(log, FLASH_PIECE_OF_IMAGE, name, &body, &address);
-  if (result == MR_FLASH_OK) log->incoming[number] = flash_location(address);
-  return result;
+  return put_piece_of(log, log->incoming_id, number, log->piece_buffer, length);
+}
+
+static int put_label(mr_flash_log *log, uint32_t id, uint32_t image_length, const uint8_t label[MR_FLASH_LABEL]) {
+  const uint32_t number = mr_flash_pieces_of(image_length);
+  return number == MR_FLASH_PIECES ? MR_FLASH_OK : put_piece_of(log, id, number, label, MR_FLASH_LABEL);
+}
+
+int mr_flash_log_set_label(mr_flash_log *log, const uint8_t label[MR_FLASH_LABEL]) {
+  if (log->failure != MR_FLASH_OK) return log->failure;
+  return settle(log, put_label(log, log->state.snapshot_id, log->state.snapshot_length, label));
+}
+
+int mr_flash_log_label(const mr_flash_log *log, uint8_t label[MR_FLASH_LABEL]) {
+  const uint32_t number = mr_flash_pieces_of(log->state.snapshot_length);
+  if (number == MR_FLASH_PIECES || log->pieces[number] == 0) return 0;
+  const int result = mr_flash_read(log, flash_address(log->pieces[number]) + FLASH_RECORD_HEADER, label, MR_FLASH_LABEL);
+  return result == MR_FLASH_OK ? 1 : result;
+}
+
+/* Gives the incoming image the label of the durable one. Its last piece is written, so the buffer is free. */
+static int carry_label(mr_flash_log *log) {
+  const int found = mr_flash_log_label(log, log->piece_buffer);
+  return found <= 0 ? found : put_label(log, log->incoming_id, log->incoming_length, log->piece_buffer);
 }
 
 int mr_flash_log_image_write(mr_flash_log *log, uint32_t offset, const uint8_t *bytes, uint32_t length) {
@@ -186,6 +214,7 @@ int mr_flash_log_image_finish(mr_flash_log *log) {
   if (log->incoming_id == 0) return MR_FLASH_BAD_ARGUMENT;
   const uint32_t rest = log->incoming_length % MR_FLASH_PIECE;
   int result = rest == 0 ? MR_FLASH_OK : put_piece(log, log->incoming_length / MR_FLASH_PIECE, rest);
+  if (result == MR_FLASH_OK) result = carry_label(log);
   if (result != MR_FLASH_OK) return settle(log, result);
   const int other = is_other_history(log, log->incoming_index, log->incoming_term);
   if (other < 0) return settle(log, other);

@@ -42,6 +42,8 @@ typedef uint32_t mr_flash_location;
 #endif
 /* The longest image: 32 * 512 = 16 KiB. */
 #define MR_FLASH_IMAGE_BYTES (MR_FLASH_PIECE * MR_FLASH_PIECES)
+/* Bytes of the label. */
+#define MR_FLASH_LABEL 32u
 /*
  * RAM in all, with the numbers above: 512 * 4 entries + 2 * 32 * 4 pieces + 512 of buffer + about 190 of state
  *   = 2048 + 256 + 512 + 190, about 3 KiB; no function takes more than 600 bytes of stack.
@@ -152,6 +154,13 @@ int mr_flash_log_format(const mr_flash_device *device);
 
 /* Replaces the origin. In a log that holds nothing, it becomes durable with the first write. */
 int mr_flash_log_set_origin(mr_flash_log *log, uint32_t origin);
+
+/* Replaces the label: the user's bytes about the meaning of the entries. It takes the place of one piece of the image, so a log
+ * whose image has all MR_FLASH_PIECES keeps none. */
+int mr_flash_log_set_label(mr_flash_log *log, const uint8_t label[MR_FLASH_LABEL]);
+
+/* Reads the label. Returns 1, 0 if there is none, or an error. */
+int mr_flash_log_label(const mr_flash_log *log, uint8_t label[MR_FLASH_LABEL]);
 
 /* Replaces the hard state. Never FULL: there is always room for it. */
 int mr_flash_log_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote);

@@ -286,7 +286,8 @@ int mr_flash_log_open(mr_flash_log *log, const mr_flash_device *device, const mr
   log->tail = 1;
   log->durable_tail = 1;
   log->sequence = 1;
-  const uint32_t images = 2 * mr_flash_pieces_of(config->image_bytes) * flash_record_size(MR_FLASH_PIECE);
+  const uint32_t image = mr_flash_pieces_of(config->image_bytes) * flash_record_size(MR_FLASH_PIECE);
+  const uint32_t images = 2 * (image + flash_record_size(MR_FLASH_LABEL));
   const uint32_t bytes = capacity(device, config);
   if (config->image_bytes > MR_FLASH_IMAGE_BYTES || bytes < images + flash_record_size(config->max_entry)) {
     return log->failure = MR_FLASH_BAD_GEOMETRY;

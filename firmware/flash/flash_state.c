@@ -66,9 +66,9 @@ void mr_flash_do_commit(mr_flash_log *log, uint64_t index, uint64_t term, uint32
 static mr_flash_location *piece_slot(mr_flash_log *log, uint64_t name) {
   const uint32_t id = (uint32_t)(name >> 32);
   const uint32_t number = (uint32_t)name;
-  if (number >= MR_FLASH_PIECES || id == 0) return NULL;
+  if (number >= MR_FLASH_PIECES) return NULL;
   if (id == log->state.snapshot_id) return &log->pieces[number];
-  return id == log->incoming_id ? &log->incoming[number] : NULL;
+  return id != 0 && id == log->incoming_id ? &log->incoming[number] : NULL;
 }
 
 /* Where a record's address is kept, if records of its kind have addresses and this one may be live. */

@@ -117,7 +117,7 @@ int mr_bootstrap(mr_node *node) {
   if ((takes_given && check_member_count(node) != 0) || restore_core(node, takes_given) != 0) return -1;
   /* Also where only the addresses change: the image shows whether this machine has written the log. */
   const int has_state = node->log.state.snapshot_id != 0 && !(is_unused(node) && node->log.state.snapshot_index == 0);
-  if (has_state && mr_snapshot_restore(node) != 0) return -1;
+  if ((has_state && mr_snapshot_restore(node) != 0) || mr_label_check(node) != 0) return -1;
   int code = settle_origin(node, takes_given);
   if (code == MR_FLASH_OK && takes_given) {
     code = mr_snapshot_write(node, 0, 0, node->options.bootstrap, node->options.bootstrap_length);

@@ -24,7 +24,8 @@ static int32_t append(void *context, uint64_t first, uint32_t count, uint64_t la
                       uint32_t length) {
   mr_node *node = context;
   (void)count, (void)last_term;
-  return stored(node, mr_flash_log_append(&node->log, first, entries, length));
+  const int result = mr_label_store(node);
+  return stored(node, result == MR_FLASH_OK ? mr_flash_log_append(&node->log, first, entries, length) : result);
 }
 
 static int32_t compact(void *context, uint64_t index) {
@@ -106,9 +107,9 @@ static int32_t read_snapshot(void *context, uint64_t index, uint64_t offset, uin
 static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint64_t offset, const uint8_t *bytes,
                               uint32_t length, uint32_t last) {
   mr_node *node = context;
-  int result = MR_FLASH_OK;
+  int result = mr_label_store(node);
   node->image_is_whole = 0;
-  if (offset == 0) result = mr_flash_log_image_begin(&node->log, index, term);
+  if (result == MR_FLASH_OK && offset == 0) result = mr_flash_log_image_begin(&node->log, index, term);
   if (result == MR_FLASH_OK) result = mr_flash_log_image_write(&node->log, (uint32_t)offset, bytes, length);
   if (result != MR_FLASH_OK) {
     if (node->image_index != index || !node->image_is_lost) {

@@ -40,6 +40,13 @@ void mr_node_fail(mr_node *node, const char *what, const char *why);
 /* The same for a status that the core returns only when something is wrong here. */
 void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
+/* label.c */
+
+/* At the start: refuses the log of another machine. Returns 0, or -1 after the node has failed. */
+int mr_label_check(mr_node *node);
+/* Before an entry or a leader's image is written. Returns the flash log's code. */
+int mr_label_store(mr_node *node);
+
 /* wire.c */
 
 /* Sends a message in the cluster's kind of datagram, or drops it. */

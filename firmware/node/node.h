@@ -187,6 +187,8 @@ typedef struct mr_node {
   int running;
   int machine_is_started;
   uint8_t machine_sha256[METALRAFT_SHA256_BYTES];
+  /* Whether the log names the machine (label.c). */
+  int is_labelled;
   /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;
   int image_is_lost;

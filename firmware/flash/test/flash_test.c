@@ -267,6 +267,35 @@ static void takes_no_noise_for_an_empty_log(void) {
   EXPECT(open_log() == MR_FLASH_DAMAGED);
 }
 
+static int has_label(uint8_t first) {
+  uint8_t label[MR_FLASH_LABEL];
+  return open_log() == MR_FLASH_OK && mr_flash_log_label(&log_, label) == 1 && label[0] == first;
+}
+
+/* Without an image and with one, while the ring turns, and wherever the power is lost. */
+static void keeps_its_label(void) {
+  static const uint8_t image[MR_FLASH_PIECE + 1];
+  for (uint64_t power = 1, is_cut = 1; is_cut; power++) {
+    uint8_t label[MR_FLASH_LABEL] = {1};
+    fresh();
+    EXPECT(mr_flash_log_label(&log_, label) == 0 && mr_flash_log_set_label(&log_, label) == MR_FLASH_OK);
+    nor.power = power;
+    for (uint32_t term = 2; term < 600 && !nor.off; term++) {
+      mr_flash_log_hard_state(&log_, term, 0);
+      if (term % 250 != 0) continue;
+      mr_flash_log_image_begin(&log_, term, 1);
+      mr_flash_log_image_write(&log_, 0, image, MR_FLASH_PIECE + term / 500);
+      mr_flash_log_image_finish(&log_);
+    }
+    is_cut = (uint64_t)nor.off;
+    nor.power = 0;
+    nor.off = 0;
+    label[0] = 2;
+    EXPECT(has_label(1) && mr_flash_log_set_label(&log_, label) == MR_FLASH_OK && has_label(2));
+  }
+  EXPECT(log_.state.snapshot_index == 500);
+}
+
 /* As a bootloader does when encryption is switched on: all reads as before, but blank space takes no program any more. */
 static void continues_after_encryption_in_place(void) {
   fresh();
@@ -289,6 +318,7 @@ int main(void) {
   passes_over_worn_sectors();
   for (uint64_t seed = 1; seed <= 6; seed++) survives_a_storm(seed);
   keeps_its_origin();
+  keeps_its_label();
   continues_after_encryption_in_place();
   is_encrypted = 1;
   takes_no_noise_for_an_empty_log();
