@@ -98,18 +98,6 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 /* Gives the platform the addresses of the configuration in force. */
 void mr_members_locate(mr_node *node);
 
-/* pending.c */
-
-/* Proposes a command on the leader. Returns OK, or the core's error. */
-int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, uint64_t deadline, mr_node_done *done,
-                           void *context);
-void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion);
-void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed);
-/* Gives up those that the log has passed, or whose deadline is not after `now`. Returns the next deadline. */
-uint64_t mr_pending_expire(mr_node *node, uint64_t now);
-/* Forgets those with this function, without calling it. */
-void mr_pending_cancel(mr_node *node, mr_node_done *done);
-
 /* snapshots.c */
 
 /* Reads the configuration at the start of the durable image into the core's inbox. Returns its length; 0 if there is none. */
@@ -127,6 +115,20 @@ int mr_snapshot_tick(mr_node *node);
 int mr_bootstrap(mr_node *node);
 /* Whether the settings name a majority of members that the log does not have. Such a node must not lead. */
 int mr_bootstrap_is_apart(const mr_node *node);
+
+/* pending.c */
+
+/* Proposes a command on the leader. Returns OK, or the core's error. */
+int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t length, uint64_t deadline, mr_node_done *done,
+                           void *context);
+void mr_pending_applied(mr_node *node, uint64_t term, const mr_completion *completion);
+void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed);
+/* Tries the reads again that wait for a leader. Returns when a tick is due. */
+uint64_t mr_pending_retry(mr_node *node, uint64_t now);
+/* Gives up those that the log has passed, or whose deadline is not after `now`. Returns the next deadline. */
+uint64_t mr_pending_expire(mr_node *node, uint64_t now);
+/* Forgets those with this function, without calling it. */
+void mr_pending_cancel(mr_node *node, mr_node_done *done);
 
 /* forwarder.c and join.c: a tick returns when the next one is due, or UINT64_MAX. */
 

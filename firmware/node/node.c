@@ -151,6 +151,7 @@ static uint64_t earlier(uint64_t one, uint64_t other) { return one < other ? one
 static uint64_t advance_requests(mr_node *node, uint64_t now) {
   uint64_t due = earlier(now + MAX_WAIT, mr_forwarder_tick(node, now));
   due = earlier(due, mr_join_tick(node, now));
+  due = earlier(due, mr_pending_retry(node, now));
   due = earlier(due, mr_pending_expire(node, now));
   for (unsigned kind = 0; kind < MR_NODE_TIMERS; kind++) {
     if (node->deadlines[kind] != 0) due = earlier(due, node->deadlines[kind]);

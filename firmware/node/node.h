@@ -88,6 +88,7 @@ typedef struct mr_pending {
   uint64_t index;
   uint64_t term;
   uint64_t deadline;
+  uint32_t read_kind;
 } mr_pending;
 
 typedef enum mr_peer_kind {
@@ -204,6 +205,8 @@ typedef struct mr_node {
   uint64_t deadlines[MR_NODE_TIMERS];
   uint64_t checked_at;
   mr_pending pending[MR_NODE_PENDING];
+  /* When the reads that wait for a leader are tried again. */
+  uint64_t reads_at;
   /* The term to which the lanes belong, and the latest one in which a hint of the machine's `check` was logged. */
   uint64_t lanes_term;
   uint64_t hint_term;
@@ -239,7 +242,7 @@ void mr_node_stop(mr_node *node);
 /* Proposes a command, on any member: a follower forwards it to the leader. */
 int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
 
-/* Asks for a linearizable read (METALRAFT_READ_KIND_*). If it is DONE, `done` may query the machine. */
+/* Asks for a linearizable read (METALRAFT_READ_KIND_*), which waits for a leader. If it is DONE, `done` may query the machine. */
 int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_done *done, void *context);
 
 /* Asks the cluster of the member at `address` to add this node, which others reach at `own_address`. */
