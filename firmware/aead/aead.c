@@ -109,6 +109,15 @@ uint32_t mr_aead_handshake(mr_aead *aead, uint64_t now, uint8_t into[MR_AEAD_HAN
   return 0;
 }
 
+uint32_t mr_aead_challenge(mr_aead *aead, uint32_t peer, uint64_t now, uint8_t into[MR_AEAD_HANDSHAKE]) {
+  mr_aead_peer *found = peer_of(aead, peer);
+  const uint8_t is_wanted = found->is_wanted;
+  const uint32_t length = request_session(aead, found, now, into);
+  /* The question to its known address stays due. */
+  found->is_wanted = is_wanted;
+  return length;
+}
+
 /*
  * A slot for a session with a peer: that of the oldest one which is not in use. At most one is not proven, so that
  * questions which were recorded drive out no session that is.
@@ -200,9 +209,9 @@ static mr_aead_result agree(mr_aead *aead, const mr_aead_key *key, const uint8_t
 static mr_aead_result take_agreement(mr_aead *aead, const mr_aead_key *key, const uint8_t *datagram,
                                      mr_aead_opened *opened) {
   mr_aead_peer *peer = find_peer(aead, opened->from);
-  if (peer == NULL || !peer->is_requested || memcmp(peer->challenge, datagram + AT_CHALLENGE, MR_AEAD_RANDOM) != 0) {
-    return MR_AEAD_REFUSED;
-  }
+  if (peer == NULL || memcmp(peer->challenge, datagram + AT_CHALLENGE, MR_AEAD_RANDOM) != 0) return MR_AEAD_REFUSED;
+  /* The question has reached the peer on two ways. */
+  if (!peer->is_requested) return MR_AEAD_SPOKEN;
   const aead_agreement agreement = {key, aead->id, opened->from, datagram + AT_CHALLENGE, datagram + AT_AGREED};
   mr_aead_session *session = add_session(aead, peer, MR_AEAD_PROVEN, &agreement);
   if (session == NULL) return MR_AEAD_REFUSED;
@@ -210,6 +219,7 @@ static mr_aead_result take_agreement(mr_aead *aead, const mr_aead_key *key, cons
   peer->is_wanted = 0;
   peer->attempts = 0;
   begin(aead, peer, session);
+  opened->proof = MR_AEAD_ROUND_TRIP;
   opened->reply_length = wrap(session, opened->reply, 0, opened->reply);
   return MR_AEAD_SPOKEN;
 }
@@ -224,9 +234,9 @@ static mr_aead_result open_handshake(mr_aead *aead, const uint8_t *datagram, uin
     return MR_AEAD_REFUSED;
   }
   opened->from = mr_get_u32(datagram + AT_SENDER);
-  if (mr_get_u32(datagram + AT_RECEIVER) != aead->id || opened->from == aead->id || opened->from == 0) {
-    return MR_AEAD_REFUSED;
-  }
+  /* A member's search for another one, or a question to the former owner of this address. */
+  if (mr_get_u32(datagram + AT_RECEIVER) != aead->id) return MR_AEAD_SPOKEN;
+  if (opened->from == aead->id || opened->from == 0) return MR_AEAD_REFUSED;
   return kind == REQUEST ? agree(aead, key, datagram, opened) : take_agreement(aead, key, datagram, opened);
 }
 
@@ -279,12 +289,14 @@ static mr_aead_result open_message(mr_aead *aead, uint8_t *datagram, uint32_t le
   /* The first message proves that the other side is there now: what was recorded earlier fits no session. */
   if (session->state == MR_AEAD_AGREED) begin(aead, peer, session);
   opened->from = peer->id;
+  opened->proof = MR_AEAD_AUTHENTIC;
   opened->message = message;
   return opened->length == 0 ? MR_AEAD_SPOKEN : MR_AEAD_MESSAGE;
 }
 
 mr_aead_result mr_aead_open(mr_aead *aead, uint8_t *datagram, uint32_t length, mr_aead_opened *opened) {
   opened->reply_length = 0;
+  opened->proof = MR_AEAD_NO_PROOF;
   if (!mr_aead_is_sealed(datagram, length)) return MR_AEAD_REFUSED;
   if (mr_get_u32(datagram + AT_KIND) == MESSAGE) return open_message(aead, datagram, length, opened);
   return open_handshake(aead, datagram, length, opened);

@@ -102,8 +102,18 @@ typedef enum mr_aead_result {
   MR_AEAD_REFUSED
 } mr_aead_result;
 
+/* What a datagram proves about its sender. */
+typedef enum mr_aead_proof {
+  MR_AEAD_NO_PROOF,
+  /* It has sent the datagram, which arrives for the first time, but maybe through an attacker. */
+  MR_AEAD_AUTHENTIC,
+  /* It has responded to this node's latest challenge. */
+  MR_AEAD_ROUND_TRIP
+} mr_aead_proof;
+
 typedef struct mr_aead_opened {
   uint32_t from;
+  mr_aead_proof proof;
   const uint8_t *message;
   uint32_t length;
   /* To be sent back the way the datagram came; 0 bytes if there is no reply. */
@@ -132,6 +142,9 @@ void mr_aead_want(mr_aead *aead, uint32_t peer);
 
 /* Makes the next question that is due. Returns which node it is for; 0 if none is due. */
 uint32_t mr_aead_handshake(mr_aead *aead, uint64_t now, uint8_t into[MR_AEAD_HANDSHAKE]);
+
+/* Makes a question for a session now, for a peer that may have another address. Returns its length, or 0. */
+uint32_t mr_aead_challenge(mr_aead *aead, uint32_t peer, uint64_t now, uint8_t into[MR_AEAD_HANDSHAKE]);
 
 /* Makes the datagram of a message; `into` must not overlap it. Returns its length; 0 if it does not fit, or if there is no
  * session yet: then one is wanted, and the message is lost, as datagrams may be. */

@@ -51,7 +51,8 @@ const mr_peer *mr_peers_find(const mr_peers *peers, uint32_t id) {
 
 uint32_t mr_peers_at(const mr_peers *peers, uint32_t host, uint16_t port) {
   for (uint32_t i = 0; i < peers->count; i++) {
-    if (peers->list[i].host == host && peers->list[i].port == port) return peers->list[i].id;
+    const mr_peer *peer = &peers->list[i];
+    if (peer->id != 0 && !peer->is_displaced && peer->host == host && peer->port == port) return peer->id;
   }
   return 0;
 }
@@ -64,14 +65,22 @@ static void put(mr_peers *peers, uint32_t slot, mr_peer peer) {
 int mr_peers_set(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port) {
   const uint32_t slot = slot_for(peers, id);
   if (slot == MR_PEERS) return 0;
-  put(peers, slot, (mr_peer){id, host, port, 0});
+  put(peers, slot, (mr_peer){id, host, port, 0, 0});
   return 1;
 }
 
 void mr_peers_guess(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port) {
   const uint32_t slot = slot_for(peers, id);
   if (slot == MR_PEERS || (slot < peers->count && !peers->list[slot].is_guess)) return;
-  put(peers, slot, (mr_peer){id, host, port, 1});
+  put(peers, slot, (mr_peer){id, host, port, 1, 0});
+}
+
+void mr_peers_move(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port) {
+  for (uint32_t i = 0; i < peers->count; i++) {
+    mr_peer *peer = &peers->list[i];
+    if (peer->host == host && peer->port == port) peer->is_displaced = 1;
+  }
+  mr_peers_set(peers, id, host, port);
 }
 
 void mr_peers_forget(mr_peers *peers, uint32_t id) {

@@ -14,7 +14,9 @@ typedef struct mr_peer {
   uint32_t id;
   uint32_t host;
   uint16_t port;
-  uint16_t is_guess;
+  uint8_t is_guess;
+  /* Another member was found at this address. */
+  uint8_t is_displaced;
 } mr_peer;
 
 /* RAM: 4 + 16 * 12 bytes. */
@@ -37,6 +39,9 @@ int mr_peers_set(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
 
 /* Takes an address that a datagram came from, unless the configuration has told of one. */
 void mr_peers_guess(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
+
+/* Takes an address at which a member was found. */
+void mr_peers_move(mr_peers *peers, uint32_t id, uint32_t host, uint16_t port);
 
 void mr_peers_forget(mr_peers *peers, uint32_t id);
 

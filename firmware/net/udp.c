@@ -26,6 +26,19 @@ static const char *split(const char *text, size_t length, char host[MR_RESOLVER_
   return NULL;
 }
 
+static void set_option(int descriptor, int option) {
+  const int on = 1;
+  (void)setsockopt(descriptor, SOL_SOCKET, option, &on, sizeof on);
+}
+
+static int is_loopback(uint32_t host) { return ntohl(host) >> 24 == 127; }
+
+/* A cluster on one computer keeps its broadcasts there. */
+static struct sockaddr_in broadcast_address(int is_local, uint16_t port) {
+  const uint32_t host = htonl(is_local ? UINT32_C(0x7fffffff) : UINT32_MAX);
+  return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = port, .sin_addr = {.s_addr = host}};
+}
+
 static const char *bind_socket(mr_udp *udp, struct sockaddr_in *own) {
   socklen_t length = sizeof *own;
   if (fcntl(udp->socket, F_SETFL, O_NONBLOCK) != 0) return strerror(errno);
@@ -33,7 +46,9 @@ static const char *bind_socket(mr_udp *udp, struct sockaddr_in *own) {
     return errno == EADDRINUSE ? "the port is taken: stop the process that has it, or give another" : strerror(errno);
   }
   if (getsockname(udp->socket, (struct sockaddr *)own, &length) != 0) return strerror(errno);
+  udp->host = own->sin_addr.s_addr;
   udp->port = ntohs(own->sin_port);
+  set_option(udp->socket, SO_BROADCAST);
   return NULL;
 }
 
@@ -41,7 +56,7 @@ const char *mr_udp_open(mr_udp *udp, const char *address, void (*log)(void *cont
   char host[MR_RESOLVER_HOST];
   struct sockaddr_in own = {.sin_family = AF_INET};
   uint32_t ip = 0;
-  *udp = (mr_udp){.socket = -1, .log = log};
+  *udp = (mr_udp){.socket = -1, .broadcasts = -1, .log = log};
   const char *problem = split(address, strlen(address), host, &own.sin_port);
   if (problem != NULL) return problem;
   if (inet_pton(AF_INET, host, &ip) != 1 && !mr_resolve(host, &ip)) return "the name is not known: write an IPv4 address";
@@ -52,10 +67,21 @@ const char *mr_udp_open(mr_udp *udp, const char *address, void (*log)(void *cont
   return problem;
 }
 
+void mr_udp_hear_broadcasts(mr_udp *udp) {
+  const struct sockaddr_in all = broadcast_address(is_loopback(udp->host), htons(udp->port));
+  const int second = udp->host == 0 ? -1 : socket(AF_INET, SOCK_DGRAM, 0);
+  if (second < 0) return;
+  set_option(second, SO_REUSEADDR);
+  if (fcntl(second, F_SETFL, O_NONBLOCK) == 0 && bind(second, (const struct sockaddr *)&all, sizeof all) == 0) udp->broadcasts = second;
+  else close(second);
+}
+
 void mr_udp_close(mr_udp *udp) {
   mr_resolver_cancel_all();
-  if (udp->socket >= 0) close(udp->socket);
-  udp->socket = -1;
+  if (udp->socket < 0) return;
+  if (udp->broadcasts >= 0) close(udp->broadcasts);
+  close(udp->socket);
+  udp->socket = udp->broadcasts = -1;
 }
 
 static void take_lookups(mr_udp *udp) {
@@ -71,14 +97,20 @@ static void take_lookups(mr_udp *udp) {
   }
 }
 
-uint32_t mr_udp_receive(void *context, uint8_t *into, uint32_t capacity) {
-  mr_udp *udp = context;
+static ssize_t receive_on(mr_udp *udp, int descriptor, uint8_t *into, uint32_t capacity) {
   ssize_t length;
-  /* An empty datagram is as none: the next tick finds what comes after it. */
   do {
     socklen_t size = sizeof udp->source;
-    length = recvfrom(udp->socket, into, capacity, 0, (struct sockaddr *)&udp->source, &size);
+    length = recvfrom(descriptor, into, capacity, 0, (struct sockaddr *)&udp->source, &size);
   } while (length < 0 && errno == EINTR);
+  return length;
+}
+
+uint32_t mr_udp_receive(void *context, uint8_t *into, uint32_t capacity) {
+  mr_udp *udp = context;
+  /* An empty datagram is as none: the next tick finds what comes after it. */
+  ssize_t length = receive_on(udp, udp->socket, into, capacity);
+  if (length < 0 && udp->broadcasts >= 0) length = receive_on(udp, udp->broadcasts, into, capacity);
   if (length < 0) take_lookups(udp);
   return length < 0 ? 0 : (uint32_t)length;
 }
@@ -125,4 +157,18 @@ int mr_udp_locate(void *context, uint32_t member, const uint8_t *address, uint32
   }
   if (inet_pton(AF_INET, lookup.host, &lookup.ip) != 1) return mr_resolver_add(&lookup);
   return mr_peers_set(&udp->peers, member, lookup.ip, lookup.port);
+}
+
+void mr_udp_move(void *context, uint32_t member) {
+  mr_udp *udp = context;
+  mr_resolver_cancel(member);
+  mr_peers_move(&udp->peers, member, udp->source.sin_addr.s_addr, udp->source.sin_port);
+}
+
+void mr_udp_broadcast(void *context, uint32_t member, const uint8_t *datagram, uint32_t length) {
+  mr_udp *udp = context;
+  const mr_peer *peer = mr_peers_find(&udp->peers, member);
+  if (peer == NULL) return;
+  const struct sockaddr_in all = broadcast_address(is_loopback(udp->host) || is_loopback(peer->host), peer->port);
+  send_to(udp, &all, datagram, length);
 }

@@ -47,6 +47,19 @@ int mr_label_check(mr_node *node);
 /* Before an entry or a leader's image is written. Returns the flash log's code. */
 int mr_label_store(mr_node *node);
 
+/* routes.c */
+
+/* Keeps the addresses of the settings. */
+void mr_routes_start(mr_node *node);
+/* Gives the platform the addresses of the configuration in force that it lacks. */
+void mr_routes_update(mr_node *node);
+/* The same for a peer that is in no configuration yet. Returns 0 if the address cannot be used. */
+int mr_routes_add(mr_node *node, uint32_t id, const uint8_t *address, uint32_t length);
+/* With a key: a datagram goes to a peer; an authentic one has come; the searches that are due are sent. */
+void mr_routes_sent(mr_node *node, uint32_t to);
+void mr_routes_heard(mr_node *node, uint32_t from, int is_agreement);
+void mr_routes_tick(mr_node *node, uint64_t now);
+
 /* wire.c */
 
 /* Sends a message in the cluster's kind of datagram, or drops it. */
@@ -95,7 +108,7 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
 
 /* members.c */
 
-/* Gives the platform the addresses of the configuration in force. */
+/* Locates and greets the members of the configuration in force. */
 void mr_members_locate(mr_node *node);
 
 /* snapshots.c */

@@ -75,7 +75,7 @@ static void take_response(mr_node *node, const mr_rpc *response) {
     join->send_at = 0;
     if (join->target == node->options.plan.id) complete(node, METALRAFT_NOT_DONE, METALRAFT_STATUS_BAD_CONFIGURATION);
   } else if (status == METALRAFT_STATUS_NOT_LEADER) {
-    if (response->length == 0 || !platform->locate(platform->context, response->leader, response->payload, response->length)) return;
+    if (response->length == 0 || !mr_routes_add(node, response->leader, response->payload, response->length)) return;
     join->target = response->leader;
   } else if (status == METALRAFT_STATUS_OK) {
     complete(node, METALRAFT_DONE, status);
@@ -112,6 +112,7 @@ void mr_join_receive(mr_node *node, const mr_rpc *rpc) {
   mr_rpc response = mr_wire_response(node, rpc, add_requester(node, rpc));
   const uint8_t *leader = mr_node_member(node, response.leader);
   if (response.status == METALRAFT_STATUS_NOT_LEADER && leader != NULL) {
+    leader = mr_node_located(node, leader);
     response.payload = mr_member_address(leader);
     response.length = mr_member_address_length(leader);
   }

@@ -1,42 +1,31 @@
-/*
- * The members: their addresses for the platform, and changes by one member. A new configuration is made in the core's inbox, and
- * the core decides whether it is allowed.
- */
+/* Changes by one member. A new configuration is made in the core's inbox, and the core decides whether it is allowed. */
 #include <string.h>
 
 #include "internal.h"
 
-static void locate(mr_node *node, const uint8_t *member) {
-  const mr_platform *platform = node->platform;
-  const uint32_t id = mr_member_id(member);
-  const uint32_t length = mr_member_address_length(member);
-  if (length > 0 && !platform->locate(platform->context, id, mr_member_address(member), length)) {
-    mr_node_log(node, "the address of node %lu, \"%.*s\", cannot be used", (unsigned long)id, (int)length,
-                (const char *)mr_member_address(member));
-  }
-  /* So that the first message finds a session, or a peer that knows this node. */
-  mr_hello_send(node, id);
-}
-
 void mr_members_locate(mr_node *node) {
-  for (uint32_t i = 0; i < node->located_count; i++) {
-    const uint32_t id = node->located[i];
-    if (mr_node_member(node, id) == NULL) node->platform->locate(node->platform->context, id, NULL, 0);
-  }
-  node->located_count = 0;
+  mr_routes_update(node);
   for (uint32_t i = 0; i < node->core.state->members; i++) {
-    const uint8_t *member = mr_configuration_at(mr_node_configuration(node), i);
-    if (mr_member_id(member) == node->options.plan.id) continue;
-    if (node->located_count < MR_NODE_PEERS) node->located[node->located_count++] = mr_member_id(member);
-    locate(node, member);
+    const uint32_t id = mr_member_id(mr_configuration_at(mr_node_configuration(node), i));
+    /* So that the first message finds a session, or a peer that knows this node. */
+    if (id != node->options.plan.id) mr_hello_send(node, id);
   }
 }
 
-/* Copies the configuration in force to the inbox. Returns whether there is one. */
+/* Copies the configuration in force to the inbox, with the addresses of the settings: a new member learns them from the log.
+ * Returns whether there is a configuration. */
 static int copy_configuration(mr_node *node) {
   if (!node->running || node->core.state->members == 0) return 0;
-  const uint8_t *configuration = mr_node_configuration(node);
-  memcpy(node->core.inbox, configuration, mr_configuration_length(configuration, node->core.inbox_bytes));
+  uint8_t *end = node->core.inbox + METALRAFT_CONFIGURATION_SIZE;
+  memcpy(node->core.inbox, mr_node_configuration(node), METALRAFT_CONFIGURATION_SIZE);
+  for (uint32_t i = 0; i < node->core.state->members; i++) {
+    const uint8_t *member = mr_configuration_at(mr_node_configuration(node), i);
+    const uint8_t *located = mr_node_located(node, member);
+    if (mr_member_address_length(located) > node->options.plan.address_bytes) located = member;
+    memcpy(end, located, mr_member_size(located));
+    memcpy(end, member, METALRAFT_MEMBER_OFFSET_ADDRESS_LENGTH);
+    end += mr_member_size(located);
+  }
   return 1;
 }
 

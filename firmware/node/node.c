@@ -72,6 +72,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   /* A board has no clock, but its log grows from one start to the next. Where it has not, the leader names a higher number. */
   node->forwarder.incarnation = (node->log.state.last & UINT32_MAX) << 20 | (drawn & 0xfffffu);
   node->running = 1;
+  mr_routes_start(node);
   mr_members_locate(node);
   return 0;
 }

@@ -67,7 +67,8 @@ typedef void mr_node_done(void *context, const mr_completion *completion);
 typedef struct mr_node_options {
   metalraft_plan plan;
   const metalraft_machine *machine;
-  /* The initial members in wire form, for flash that holds none; empty for a node that will be added. */
+  /* The initial members in wire form, for flash that holds none; empty for a node that will be added. Their addresses
+   * override those of the log at every start. */
   const uint8_t *bootstrap;
   uint32_t bootstrap_length;
   /* For a cluster with a key; NULL for one without. */
@@ -114,6 +115,20 @@ typedef struct mr_hello {
   uint8_t dropped;
   uint8_t sent;
 } mr_hello;
+
+/* A peer whose address the platform has (routes.c). Free if `id` is 0. */
+typedef struct mr_route {
+  uint32_t id;
+  /* A digest of its address in the configuration. */
+  uint32_t address;
+  /* With a key: when it may next be searched for, and be challenged at another address. */
+  uint64_t search_at;
+  uint64_t challenge_at;
+  /* Datagrams and searches since it was last heard, and whether a search is due. */
+  uint8_t unanswered;
+  uint8_t searches;
+  uint8_t is_missed;
+} mr_route;
 
 /* The latest request on a requester's lane, and its response. Free if `peer` is 0. */
 typedef struct mr_lane {
@@ -214,9 +229,11 @@ typedef struct mr_node {
   mr_forwarder forwarder;
   mr_join join;
   mr_hello hellos[MR_NODE_PEERS];
-  /* The members whose addresses the platform has. */
-  uint32_t located[MR_NODE_PEERS];
-  uint32_t located_count;
+  mr_route routes[MR_NODE_PEERS];
+  /* The members of the settings in wire form, for their addresses. */
+  uint64_t settings[METALRAFT_BOARD_CONFIGURATION / 8];
+  /* Whether the node has started without members, and is not yet one. */
+  int is_joining;
   /* The initial members of the settings, if they are not those of the log. */
   uint32_t other_members[METALRAFT_BOARD_NODES];
   uint32_t other_count;
@@ -255,6 +272,9 @@ int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, meta
  * change is in the log, or the core's error. */
 int32_t mr_node_add(mr_node *node, uint32_t id, const char *address, int promote);
 int32_t mr_node_remove(mr_node *node, uint32_t id);
+
+/* A member of the configuration in wire form; or the same member in the settings, if they give it another address. */
+const uint8_t *mr_node_located(const mr_node *node, const uint8_t *member);
 
 /* Writes the node's status as a line of JSON. */
 void mr_node_status(const mr_node *node, char text[MR_NODE_STATUS]);

@@ -30,6 +30,13 @@ typedef struct mr_platform {
   /* Writes a line for people, which has no line end. */
   void (*log)(void *context, const char *line);
   const mr_flash_device *flash;
+
+  /* The rest may be NULL. With the first two, members that have a key find each other at new addresses (routes.c). */
+
+  /* Makes the source of the last datagram this member's address, and no other member's. */
+  void (*move)(void *context, uint32_t member);
+  /* Sends a datagram to this member's port on all hosts of the local network. */
+  void (*broadcast)(void *context, uint32_t member, const uint8_t *datagram, uint32_t length);
 } mr_platform;
 
 #endif

@@ -13,6 +13,7 @@ void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t l
   mr_aead *aead = node->options.aead;
   uint32_t bytes;
   if (aead != NULL) {
+    if (!node->options.unsealed_too || mr_aead_has_session(aead, to)) mr_routes_sent(node, to);
     bytes = mr_aead_wrap(aead, to, message, length, node->datagram, sizeof node->datagram);
     if (bytes > 0) platform->send(platform->context, to, node->datagram, bytes);
     if (bytes > 0 || !node->options.unsealed_too) return;
@@ -67,6 +68,7 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   if (result == MR_AEAD_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
   if (result == MR_AEAD_UNKNOWN) mr_aead_want(node->options.aead, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
+  if (opened.proof != MR_AEAD_NO_PROOF) mr_routes_heard(node, opened.from, opened.proof == MR_AEAD_ROUND_TRIP);
   if (result != MR_AEAD_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&
@@ -104,7 +106,9 @@ const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_le
   }
   const uint8_t *message = is_sealed ? open_sealed(node, length, message_length) : open_plain(node, length, message_length);
   if (message == NULL) return NULL;
-  if (!is_for_this_node(node, message, *message_length)) return drop(node, "of another cluster, or for another node");
+  if (!is_for_this_node(node, message, *message_length)) {
+    return drop(node, "of another cluster, or for another node: if addresses have changed, set `members`");
+  }
   if (!is_discovery(message, *message_length)) {
     node->platform->note_sender(node->platform->context, mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM));
   }
@@ -124,6 +128,7 @@ void mr_wire_tick(mr_node *node, uint64_t now) {
   uint8_t handshake[MR_AEAD_HANDSHAKE];
   log_drops(node, now);
   if (node->options.aead == NULL) return;
+  mr_routes_tick(node, now);
   for (uint32_t to; (to = mr_aead_handshake(node->options.aead, now, handshake)) != 0;) {
     platform->send(platform->context, to, handshake, sizeof handshake);
   }

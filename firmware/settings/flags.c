@@ -13,6 +13,7 @@ const char mr_flags_usage[] =
     "  --members ID=HOST:PORT,...\n"
     "                          all that the cluster begins with, this node too; its flash keeps them from then on;\n"
     "                          left out at the first start, it waits to be added;\n"
+    "                          at later starts, the addresses override those in its flash;\n"
     "                          a server's is followed by ,http=HOST:PORT\n"
     "  --machine FILE          run this file from `metalraft machine build`, and not the key-value store\n"
     "  --election-timeout MS   1000 unless stated; the heartbeat is a tenth of it\n"

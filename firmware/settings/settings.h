@@ -6,9 +6,8 @@
 
 #include "metalraft/sizes.h"
 
-/* A configuration of as many members as a board's plan has, all with the longest address. */
-#define MR_MEMBERS_BYTES \
-  (METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS))
+/* The longest list of members in wire form. */
+#define MR_MEMBERS_BYTES METALRAFT_BOARD_CONFIGURATION
 /* The same as text, with the closing 0. */
 #define MR_MEMBERS_TEXT (METALRAFT_BOARD_NODES * (sizeof "4294967295=," + METALRAFT_BOARD_ADDRESS))
 #define MR_MEMBERS_PROBLEM 224u

@@ -42,13 +42,17 @@
 #error "METALRAFT_BOARD_ADDRESS has to be a multiple of 8, from 8 to 248"
 #endif
 
+/* A configuration of as many members as the plan has, all with the longest address. */
+#define METALRAFT_BOARD_CONFIGURATION \
+  (METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS))
+
 /* The result of the core's planBytes for such a plan (assembly/state/arena.ts), in the order in which things lie. */
 #define METALRAFT_ALIGN8(bytes) (((bytes) + 7) / 8 * 8)
 #define METALRAFT_BOARD_ARENA \
   (METALRAFT_ALIGN8(METALRAFT_NODE_SIZE) + METALRAFT_ALIGN8(METALRAFT_PLAN_SIZE) + METALRAFT_EVENT_KIND_COUNT * 16 + \
    METALRAFT_PLAN_LIMIT_TERMS * METALRAFT_TERM_START_SIZE + \
    (METALRAFT_BOARD_NODES + 1) * METALRAFT_ALIGN8(METALRAFT_PEER_SIZE) + \
-   METALRAFT_CONFIGURATION_SIZE + METALRAFT_BOARD_NODES * (METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS) + \
+   METALRAFT_BOARD_CONFIGURATION + \
    2 * METALRAFT_BOARD_MESSAGE + METALRAFT_BOARD_WINDOW_ENTRIES * 4 + METALRAFT_BOARD_WINDOW_BYTES)
 
 /* The linear memory that WAMR's allocator takes for itself, and the buffer in which a plan is handed over. */

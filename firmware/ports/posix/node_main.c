@@ -137,12 +137,12 @@ static int take_input(void) {
 
 /* Runs until standard input ends or the node fails; returns whether it was the former. */
 static int run(uint64_t *ticks) {
-  struct pollfd waits[2] = {{STDIN_FILENO, POLLIN, 0}, {udp.socket, POLLIN, 0}};
+  struct pollfd waits[3] = {{STDIN_FILENO, POLLIN, 0}, {udp.socket, POLLIN, 0}, {udp.broadcasts, POLLIN, 0}};
   for (;;) {
     const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return 0;
     (*ticks)++;
-    if (poll(waits, 2, (int)wait) < 0 && errno != EINTR) return 0;
+    if (poll(waits, 3, (int)wait) < 0 && errno != EINTR) return 0;
     if ((waits[0].revents & (POLLIN | POLLHUP)) != 0 && !take_input()) return 1;
   }
 }
@@ -226,6 +226,7 @@ int main(int count, char **arguments) {
     fprintf(stderr, "metalraft-node: cannot listen on %s: %s\n", options.listen, problem);
     return 1;
   }
+  if (options.datagram_key != NULL) mr_udp_hear_broadcasts(&udp);
   seed_random();
   return live();
 }

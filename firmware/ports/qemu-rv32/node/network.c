@@ -112,6 +112,11 @@ void network_note_sender(void *context, uint32_t member) {
   mr_peers_guess(&peers, member, source_host, source_port);
 }
 
+void network_move(void *context, uint32_t member) {
+  (void)context;
+  mr_peers_move(&peers, member, source_host, source_port);
+}
+
 static void send_there(uint32_t to, uint16_t at_port, const uint8_t *datagram, uint32_t length) {
   const ip_addr_t host = IPADDR4_INIT(to);
   struct pbuf *packet = pbuf_alloc(PBUF_TRANSPORT, (u16_t)length, PBUF_REF);

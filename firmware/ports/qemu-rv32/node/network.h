@@ -14,6 +14,8 @@ const char *network_open(uint16_t port);
 
 uint32_t network_receive(void *context, uint8_t *into, uint32_t capacity);
 void network_note_sender(void *context, uint32_t member);
+/* There is no broadcast: each emulated board has a network of its own. */
+void network_move(void *context, uint32_t member);
 void network_send(void *context, uint32_t to, const uint8_t *datagram, uint32_t length);
 void network_reply(void *context, const uint8_t *datagram, uint32_t length);
 uint32_t network_last_sender(void *context);

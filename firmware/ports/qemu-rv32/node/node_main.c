@@ -78,6 +78,7 @@ static const mr_platform platform = {
     .locate = network_locate,
     .log = log_line,
     .flash = &nor_flash,
+    .move = network_move,
 };
 
 /* Reads less than `capacity` bytes of a file of the machine that emulates the board. Returns how many, or -1. */
