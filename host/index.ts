@@ -141,7 +141,7 @@ export {
 export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/aead/keys.js";
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
-export type { UdpStats } from "./transport/udp/udp-options.js";
+export type { MachineNames, UdpStats } from "./transport/udp/udp-options.js";
 export { MachineFileError } from "./wasm-machine/layout.js";
 export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
 export {

@@ -19,7 +19,6 @@ import {
 import type { RaftNodeOptions } from "../node/options.js";
 import { RaftNode } from "../node/raft-node.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
-import { WalStorage } from "../storage/wal/wal.js";
 import { RealTimers } from "../timer/real.js";
 import type { EntryPosition, StateMachine } from "../traits/machine.js";
 import type { NodeId } from "../traits/transport.js";
@@ -33,6 +32,7 @@ import { UdpTransport } from "../transport/udp/udp.js";
 import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
 import { CallCode, MachineTrapError, type WasmProgram } from "../wasm-machine/program.js";
 import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../wasm-machine/wasm-machine.js";
+import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";
 
@@ -47,7 +47,8 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   readonly listen: string;
   /** The directory for the log and the snapshots; created if necessary. */
   readonly data: string;
-  /** The initial members by id, as the boards have them. Without this, the member waits to be added. */
+  /** The initial members by id, as the boards have them. Without this, the member waits to be added. At later starts,
+   * the addresses override those of the log. */
   readonly members?: Readonly<Record<NodeId, string>>;
   /** The file of the cluster's key for datagrams. */
   readonly keyFile?: string;
@@ -159,7 +160,7 @@ export class BoardMember {
       machine: this.#machine,
       comparedState: () => [this.#machine.snapshot()],
       transport,
-      storage: new WalStorage({ directory: data }),
+      storage: new LabelledLog({ directory: data }, `wasm ${machine.program.sha256}`),
       snapshots: new DiskSnapshotStore({ directory: data }),
       timers: new RealTimers(),
       capacity: {

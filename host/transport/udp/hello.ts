@@ -4,6 +4,8 @@
  * never responds to a hello.
  *
  *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | 1 if the sender keeps an identity |
+ *
+ * The SHA-256 of the next machine's name follows, while the sender has a switch ahead.
  */
 
 import { createHash } from "node:crypto";
@@ -19,18 +21,21 @@ import {
   RpcKind,
   type RpcRequest,
 } from "./rpc-format.js";
+import type { MachineNames } from "./udp-options.js";
 
 /** METALRAFT_STORE_NAME of the firmware. */
 const STORE_NAME = "kv";
 const ORIGIN_BYTES = 4;
-/** Without the last byte. */
-const HELLO_BYTES = ORIGIN_BYTES + 32;
+const DIGEST_BYTES = 32;
+/** The shortest hello. */
+const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
 /** Far more than a board's members: the oldest peer gives way, and is asked for its hello again. */
 const MAX_PEERS = 64;
-/** The firmware has these five too, with their reasons. */
+/** The firmware has these six too, with their reasons. */
 const LEGACY_AFTER = 4;
 const LEGACY_AFTER_IF_FINAL = 16;
 const LEGACY_HELLO_INTERVAL = 64;
+const UPGRADE_HELLO_INTERVAL = 16;
 const SILENT_AFTER = 8;
 const REPORT_AFTER = 8;
 
@@ -45,7 +50,7 @@ const WAITS_FOR_LEADER =
 export interface HellosOptions {
   readonly id: NodeId;
   readonly cluster: bigint;
-  readonly machine: string | undefined;
+  readonly machine: string | (() => MachineNames) | undefined;
   /** Without it, only machines are compared. */
   readonly identity: BoardIdentityOptions | undefined;
   readonly send: (to: NodeId, message: Uint8Array) => void;
@@ -53,7 +58,9 @@ export interface HellosOptions {
 }
 
 interface Hello extends PeerIdentity {
-  readonly hasSameMachine: boolean;
+  /** Digests of the machines' names, in hexadecimal. `next` is empty if there is none. */
+  readonly machine: string;
+  readonly next: string;
 }
 
 interface Peer {
@@ -62,34 +69,39 @@ interface Peer {
   dropped: number;
   /** Messages to the peer since its last message. */
   sent: number;
+  /** Messages to the peer while it lacked the next machine. */
+  sentInUpgrade: number;
 }
 
-const LEGACY: Hello = { kind: "legacy", identity: 0, term: 0, hasSameMachine: true };
+const sha256 = (name: string) => createHash("sha256").update(name).digest("hex");
+
+const LEGACY: Hello = { kind: "legacy", identity: 0, term: 0, machine: sha256(STORE_NAME), next: "" };
 
 export class Hellos {
   readonly #options: HellosOptions;
-  readonly #machineDigest: Buffer;
+  /** The digests of this node's machines, by name. */
+  readonly #digests = new Map<string, string>();
+  /** The machine at the start, before any switch. */
+  #firstName: string | undefined;
   readonly #identity: BoardIdentity | undefined;
   readonly #peers = new Map<NodeId, Peer>();
   #withheldVotes = 0;
 
   constructor(options: HellosOptions) {
     this.#options = options;
-    this.#machineDigest = createHash("sha256")
-      .update(options.machine ?? STORE_NAME)
-      .digest();
     this.#identity =
       options.identity &&
       new BoardIdentity(options.identity, {
         peer: (id) => {
           const hello = this.#peers.get(id)?.hello;
-          return hello?.hasSameMachine === true ? hello : undefined;
+          return hello !== undefined && this.#sharesMachine(hello) ? hello : undefined;
         },
         onError: (message) => options.onRefused(undefined, message),
       });
   }
 
   start(): void {
+    this.#firstName = this.#names.name;
     this.#identity?.start();
   }
 
@@ -100,6 +112,11 @@ export class Hellos {
   /** {@link BoardIdentity.commandHold} */
   get commandHold(): Promise<void> | undefined {
     return this.#identity?.commandHold;
+  }
+
+  hasMachine(peer: NodeId, name: string): boolean {
+    const hello = this.#peers.get(peer)?.hello;
+    return hello !== undefined && [hello.machine, hello.next].includes(this.#digestOf(name));
   }
 
   /** Whether a message may go to a peer. Sends a hello ahead of it if one is due. */
@@ -120,7 +137,9 @@ export class Hellos {
         : hello === undefined ||
           peer.sent > SILENT_AFTER ||
           (hello.kind === "keeps-identity" && !identity.isShared(hello));
-    if (isDue) this.#sendHello(to);
+    const { next } = this.#names;
+    const isAwaited = next !== undefined && !this.hasMachine(to, next);
+    if (isDue || (isAwaited && ++peer.sentInUpgrade % UPGRADE_HELLO_INTERVAL === 0)) this.#sendHello(to);
     return true;
   }
 
@@ -146,7 +165,8 @@ export class Hellos {
       kind: keepsIdentity ? "keeps-identity" : "keeps-none",
       identity: keepsIdentity || isFinal(identity) ? identity : 0,
       term,
-      hasSameMachine: this.#machineDigest.equals(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)),
+      machine: Buffer.from(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)).toString("hex"),
+      next: Buffer.from(payload.subarray(HELLO_BYTES + 1, HELLO_BYTES + 1 + DIGEST_BYTES)).toString("hex"),
     };
     this.#matches(from, peer.hello);
     const own = isRequest ? this.#own() : undefined;
@@ -180,23 +200,42 @@ export class Hellos {
     return this.#options.machine === undefined;
   }
 
+  get #names(): MachineNames {
+    const { machine = STORE_NAME } = this.#options;
+    return typeof machine === "string" ? { name: machine, next: undefined } : machine();
+  }
+
+  #digestOf(name: string): string {
+    const digest = this.#digests.get(name) ?? sha256(name);
+    this.#digests.set(name, digest);
+    return digest;
+  }
+
+  /** Whether both give the log one meaning. A peer before its switch needs a log that has that switch, or a snapshot. */
+  #sharesMachine(hello: Hello): boolean {
+    const { name, next } = this.#names;
+    if (hello.machine === this.#digestOf(name) || hello.machine === this.#digestOf(next ?? name)) return true;
+    if (hello.next !== this.#digestOf(name)) return false;
+    return name !== this.#firstName || (this.#options.identity?.node().status.snapshotIndex ?? 0) > 0;
+  }
+
   #peer(id: NodeId): Peer {
     const known = this.#peers.get(id);
     if (known !== undefined) return known;
     const [oldest = 0] = this.#peers.keys();
     if (this.#peers.size === MAX_PEERS) this.#peers.delete(oldest);
-    const peer = { hello: undefined, dropped: 0, sent: 0 };
+    const peer = { hello: undefined, dropped: 0, sent: 0, sentInUpgrade: 0 };
     this.#peers.set(id, peer);
     return peer;
   }
 
   /** Whether a peer belongs here. Reports why not. */
   #matches(id: NodeId, hello: Hello): boolean {
-    const { machine = STORE_NAME, onRefused } = this.#options;
+    const sharesMachine = this.#sharesMachine(hello);
     const own = this.#identity?.current ?? 0;
-    if (hello.hasSameMachine && (own === hello.identity || !isFinal(own & hello.identity))) return true;
-    const reason = hello.hasSameMachine ? FOUNDED_APART : `it runs another machine than this node's, "${machine}"`;
-    onRefused(id, `node ${id} is refused: ${reason}`);
+    if (sharesMachine && (own === hello.identity || !isFinal(own & hello.identity))) return true;
+    const reason = sharesMachine ? FOUNDED_APART : `it runs another machine than this node's, "${this.#names.name}"`;
+    this.#options.onRefused(id, `node ${id} is refused: ${reason}`);
     return false;
   }
 
@@ -207,8 +246,11 @@ export class Hellos {
     if (shown === undefined) return undefined;
     const origin = Buffer.alloc(ORIGIN_BYTES);
     origin.writeUInt16LE(shown.identity);
-    const keepsIdentity = Buffer.from(identity === undefined ? [] : [1]);
-    return { term: shown.term, payload: Buffer.concat([origin, this.#machineDigest, keepsIdentity]) };
+    const { name, next } = this.#names;
+    const parts = [origin, Buffer.from(this.#digestOf(name), "hex")];
+    if (identity !== undefined) parts.push(Buffer.of(1));
+    if (identity !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
+    return { term: shown.term, payload: Buffer.concat(parts) };
   }
 
   #sendHello(to: NodeId): void {

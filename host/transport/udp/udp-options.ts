@@ -9,6 +9,12 @@ import type { KeySource } from "./aead/keys.js";
 import type { BoardIdentityOptions } from "./identity.js";
 import { MAX_UDP_MESSAGE_BYTES } from "./udp-frame.js";
 
+/** The machine that a node runs, and the one that it has for its next switch. */
+export interface MachineNames {
+  readonly name: string;
+  readonly next: string | undefined;
+}
+
 export interface UdpTransportOptions {
   /** This node's id, 1 to 4294967295. */
   readonly id: NodeId;
@@ -32,6 +38,8 @@ export interface UdpTransportOptions {
   readonly unsealedToo?: boolean | undefined;
   /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
   readonly machine?: string | undefined;
+  /** In place of `machine`, for one that may switch to a next machine while the node runs. */
+  readonly machineNames?: (() => MachineNames) | undefined;
   /** Keeps the identity of the cluster, and refuses peers that were bootstrapped apart. Without it, the node keeps none. */
   readonly identity?: BoardIdentityOptions | undefined;
   /** Hears what an operator should know. May be called from inside `send` and must not throw. */
@@ -62,7 +70,7 @@ export function emptyUdpStats(): UdpStats {
 
 /** The options with their defaults. */
 export type UdpLimits = Required<
-  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "unsealedToo" | "identity">
+  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "machineNames" | "unsealedToo" | "identity">
 >;
 
 const MAX_NODE_ID = 0xffffffff;
@@ -81,9 +89,10 @@ const DEFAULTS = {
 export function resolveUdpOptions({
   keys,
   identity,
-  onNotice: _,
-  unsealedToo: __,
-  machine: ___,
+  onNotice: _onNotice,
+  unsealedToo: _unsealedToo,
+  machine: _machine,
+  machineNames: _machineNames,
   ...given
 }: UdpTransportOptions): UdpLimits {
   const options = { ...DEFAULTS, ...given };

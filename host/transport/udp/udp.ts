@@ -8,7 +8,7 @@
  * a datagram, and should fit what the network carries without fragmentation (about 1,400 bytes): set the plan's
  * maxMessage accordingly. Datagrams that are foreign, damaged, too long or meant for another node are dropped, counted,
  * and reported now and then. They are never answered, so that a flood is not doubled. Addresses are "host:port". Names
- * are looked up again now and then, because nothing else shows that a peer has moved.
+ * are looked up again now and then. With keys, a peer that has moved is also searched for (routes.ts).
  */
 
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
@@ -22,7 +22,10 @@ import { NoticeThrottle } from "../notice.js";
 import { otherCluster } from "../tcp/hello.js";
 import { sealedKind } from "./aead/format.js";
 import { Sealer } from "./aead/sealer.js";
+import { broadcastAddress, enableBroadcasts } from "./broadcast.js";
 import { Hellos } from "./hello.js";
+import type { BoardIdentityNode } from "./identity.js";
+import { type Endpoint, isSameEndpoint, Routes } from "./routes.js";
 import { decodeRequest, encodeResponse, isRpc, RESPONSE_HEAD_BYTES, RpcKind } from "./rpc-format.js";
 import { decodeDatagram, encodeDatagram, UDP_FRAME_HEADER_BYTES } from "./udp-frame.js";
 import {
@@ -33,12 +36,7 @@ import {
   type UdpTransportOptions,
 } from "./udp-options.js";
 
-export type { UdpStats, UdpTransportOptions } from "./udp-options.js";
-
-interface Endpoint {
-  readonly ip: string;
-  readonly port: number;
-}
+export type { MachineNames, UdpStats, UdpTransportOptions } from "./udp-options.js";
 
 interface Peer {
   readonly text: string;
@@ -72,7 +70,15 @@ export class UdpTransport implements Transport {
   readonly #names = new Names();
   readonly #socket: Socket;
   readonly #peers = new Map<NodeId, Peer>();
-  /** The addresses of senders that were never added as peers, newest last. */
+  readonly #routes = new Routes({
+    now: () => performance.now(),
+    challenge: (peer, at) => this.#challenge(peer, at),
+    onMoved: (peer, { ip, port }) =>
+      this.#gate.tell("connected", `node ${peer} is found at ${formatAddress(ip, port)}`, peer),
+  });
+  /** This node, until it is known to be a member. */
+  #joiner: (() => BoardIdentityNode) | undefined;
+  /** The addresses of senders that are no peers, newest last; while this node joins, those of all senders. */
   readonly #unknownSenders = new Map<NodeId, Endpoint>();
   readonly #stats: UdpStats = emptyUdpStats();
   #events: TransportEvents | undefined;
@@ -85,14 +91,15 @@ export class UdpTransport implements Transport {
   constructor(options: UdpTransportOptions) {
     this.#options = resolveUdpOptions(options);
     this.#gate = new NoticeThrottle(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
-    const { cluster, id, identity, keys, machine, unsealedToo = false } = options;
+    const { cluster, id, identity, keys, machine, machineNames, unsealedToo = false } = options;
+    this.#joiner = identity?.node;
     this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
     this.#unsealedToo = unsealedToo;
     const onRefused = (peer: NodeId | undefined, reason: string) => this.#gate.tell("refused", reason, peer);
     this.#hellos = new Hellos({
       id,
       cluster,
-      machine,
+      machine: machineNames ?? machine,
       identity,
       onRefused,
       send: (to, message) => this.#send(to, message),
@@ -139,6 +146,14 @@ export class UdpTransport implements Transport {
     this.onRpc(receive);
   }
 
+  /**
+   * Whether a peer's latest hello has this machine, as the running or the next one.
+   * @example const maySwitch = peers.every((peer) => transport.peerHasMachine(peer, next));
+   */
+  peerHasMachine(peer: NodeId, name: string): boolean {
+    return this.#hellos.hasMachine(peer, name);
+  }
+
   /** A copy of the counters as they are now. */
   get stats(): Readonly<UdpStats> {
     return { ...this.#stats };
@@ -164,6 +179,9 @@ export class UdpTransport implements Transport {
     });
     this.#socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
     this.#boundPort = this.#socket.address().port;
+    if (this.#sealer !== undefined && !isIPv6(host)) {
+      enableBroadcasts(this.#socket, (datagram, from) => this.#received(datagram, from));
+    }
     this.#hellos.start();
   }
 
@@ -171,11 +189,14 @@ export class UdpTransport implements Transport {
    * reports it, and the peer stays out of reach until it has another. This node's own id is ignored. */
   addPeer(peer: NodeId, address: string): void {
     if (peer === this.#options.id || this.#stopped !== undefined || this.#peers.get(peer)?.text === address) return;
-    this.removePeer(peer);
+    this.#peers.delete(peer);
+    this.#routes.remove(peer);
+    if (this.#joiner === undefined) this.#unknownSenders.delete(peer);
     try {
       const parsed = parseAddress(address);
       const entry = { text: address, address: parsed, ip: undefined, lookupFrom: 0 };
       this.#peers.set(peer, entry);
+      this.#routes.add(peer);
       this.#find(peer, entry);
     } catch (error) {
       if (!(error instanceof TransportError)) throw error;
@@ -185,6 +206,7 @@ export class UdpTransport implements Transport {
 
   removePeer(peer: NodeId): void {
     this.#peers.delete(peer);
+    this.#routes.remove(peer);
     this.#unknownSenders.delete(peer);
   }
 
@@ -195,8 +217,7 @@ export class UdpTransport implements Transport {
   #send(to: NodeId, bytes: Uint8Array): void {
     if (this.#boundPort === undefined || this.#stopped !== undefined) return;
     const peer = this.#peers.get(to);
-    const unknownSender = this.#unknownSenders.get(to);
-    if (peer === undefined && unknownSender === undefined) return;
+    if (peer === undefined && !this.#unknownSenders.has(to)) return;
     const { maxMessageBytes, maxQueueBytes } = this.#options;
     // Deno lacks the method.
     const waiting = this.#socket.getSendQueueSize?.() ?? 0;
@@ -205,13 +226,28 @@ export class UdpTransport implements Transport {
       this.#drop(to, `${text}; set the plan's maxMessage to that`, "oversized");
     } else if (waiting > maxQueueBytes) {
       this.#drop(to, `${waiting} bytes wait for the network`, "queue-full");
-    } else if (peer !== undefined && peer.ip === undefined) {
-      this.#stats.dropped += 1;
-      this.#find(to, peer);
     } else {
       if (peer !== undefined) this.#find(to, peer);
-      const endpoint = peer?.ip === undefined ? unknownSender : { ip: peer.ip, port: peer.address.port };
-      if (endpoint !== undefined) this.#hand(to, endpoint, bytes);
+      const endpoint = this.#endpointOf(to);
+      if (endpoint === undefined) this.#stats.dropped += 1;
+      else this.#hand(to, endpoint, bytes);
+    }
+  }
+
+  #endpointOf(id: NodeId): Endpoint | undefined {
+    const peer = this.#peers.get(id);
+    const configured = peer?.ip === undefined ? undefined : { ip: peer.ip, port: peer.address.port };
+    return this.#unknownSenders.get(id) ?? this.#routes.found(id) ?? configured;
+  }
+
+  /** A network may refuse broadcasts, and that says nothing about the peer. */
+  #challenge(peer: NodeId, at: Endpoint | "broadcast"): void {
+    const known = this.#endpointOf(peer);
+    if (this.#sealer === undefined) return;
+    if (at !== "broadcast") this.#transmit(peer, at, this.#sealer.challenge(peer));
+    else if (known !== undefined && !isIPv6(this.#options.host)) {
+      const all = broadcastAddress(known.ip, this.#socket.address().address);
+      this.#socket.send(this.#sealer.challenge(peer), known.port, all, () => undefined);
     }
   }
 
@@ -235,7 +271,7 @@ export class UdpTransport implements Transport {
     this.#transmit(to, endpoint, this.#sealer?.seal(to, bytes));
     if (this.#sealer === undefined || (this.#unsealedToo && !hasSession)) {
       this.#transmit(to, endpoint, encodeDatagram(bytes));
-    }
+    } else this.#routes.sent(to);
   }
 
   #transmit(to: NodeId, { ip, port }: Endpoint, datagram: Uint8Array | undefined): void {
@@ -300,6 +336,10 @@ export class UdpTransport implements Transport {
       return undefined;
     }
     this.#transmit(0, endpoint, opened.reply);
+    if (opened.from !== undefined) {
+      const isAgreement = opened.kind === "handshake" && opened.isAgreement === true;
+      this.#routes.heard(opened.from, endpoint, this.#endpointOf(opened.from), isAgreement);
+    }
     if (opened.kind === "handshake") return undefined;
     const { from: sender, message } = opened;
     if (message.length > this.#options.maxMessageBytes) return `its message has ${message.length} bytes: too many`;
@@ -307,9 +347,8 @@ export class UdpTransport implements Transport {
     return isOwn ? message : `node ${sender} speaks for another`;
   }
 
-  #peerAt({ ip, port }: Endpoint): NodeId | undefined {
-    for (const [id, peer] of this.#peers) if (peer.ip === ip && peer.address.port === port) return id;
-    return undefined;
+  #peerAt(endpoint: Endpoint): NodeId | undefined {
+    return [...this.#peers.keys()].find((id) => isSameEndpoint(this.#endpointOf(id), endpoint));
   }
 
   /** Why a message cannot be for this node. The core reports all other errors. */
@@ -326,9 +365,14 @@ export class UdpTransport implements Transport {
   }
 
   /** A sender that was never added gets its responses at the address it sent from: a node that is being added knows
-   * nobody yet. */
+   * nobody yet, and the configurations from before its addition may be years old. */
   #remember(sender: NodeId, { address, port }: RemoteInfo): void {
-    if (this.#peers.has(sender)) return;
+    const node = this.#joiner?.();
+    if (node?.status.running === true && node.members().some(({ id }) => id === this.#options.id)) {
+      this.#joiner = undefined;
+      for (const peer of this.#peers.keys()) this.#unknownSenders.delete(peer);
+    }
+    if (this.#peers.has(sender) && this.#joiner === undefined) return;
     this.#unknownSenders.delete(sender);
     this.#unknownSenders.set(sender, { ip: address, port });
     if (this.#unknownSenders.size <= MAX_UNKNOWN_SENDERS) return;

@@ -39,7 +39,14 @@ export type Opened =
       readonly reply: Uint8Array | undefined;
     }
   /** To be sent back the way it came, if there is one. */
-  | { readonly kind: "handshake"; readonly reply: Uint8Array | undefined }
+  | {
+      readonly kind: "handshake";
+      readonly reply: Uint8Array | undefined;
+      /** The sender, unless the datagram may have come before. */
+      readonly from?: NodeId;
+      /** Whether it responds to a challenge that this node has just sent. */
+      readonly isAgreement?: boolean;
+    }
   /** Of a session that this node has forgotten, or never had: a new one may be requested from its source. */
   | { readonly kind: "unknown" }
   | { readonly kind: "refused"; readonly reason: string };
@@ -78,6 +85,7 @@ const REQUEST_LIFETIME_MS = 1000;
 /** One in use, one that replaces it, and one that both sides began at once. */
 const MAX_SESSIONS = 3;
 const NOTHING = new Uint8Array(0);
+const IGNORED: Opened = { kind: "handshake", reply: undefined };
 
 export class Sealer {
   readonly #options: SealerOptions;
@@ -108,10 +116,16 @@ export class Sealer {
 
   /** A request for a session; undefined if there was one just now. */
   requestSession(to: NodeId): Uint8Array | undefined {
+    const { request } = this.#peerOf(to);
+    const isRecent = request !== undefined && this.#options.now() - request.at < REQUEST_INTERVAL_MS;
+    return isRecent ? undefined : this.challenge(to);
+  }
+
+  /** A request for a session now, for a peer that may have another address. */
+  challenge(to: NodeId): Uint8Array {
     const { cluster, id, now } = this.#options;
     const peer = this.#peerOf(to);
     const at = now();
-    if (peer.request !== undefined && at - peer.request.at < REQUEST_INTERVAL_MS) return undefined;
     if (peer.request === undefined || at - peer.request.since >= REQUEST_LIFETIME_MS) {
       const key = this.#keys[peer.attempts % this.#keys.length];
       if (key === undefined) throw new Error("a cluster that seals has a key");
@@ -133,8 +147,9 @@ export class Sealer {
     const handshake = decodeHandshake(cluster, this.#keys, datagram);
     if (typeof handshake === "string") return refused(handshake);
     const { receiver, sender } = handshake;
-    if (receiver !== id || sender === id)
-      return refused(`it is from node ${sender} to node ${receiver}, this is node ${id}`);
+    // A member's search for another one, or a request to the former owner of this address.
+    if (receiver !== id) return IGNORED;
+    if (sender === id) return refused(`it is from node ${sender} to itself`);
     return kind === KIND.request ? this.#agree(handshake) : this.#agreed(handshake);
   }
 
@@ -151,7 +166,7 @@ export class Sealer {
     // The first one proves that the other side is there now: what was recorded earlier fits no session.
     if (!session.proven) reply = this.#begin(peer, session);
     return message.length === 0
-      ? { kind: "handshake", reply }
+      ? { kind: "handshake", reply, from: session.peer }
       : { kind: "message", from: session.peer, message, reply };
   }
 
@@ -177,14 +192,18 @@ export class Sealer {
   #agreed(handshake: Handshake): Opened {
     const { challenge, key, sender } = handshake;
     const peer = this.#peerOf(sender);
+    // The request has reached the peer on two ways.
+    if (peer.request === undefined && peer.current !== undefined) return IGNORED;
     if (peer.request === undefined || Buffer.compare(peer.request.random, challenge) !== 0) {
       return refused("it agrees to what was not asked, or no longer is");
     }
     const { initiator, id, other } = sessionKeys(this.#options.cluster, handshake);
     const session = this.#add(peer, { id, peer: sender, under: key, sendsWith: initiator, receivesWith: other });
+    const isAgreement = this.#options.now() - peer.request.at < REQUEST_LIFETIME_MS;
     peer.request = undefined;
     peer.attempts = 0;
-    return { kind: "handshake", reply: this.#begin(peer, session) ?? seal(session, NOTHING) };
+    const reply = this.#begin(peer, session) ?? seal(session, NOTHING);
+    return { kind: "handshake", reply, from: sender, isAgreement };
   }
 
   /**
