@@ -220,6 +220,7 @@ static mr_aead_result take_agreement(mr_aead *aead, const mr_aead_key *key, cons
   peer->attempts = 0;
   begin(aead, peer, session);
   opened->proof = MR_AEAD_ROUND_TRIP;
+  opened->challenged_at = peer->requested_at;
   opened->reply_length = wrap(session, opened->reply, 0, opened->reply);
   return MR_AEAD_SPOKEN;
 }

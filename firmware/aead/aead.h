@@ -114,6 +114,8 @@ typedef enum mr_aead_proof {
 typedef struct mr_aead_opened {
   uint32_t from;
   mr_aead_proof proof;
+  /* ROUND_TRIP: when the challenge was last sent. */
+  uint64_t challenged_at;
   const uint8_t *message;
   uint32_t length;
   /* To be sent back the way the datagram came; 0 bytes if there is no reply. */

@@ -73,7 +73,8 @@ static int32_t apply(void *context, uint64_t index, uint64_t term, const uint8_t
     return METALRAFT_STATUS_MACHINE_FAILED;
   }
   const mr_completion completion = {METALRAFT_DONE, METALRAFT_STATUS_OK, index, code, result.length, bytes};
-  node->counts.changes++;
+  mr_version_changed(node);
+  mr_duties_applied(node, term, &completion);
   mr_pending_applied(node, term, &completion);
   return 0;
 }

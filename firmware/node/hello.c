@@ -9,7 +9,7 @@
 
 #include "internal.h"
 
-/* The origin and the machine's digest. One more byte follows if the sender keeps an identity. */
+/* The origin and the machine's digest. More follows if the sender keeps an identity. */
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
 /* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
  * goes with each of them, and its response to each of this node's. Few clusters with a final identity have older members. */
@@ -17,6 +17,8 @@
 #define LEGACY_AFTER_IF_FINAL 16u
 /* An older peer gets a hello with one of so many messages, in case it is a newer one. */
 #define LEGACY_HELLO_INTERVAL 64u
+/* The same for a peer that lacks the next machine, in case it has been flashed. */
+#define UPGRADE_HELLO_INTERVAL 16u
 /* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
 #define SILENT_AFTER 8u
 
@@ -36,13 +38,15 @@ static mr_hello *entry_of(mr_node *node, uint32_t peer) {
 }
 
 static void send_hello(mr_node *node, mr_rpc rpc) {
-  uint8_t payload[HELLO_BYTES + 1];
+  uint8_t payload[MR_HELLO_BYTES];
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
   payload[HELLO_BYTES] = 1;
+  memcpy(payload + HELLO_BYTES + 1, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
+  if (mr_machine_status(node)->is_typed) *(rpc.is_response ? &rpc.index : &rpc.incarnation) = mr_clock_elapsed(node);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
-  rpc.length = sizeof payload;
+  rpc.length = node->upgrade.has_next ? MR_HELLO_BYTES : HELLO_BYTES + 1;
   mr_wire_send_rpc(node, &rpc);
 }
 
@@ -71,9 +75,13 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
-  hello->has_same_machine = memcmp(rpc->payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES) == 0;
+  mr_version_compare(node, rpc->payload + 4, rpc->length >= MR_HELLO_BYTES ? rpc->payload + HELLO_BYTES + 1 : NULL, hello);
   hello->dropped = 0;
-  if (matches(node, hello)) hello->is_reported = 0;
+  if (matches(node, hello)) {
+    const uint64_t clock = rpc->is_response ? rpc->index : rpc->incarnation;
+    hello->is_reported = 0;
+    if (clock > mr_clock_elapsed(node)) mr_clock_set(node, clock);
+  }
   if (!rpc->is_response) send_hello(node, mr_wire_response(node, rpc, METALRAFT_STATUS_OK));
 }
 
@@ -81,6 +89,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
 static int is_hello_due(const mr_node *node, mr_hello *hello) {
   if (hello->kind == MR_PEER_LEGACY) return ++hello->sent % LEGACY_HELLO_INTERVAL == 0;
   if (hello->sent >= SILENT_AFTER) return 1;
+  if (node->upgrade.has_next && !hello->has_next_machine && ++hello->sent_in_upgrade % UPGRADE_HELLO_INTERVAL == 0) return 1;
   hello->sent++;
   return hello->kind == MR_PEER_KEEPS_IDENTITY && !mr_origin_is_shared(node, hello);
 }
@@ -127,3 +136,5 @@ int mr_hello_has_other_machine(mr_node *node, uint32_t peer) {
   const mr_hello *hello = entry_of(node, peer);
   return hello->kind != MR_PEER_UNKNOWN && !hello->has_same_machine;
 }
+
+int mr_hello_has_next_machine(mr_node *node, uint32_t peer) { return entry_of(node, peer)->has_next_machine; }

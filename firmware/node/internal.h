@@ -23,11 +23,21 @@ static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
   return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);
 }
 
+/* A machine without the extension has no sessions, no time and no next machine. */
+static inline const metalraft_machine_status *mr_machine_status(const mr_node *node) {
+  static const metalraft_machine_status plain = {.due = UINT64_MAX};
+  const metalraft_machine_extension *extension = node->options.machine->extension;
+  return extension == NULL ? &plain : extension->status;
+}
+
 /* The half of an origin (origin.c) that is a digest of the initial ids and roles, and the bit of a final identity in the other. */
 #define MR_ORIGIN_IDS UINT32_C(0xffff0000)
 #define MR_ORIGIN_FINAL UINT32_C(0x8000)
 
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
+
+/* The longest payload of a hello (rpc.h). */
+#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u)
 
 /* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
 #define MR_RPC_REPEAT 150u
@@ -40,7 +50,25 @@ void mr_node_fail(mr_node *node, const char *what, const char *why);
 /* The same for a status that the core returns only when something is wrong here. */
 void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
-/* label.c */
+/* machine/clock.c */
+
+/* Takes a stamp or a peer's clock, unless it has had a later one. */
+void mr_clock_set(mr_node *node, uint64_t time);
+/* The cluster's own clock; and the time for a stamp, which is the date if there is one. */
+uint64_t mr_clock_elapsed(const mr_node *node);
+uint64_t mr_clock_now(const mr_node *node);
+/* Proposes a command to the core, and stamps it if it has an envelope. */
+int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length);
+
+/* machine/version.c */
+
+/* After the machine's `start`; and after each `apply` and `restore`. */
+void mr_version_start(mr_node *node);
+void mr_version_changed(mr_node *node);
+/* Notes in a hello how a peer's machines relate to this node's. `next` may be NULL. */
+void mr_version_compare(const mr_node *node, const uint8_t *running, const uint8_t *next, mr_hello *hello);
+
+/* machine/label.c */
 
 /* At the start: refuses the log of another machine. Returns 0, or -1 after the node has failed. */
 int mr_label_check(mr_node *node);
@@ -57,14 +85,14 @@ void mr_routes_update(mr_node *node);
 int mr_routes_add(mr_node *node, uint32_t id, const uint8_t *address, uint32_t length);
 /* With a key: a datagram goes to a peer; an authentic one has come; the searches that are due are sent. */
 void mr_routes_sent(mr_node *node, uint32_t to);
-void mr_routes_heard(mr_node *node, uint32_t from, int is_agreement);
+void mr_routes_heard(mr_node *node, const mr_aead_opened *opened);
 void mr_routes_tick(mr_node *node, uint64_t now);
 
 /* wire.c */
 
 /* Sends a message in the cluster's kind of datagram, or drops it. */
 void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length);
-/* Sends a request or a response whose payload is no longer than an address or a result. */
+/* Sends a request or a response whose payload is no longer than an address, a result or a hello. */
 void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc);
 /* The response to a request, without a payload. */
 mr_rpc mr_wire_response(const mr_node *node, const mr_rpc *request, int32_t status);
@@ -103,8 +131,15 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc);
 int mr_hello_may_send(mr_node *node, uint32_t peer);
 int mr_hello_admits_message(mr_node *node, const uint8_t *message, uint32_t length);
 int mr_hello_admits_rpc(mr_node *node, const mr_rpc *rpc);
-/* Whether a peer is known to run another machine. */
+/* Whether a peer is known to run another machine, and whether it has this node's next one. */
 int mr_hello_has_other_machine(mr_node *node, uint32_t peer);
+int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
+
+/* machine/duties.c */
+
+/* Returns when the next tick is due, or UINT64_MAX. */
+uint64_t mr_duties_tick(mr_node *node, uint64_t now);
+void mr_duties_applied(mr_node *node, uint64_t term, const mr_completion *completion);
 
 /* members.c */
 

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "internal.h"
-#include "sha256.h"
 
 /* ms between two checks of the core's invariants at least: a check walks the window of the log. */
 #define CHECK_INTERVAL 1000u
@@ -28,17 +27,14 @@ static int open_log(mr_node *node) {
 
 static int start_machine(mr_node *node) {
   const metalraft_machine *machine = node->options.machine;
-  mr_sha256 hash;
   if (machine == NULL || machine->name == NULL || machine->start == NULL || machine->apply == NULL ||
       machine->query == NULL || machine->snapshot == NULL || machine->restore == NULL) {
     mr_node_fail(node, "a machine needs name, start, apply, query, snapshot and restore", "");
     return -1;
   }
-  mr_sha256_begin(&hash);
-  mr_sha256_update(&hash, machine->name, strlen(machine->name));
-  mr_sha256_finish(&hash, node->machine_sha256);
   const int32_t code = machine->start(machine->context);
   if (code != 0) mr_node_fail(node, "the machine does not start", mr_node_code_text(node, code));
+  else mr_version_start(node);
   node->machine_is_started = code == 0;
   return code == 0 ? 0 : -1;
 }
@@ -61,6 +57,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   memset(node, 0, sizeof *node);
   node->platform = platform;
   node->options = *options;
+  node->clock.at = mr_node_now(node);
   /* Drawn anew: a late response to a read of an earlier incarnation must match no ticket of this one. 32 + 20 bits. */
   const uint64_t drawn = platform->random(platform->context);
   node->options.plan.incarnation = drawn << 20 | (platform->random(platform->context) >> 12);
@@ -71,6 +68,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   }
   /* A board has no clock, but its log grows from one start to the next. Where it has not, the leader names a higher number. */
   node->forwarder.incarnation = (node->log.state.last & UINT32_MAX) << 20 | (drawn & 0xfffffu);
+  node->forwarder.id = node->options.plan.incarnation << 12 ^ node->forwarder.incarnation;
   node->running = 1;
   mr_routes_start(node);
   mr_members_locate(node);
@@ -150,10 +148,11 @@ static uint64_t earlier(uint64_t one, uint64_t other) { return one < other ? one
 
 /* Advances the requests in flight, and returns when they or the timers are due next. */
 static uint64_t advance_requests(mr_node *node, uint64_t now) {
-  uint64_t due = earlier(now + MAX_WAIT, mr_forwarder_tick(node, now));
+  uint64_t due = earlier(now + MAX_WAIT, mr_duties_tick(node, now));
   due = earlier(due, mr_join_tick(node, now));
   due = earlier(due, mr_pending_retry(node, now));
   due = earlier(due, mr_pending_expire(node, now));
+  due = earlier(due, mr_forwarder_tick(node, now));
   for (unsigned kind = 0; kind < MR_NODE_TIMERS; kind++) {
     if (node->deadlines[kind] != 0) due = earlier(due, node->deadlines[kind]);
   }

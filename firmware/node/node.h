@@ -38,7 +38,7 @@
 #define MR_NODE_TIMERS 2u
 #define MR_NODE_PROBLEM (METALRAFT_FAULT_TEXT + 80u)
 /* Bytes of the status line, with the closing 0. */
-#define MR_NODE_STATUS 496u
+#define MR_NODE_STATUS 520u
 
 /* Statuses beside the core's. The node's settings name a majority of members that its log does not have (bootstrap.c). */
 #define MR_STATUS_FOUNDED_APART (-900)
@@ -109,11 +109,15 @@ typedef struct mr_hello {
   uint32_t term;
   /* An mr_peer_kind. */
   uint8_t kind;
+  /* Whether it gives the log the same meaning, and whether it has this node's next machine. */
   uint8_t has_same_machine;
+  uint8_t has_next_machine;
   uint8_t is_reported;
   /* Messages from the peer that were dropped since its last hello, and messages to it since its last message. */
   uint8_t dropped;
   uint8_t sent;
+  /* Messages to the peer while it lacked the next machine. */
+  uint8_t sent_in_upgrade;
 } mr_hello;
 
 /* A peer whose address the platform has (routes.c). Free if `id` is 0. */
@@ -146,14 +150,18 @@ typedef struct mr_lane {
   uint8_t result[METALRAFT_RESULT_BYTES];
 } mr_lane;
 
+typedef struct mr_queued {
+  mr_node_done *done;
+  void *context;
+  /* With the envelope, if it has one. */
+  uint32_t length;
+  int has_envelope;
+  uint64_t deadline;
+} mr_queued;
+
 /* The commands that wait for the leader, oldest first. Only the oldest is in flight, so they take effect in order. */
 typedef struct mr_forwarder {
-  struct {
-    mr_node_done *done;
-    void *context;
-    uint32_t length;
-    uint64_t deadline;
-  } queue[MR_NODE_PENDING];
+  mr_queued queue[MR_NODE_PENDING];
   uint32_t count;
   /* How often the oldest was sent with its present number, to which leader of which term, and when it is sent next. */
   uint32_t sent;
@@ -162,6 +170,10 @@ typedef struct mr_forwarder {
   uint64_t term;
   uint64_t incarnation;
   uint64_t send_at;
+  /* With envelopes: whether a copy of the oldest may have been carried out, the last id, and the index of the last completion. */
+  int is_in_doubt;
+  uint64_t id;
+  uint64_t floor;
   /* | head of a request | oldest command | next command | ... */
   uint32_t used;
   uint8_t bytes[MR_NODE_MESSAGE];
@@ -177,6 +189,27 @@ typedef struct mr_join {
   uint64_t deadline;
   char own_address[METALRAFT_BOARD_ADDRESS + 1];
 } mr_join;
+
+/* The switch to the next machine (machine/version.c). */
+typedef struct mr_upgrade {
+  uint8_t next_sha256[METALRAFT_SHA256_BYTES];
+  int has_next;
+  /* Whether the log may still have entries of the previous machine. */
+  int needs_snapshot;
+} mr_upgrade;
+
+/* A leader's own entries in its term (machine/duties.c). */
+typedef struct mr_duties {
+  uint64_t term;
+  /* The next one waits until this index is applied. */
+  uint64_t index;
+  /* The state at which the migration last failed, and when it may be rehearsed again. */
+  uint64_t failed_index;
+  uint64_t rehearse_at;
+  /* The member that was last logged as lacking the next machine. */
+  uint32_t awaited;
+  int holds_commands;
+} mr_duties;
 
 typedef struct mr_node_counts {
   uint64_t messages_in;
@@ -203,8 +236,15 @@ typedef struct mr_node {
   int running;
   int machine_is_started;
   uint8_t machine_sha256[METALRAFT_SHA256_BYTES];
-  /* Whether the log names the machine (label.c). */
+  /* Whether the log names the machine (machine/label.c). */
   int is_labelled;
+  mr_upgrade upgrade;
+  mr_duties duties;
+  /* The cluster's clock had this time at this moment of the platform's (machine/clock.c). */
+  struct {
+    uint64_t time;
+    uint64_t at;
+  } clock;
   /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;
   int image_is_lost;
@@ -256,7 +296,8 @@ void mr_node_stop(mr_node *node);
  * return why nothing was done. A tick is due after each.
  */
 
-/* Proposes a command, on any member: a follower forwards it to the leader. */
+/* Proposes a command, on any member: a follower forwards it to the leader. That of a typed machine is repeated after a change
+ * of leader, and takes effect once. */
 int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, mr_node_done *done, void *context);
 
 /* Asks for a linearizable read (METALRAFT_READ_KIND_*), which waits for a leader. If it is DONE, `done` may query the machine. */

@@ -32,8 +32,8 @@ int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t lengt
                            void *context) {
   mr_pending *slot = free_slot(node);
   if (!node->running) return METALRAFT_STATUS_STOPPED;
-  if (slot == NULL || mr_origin_is_tentative(node->log.origin)) return METALRAFT_STATUS_BUSY;
-  const int32_t status = metalraft_propose(&node->core, command, length);
+  if (slot == NULL || node->duties.holds_commands || mr_origin_is_tentative(node->log.origin)) return METALRAFT_STATUS_BUSY;
+  const int32_t status = mr_clock_propose(node, command, length);
   if (status != METALRAFT_STATUS_OK) return status;
   *slot = (mr_pending){done, context, node->core.state->last, node->core.state->term, deadline, 0};
   return METALRAFT_STATUS_OK;

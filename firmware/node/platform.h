@@ -37,6 +37,8 @@ typedef struct mr_platform {
   void (*move)(void *context, uint32_t member);
   /* Sends a datagram to this member's port on all hosts of the local network. */
   void (*broadcast)(void *context, uint32_t member, const uint8_t *datagram, uint32_t length);
+  /* Milliseconds since 1970, for the time of typed machines; 0 while the date is not known. */
+  uint64_t (*date)(void *context);
 } mr_platform;
 
 #endif

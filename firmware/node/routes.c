@@ -107,9 +107,11 @@ void mr_routes_sent(mr_node *node, uint32_t to) {
   else if (++route->unanswered == SILENT_AFTER) route->search_at = mr_node_now(node) + SILENCE;
 }
 
-void mr_routes_heard(mr_node *node, uint32_t from, int is_agreement) {
+void mr_routes_heard(mr_node *node, const mr_aead_opened *opened) {
   const mr_platform *platform = node->platform;
   const uint64_t now = mr_node_now(node);
+  const uint32_t from = opened->from;
+  const int is_agreement = opened->proof == MR_AEAD_ROUND_TRIP && now - opened->challenged_at < SILENCE;
   mr_route *route = route_of(node, from);
   uint8_t handshake[MR_AEAD_HANDSHAKE];
   if (route == NULL) return;
@@ -122,6 +124,7 @@ void mr_routes_heard(mr_node *node, uint32_t from, int is_agreement) {
   }
   route->unanswered = 0;
   route->searches = 0;
+  route->is_missed = 0;
   if (!is_elsewhere) return;
   platform->move(platform->context, from);
   mr_node_log(node, "node %lu is found at another address", (unsigned long)from);

@@ -33,8 +33,8 @@ int mr_snapshot_restore(mr_node *node) {
     return -1;
   }
   const int32_t code = machine->restore(machine->context, &image.reader);
-  node->counts.changes++;
   if (code != 0) mr_node_fail(node, "the machine cannot take the snapshot", mr_node_code_text(node, code));
+  else mr_version_changed(node);
   return code == 0 ? 0 : -1;
 }
 
@@ -128,6 +128,21 @@ static void take(mr_node *node) {
   if (tell_core(node) != METALRAFT_STATUS_OK) mr_node_fail(node, "the core refused this node's snapshot", "");
 }
 
+/* Drops all entries of the previous machine: the file after the next upgrade has no code for them. Returns whether it did. */
+static int close_previous_machine(mr_node *node) {
+  const metalraft_node *state = node->core.state;
+  /* The core reads its plan from the arena, and compacts again when it is told of the same snapshot. */
+  metalraft_plan *plan = (metalraft_plan *)((uintptr_t)state + METALRAFT_ALIGN8(METALRAFT_NODE_SIZE));
+  const int is_behind = node->log.state.snapshot_index < state->applied;
+  if (node->log.state.snapshot_index > state->applied || (is_behind && state->configuration_index > state->applied)) return 0;
+  plan->keep_entries = 0;
+  if (is_behind) take(node);
+  else tell_core(node);
+  plan->keep_entries = node->options.plan.keep_entries;
+  node->upgrade.needs_snapshot = 0;
+  return 1;
+}
+
 int mr_snapshot_tick(mr_node *node) {
   int told = 0;
   if (node->image_is_whole) {
@@ -135,6 +150,7 @@ int mr_snapshot_tick(mr_node *node) {
     told = 1;
   }
   if (node->running && tell_again(node)) told = 1;
+  if (node->running && node->upgrade.needs_snapshot && close_previous_machine(node)) told = 1;
   if (node->running && is_due(node)) {
     take(node);
     told = 1;

@@ -98,16 +98,17 @@ void mr_node_status(const mr_node *node, char text[MR_NODE_STATUS]) {
   const metalraft_machine *machine = node->options.machine;
   const uint32_t keys = machine->count == NULL ? 0 : machine->count(machine->context);
   const unsigned identity = mr_origin_is_final(node->log.origin) ? node->log.origin & ~MR_ORIGIN_IDS : 0;
-  char digest[MR_SHA256_HEX], core[MR_SHA256_HEX];
+  char digest[MR_SHA256_HEX], core[MR_SHA256_HEX], version[sizeof "\"machine\":\"12345678\","] = "";
+  if (machine->extension != NULL) snprintf(version, sizeof version, "\"machine\":\"%.8s\",", machine->name + sizeof "wasm");
   digest_state(machine, digest);
   mr_sha256_hex(node->core.core->sha256, core);
   snprintf(text, MR_NODE_STATUS,
            "{\"id\":%lu,\"role\":\"%s\",\"term\":%llu,\"leader\":%lu,\"commit\":%llu,\"applied\":%llu,\"last\":%llu,"
            "\"snapshot\":%llu,\"keys\":%lu,\"digest\":\"%s\",\"erases\":%lu,\"snapshots\":%llu,\"installs\":%llu,"
-           "\"identity\":%u,\"core\":\"%s\"}",
+           "\"identity\":%u,%s\"core\":\"%s\"}",
            (unsigned long)node->options.plan.id, roles[state->role & 3u], (unsigned long long)state->term,
            (unsigned long)state->leader, (unsigned long long)state->commit, (unsigned long long)state->applied,
            (unsigned long long)state->last, (unsigned long long)state->snapshot_index, (unsigned long)keys, digest,
            (unsigned long)node->log.erases, (unsigned long long)node->counts.snapshots,
-           (unsigned long long)node->counts.installs, identity, core);
+           (unsigned long long)node->counts.installs, identity, version, core);
 }

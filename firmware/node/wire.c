@@ -5,8 +5,8 @@
 
 /* ms between two log lines about dropped datagrams. */
 #define DROP_LOG_INTERVAL 10000u
-#define MAX_SMALL_PAYLOAD \
-  (METALRAFT_BOARD_ADDRESS > METALRAFT_RESULT_BYTES ? METALRAFT_BOARD_ADDRESS : METALRAFT_RESULT_BYTES)
+#define LARGER(one, other) ((one) > (other) ? (one) : (other))
+#define MAX_SMALL_PAYLOAD LARGER(METALRAFT_BOARD_ADDRESS, LARGER(METALRAFT_RESULT_BYTES, MR_HELLO_BYTES))
 
 void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t length) {
   const mr_platform *platform = node->platform;
@@ -68,7 +68,7 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   if (result == MR_AEAD_REFUSED) return drop(node, "forged, repeated, or sealed with a key that this node does not have");
   if (result == MR_AEAD_UNKNOWN) mr_aead_want(node->options.aead, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
-  if (opened.proof != MR_AEAD_NO_PROOF) mr_routes_heard(node, opened.from, opened.proof == MR_AEAD_ROUND_TRIP);
+  if (opened.proof != MR_AEAD_NO_PROOF) mr_routes_heard(node, &opened);
   if (result != MR_AEAD_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&

@@ -52,6 +52,10 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     expect(stdout).toMatch(/^\d+ seeds: [1-9]\d* with rival first leaders, [1-9]\d* begun by older firmware\n$/);
   });
 
+  it.skipIf(!existsSync(fileOf("routes")))("find each other at new addresses, and follow no replayed datagram", () => {
+    expect(run("routes")).toMatchObject({ status: 0, stderr: "", stdout: "80 changes of addresses\n" });
+  });
+
   it.skipIf(!existsSync(fileOf("sealed")))(
     "take none of 100,000 datagrams of an attacker who has recorded theirs",
     () => {

@@ -4,7 +4,7 @@
  */
 
 import { readdirSync, readFileSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename } from "node:path";
 import { describe, expect, it } from "vitest";
 import { circles } from "./import-graph.js";
 
@@ -54,7 +54,7 @@ describe("the firmware", () => {
   });
 
   it("has no files in its node that call each other in a circle", () => {
-    const files = FILES.filter((path) => dirname(path) === "firmware/node" && path.endsWith(".c"));
+    const files = FILES.filter((path) => directoryOf(path) === "node" && path.endsWith(".c"));
     const defined = (path: string) => [...codeOf(path).matchAll(/^(?!static)\w[\w *]*?\b(mr_\w+)(?:\(| =)/gm)];
     const uses = (path: string, other: string) =>
       defined(other).some(([, name]) => new RegExp(`\\b${name}\\b`).test(codeOf(path)));

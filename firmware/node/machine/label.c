@@ -17,8 +17,11 @@ int mr_label_check(mr_node *node) {
   if (node->log.state.last == 0) return 0;
   int code = mr_flash_log_label(&node->log, label);
   node->is_labelled = code > 0;
-  if (node->is_labelled && memcmp(label, node->machine_sha256, sizeof label) != 0) {
-    mr_node_fail(node, "the log is that of another machine", "go back to that one, or erase the log if it is not needed");
+  /* A machine that can switch names itself in its snapshots. */
+  const int is_superseded = node->options.machine->extension != NULL && node->log.state.snapshot_index > 0;
+  if (node->is_labelled && !is_superseded && memcmp(label, node->machine_sha256, sizeof label) != 0) {
+    mr_node_fail(node, "the log is that of another machine",
+                 "go back to that one, build a .wasm machine with --previous, or erase the log if it is not needed");
     return -1;
   }
   /* Older firmware wrote no label. */

@@ -18,7 +18,7 @@
 #define CLUSTER 7u
 
 typedef struct datagram {
-  /* The board that sent it; 0 for a stranger. */
+  /* The address that it came from; 0 for a stranger's. */
   uint32_t from;
   uint32_t length;
   uint8_t bytes[DATAGRAM];
@@ -32,6 +32,9 @@ typedef struct queue {
 
 typedef struct board {
   uint32_t id;
+  /* Its address, which is its id until it moves; and those of the others, as it knows them. */
+  uint32_t address;
+  uint32_t routes[CLUSTER_BOARDS + 1];
   mr_node node;
   mr_kv kv;
   metalraft_machine machine;
@@ -39,7 +42,7 @@ typedef struct board {
   nor_model nor;
   uint8_t cells[SECTOR * CLUSTER_SECTORS];
   queue inbox;
-  /* The sender of the last datagram that was taken. */
+  /* The source of the last datagram that was taken. */
   uint32_t source;
   mr_aead aead;
   uint32_t lives;
@@ -114,23 +117,49 @@ static int has_entries(const uint8_t *bytes) {
          mr_get_u32(body_of(bytes) + METALRAFT_APPEND_OFFSET_COUNT) > 0;
 }
 
-static void send_to(void *context, uint32_t to, const uint8_t *bytes, uint32_t length) {
-  const board *own = context;
+static void deliver(const board *own, uint32_t to, const uint8_t *bytes, uint32_t length) {
   if (own->nor.off) return;
   if (tap != NULL) tap(to, bytes, length);
   if (!is_holding || own->id != held_from || to != held_to) {
     uint32_t count = copies == NULL ? 1 : copies(own->id, to, bytes);
-    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->inbox, own->id, bytes, length);
+    for (; count > 0 && board_of(to)->id != 0; count--) put(&board_of(to)->inbox, own->address, bytes, length);
   } else if (has_entries(bytes)) {
-    put(&held, own->id, bytes, length);
+    put(&held, own->address, bytes, length);
   }
 }
 
-static uint32_t sender(void *context) { return ((const board *)context)->source; }
+static void send_at(const board *own, uint32_t address, const uint8_t *bytes, uint32_t length) {
+  for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) {
+    if (board_of(id)->address == address) deliver(own, id, bytes, length);
+  }
+}
+
+static void send_to(void *context, uint32_t to, const uint8_t *bytes, uint32_t length) {
+  send_at(context, ((const board *)context)->routes[to], bytes, length);
+}
 
 static void reply(void *context, const uint8_t *bytes, uint32_t length) {
-  const uint32_t to = sender(context);
-  if (to != 0) send_to(context, to, bytes, length);
+  send_at(context, ((const board *)context)->source, bytes, length);
+}
+
+static void broadcast(void *context, uint32_t member, const uint8_t *bytes, uint32_t length) {
+  (void)member;
+  for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) {
+    if (board_of(id)->id != 0) deliver(context, id, bytes, length);
+  }
+}
+
+static uint32_t sender(void *context) {
+  const board *own = context;
+  uint32_t id = CLUSTER_BOARDS;
+  while (id > 0 && own->routes[id] != own->source) id--;
+  return id;
+}
+
+static void move(void *context, uint32_t member) {
+  board *own = context;
+  own->routes[sender(own)] = UINT32_MAX;
+  own->routes[member] = own->source;
 }
 
 static int locate(void *context, uint32_t member, const uint8_t *address, uint32_t length) {
@@ -155,6 +184,7 @@ void cluster_open(void) {
       .stack_bytes = METALRAFT_STACK_BYTES,
   };
   memset(boards, 0, sizeof boards);
+  for (uint32_t id = 1; id <= CLUSTER_BOARDS; id++) cluster_move(id, id);
   held.count = 0;
   is_holding = 0;
   keys = NULL;
@@ -192,7 +222,8 @@ static void start(board *own, uint32_t members) {
     member[METALRAFT_MEMBER_OFFSET_ROLES] = METALRAFT_MEMBER_ROLE_VOTER;
   }
   own->platform = (mr_platform){own,   tell_time, random_bits, receive,  note_sender,     send_to,
-                                reply, sender,    locate,      log_line, &own->nor.device};
+                                reply, sender,    locate,      log_line, &own->nor.device, move, broadcast, NULL};
+  for (uint32_t id = 0; id <= CLUSTER_BOARDS; id++) own->routes[id] = id;
   own->machine = make_machine == NULL ? mr_kv_machine(&own->kv) : make_machine(own->id);
   if (keys != NULL) {
     const uint8_t seed[MR_AEAD_KEY] = {(uint8_t)own->id, (uint8_t)++own->lives};
@@ -246,6 +277,10 @@ void cluster_remove(uint32_t id) {
   own->inbox.count = 0;
   own->id = 0;
 }
+
+void cluster_move(uint32_t id, uint32_t address) { board_of(id)->address = address; }
+
+uint32_t cluster_route(uint32_t from, uint32_t to) { return board_of(from)->routes[to]; }
 
 void cluster_aead(const char *with) { keys = with; }
 

@@ -48,6 +48,10 @@ void cluster_disturb(cluster_copies *copies);
 
 /* Boards that are started from here on seal their datagrams with these keys (aead.h). Links cannot be held up then. */
 void cluster_aead(const char *keys);
+/* Gives a board another address than its id, and tells no other board. */
+void cluster_move(uint32_t id, uint32_t address);
+/* The address to which one board sends its datagrams for another. */
+uint32_t cluster_route(uint32_t from, uint32_t to);
 /* The lines that boards log go to this function, and not to standard error. */
 typedef void cluster_logger(uint32_t id, const char *line);
 void cluster_log_to(cluster_logger *logger);

@@ -39,11 +39,20 @@ static uint64_t random_state;
 static mr_line line;
 static const metalraft_machine *machine;
 
-static uint64_t now(void *context) {
+static uint64_t read_clock(clockid_t id) {
   struct timespec time;
-  (void)context;
-  clock_gettime(CLOCK_MONOTONIC, &time);
+  clock_gettime(id, &time);
   return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+}
+
+static uint64_t now(void *context) {
+  (void)context;
+  return read_clock(CLOCK_MONOTONIC);
+}
+
+static uint64_t date(void *context) {
+  (void)context;
+  return read_clock(CLOCK_REALTIME);
 }
 
 static uint32_t random_bits(void *context) {
@@ -65,6 +74,7 @@ static void print(void *context, const char *text) {
 static const mr_platform platform = {
     MR_UDP_PLATFORM(&udp),
     .now = now,
+    .date = date,
     .random = random_bits,
     .log = log_line,
     .flash = &flash.device,

@@ -7,3 +7,6 @@ struct in_addr {
 uint16_t lwip_htons(uint16_t number);
 #define ntohs(number) lwip_htons(number)
 #define htons(number) lwip_htons(number)
+uint32_t lwip_htonl(uint32_t number);
+#define ntohl(number) lwip_htonl(number)
+#define htonl(number) lwip_htonl(number)

@@ -20,6 +20,10 @@ struct sockaddr {
 };
 #define AF_INET 2
 #define SOCK_DGRAM 2
+#define SOL_SOCKET 0xfff
+#define SO_REUSEADDR 0x0004
+#define SO_BROADCAST 0x0020
+int setsockopt(int socket, int level, int name, const void *value, socklen_t length);
 int socket(int domain, int type, int protocol);
 int bind(int socket, const struct sockaddr *name, socklen_t length);
 int getsockname(int socket, struct sockaddr *name, socklen_t *length);

@@ -1,0 +1,81 @@
+/*
+ * The entries that a leader proposes by itself, one at a time: a typed machine's timer, and the switch to the next machine.
+ *
+ * The switch waits until every member has the next machine. Then the leader holds commands back until its log is applied, and
+ * rehearses the migration on the very state that all members will have at that entry. So a migration that traps never reaches the log.
+ */
+#include "internal.h"
+
+/* ms between two rehearsals that fail. */
+#define REHEARSAL_INTERVAL 10000u
+/* ms between two looks at a timer at most: the date may be set meanwhile. */
+#define MAX_TIMER_WAIT 1000u
+
+/* Returns when the next tick is due. */
+static uint64_t propose(mr_node *node, uint64_t now, const uint8_t *entry, uint32_t length) {
+  if (mr_clock_propose(node, entry, length) != METALRAFT_STATUS_OK) return now + MR_RPC_REPEAT;
+  node->duties.index = node->core.state->last;
+  return now;
+}
+
+/* A member that has not shown the next machine; 0 if there is none. */
+static uint32_t awaited_member(mr_node *node) {
+  for (uint32_t i = 0; i < node->core.state->members; i++) {
+    const uint32_t id = mr_member_id(mr_configuration_at(mr_node_configuration(node), i));
+    if (id != node->options.plan.id && !mr_hello_has_next_machine(node, id)) return id;
+  }
+  return 0;
+}
+
+static int is_switch_due(mr_node *node, uint64_t now) {
+  mr_duties *duties = &node->duties;
+  if (!node->upgrade.has_next) return 0;
+  const uint32_t awaited = awaited_member(node);
+  if (awaited != 0 && awaited != duties->awaited) mr_node_log(node, "the next machine waits for node %lu", (unsigned long)awaited);
+  duties->awaited = awaited;
+  return awaited == 0 && now >= duties->rehearse_at && node->core.state->applied > duties->failed_index;
+}
+
+static uint64_t propose_switch(mr_node *node, uint64_t now) {
+  const metalraft_machine *machine = node->options.machine;
+  mr_duties *duties = &node->duties;
+  uint8_t entry[METALRAFT_SWITCH_BYTES];
+  const int32_t code = machine->extension->rehearse(machine->context, node->core.state->last + 1, entry);
+  if (code == 0) return propose(node, now, entry, sizeof entry);
+  if (code < 0) {
+    mr_node_fail(node, "the next machine does not start", mr_node_code_text(node, code));
+  } else if (duties->failed_index == 0) {
+    mr_node_log(node, "the migration fails, and the old machine stays: %s", mr_node_code_text(node, code));
+  }
+  duties->failed_index = node->core.state->applied;
+  duties->rehearse_at = now + REHEARSAL_INTERVAL;
+  return now;
+}
+
+static uint64_t run_timer(mr_node *node, uint64_t now) {
+  uint8_t envelope[METALRAFT_ENVELOPE_BYTES] = {0};
+  const uint64_t due = mr_machine_status(node)->due;
+  if (!mr_machine_status(node)->is_typed || due == UINT64_MAX) return UINT64_MAX;
+  const uint64_t time = mr_clock_now(node);
+  if (due > time) return now + (due - time < MAX_TIMER_WAIT ? due - time : MAX_TIMER_WAIT);
+  mr_put_u32(envelope, METALRAFT_ENVELOPE_MAGIC);
+  return propose(node, now, envelope, sizeof envelope);
+}
+
+uint64_t mr_duties_tick(mr_node *node, uint64_t now) {
+  const metalraft_node *state = node->core.state;
+  mr_duties *duties = &node->duties;
+  duties->holds_commands = 0;
+  if (state->role != METALRAFT_ROLE_LEADER) return UINT64_MAX;
+  /* The state says what is due only once the earlier leaders' entries are applied. */
+  if (duties->term != state->term) *duties = (mr_duties){.term = state->term, .index = state->last};
+  duties->holds_commands = is_switch_due(node, now);
+  if (state->applied < duties->index) return UINT64_MAX;
+  if (!duties->holds_commands) return run_timer(node, now);
+  return state->applied == state->last ? propose_switch(node, now) : UINT64_MAX;
+}
+
+void mr_duties_applied(mr_node *node, uint64_t term, const mr_completion *completion) {
+  if (completion->code == 0 || completion->index != node->duties.index || term != node->duties.term) return;
+  if (mr_machine_status(node)->is_typed) mr_node_log(node, "a timer's command: %s", mr_node_code_text(node, completion->code));
+}
