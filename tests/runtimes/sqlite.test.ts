@@ -99,3 +99,12 @@ it("the examples of replicas are right by the types of the package", async () =>
     "",
   );
 });
+
+it.each([
+  { driver: "better-sqlite3", program: process.execPath },
+  { driver: "node:sqlite", program: RUNTIMES["Node 22"] },
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
+])("$driver: errors, migrations, readers and damage are handled as the manual says", async ({ driver, program }) => {
+  const args = ["--test-reporter=tap", "sqlite-rules.mjs", driver];
+  expect(await run(projectWithPrograms(installed("better-sqlite3")), program, args)).toMatch(/^# fail 0$/m);
+});

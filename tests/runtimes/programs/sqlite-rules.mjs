@@ -1,0 +1,203 @@
+/** The behaviour of `sqliteStore`, as tests for Node's runner. The argument names the driver. */
+
+// @ts-nocheck: it imports the built package
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { afterEach, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { defineDurableMachine, MemoryNetwork, sqliteStore, startReplica } from "metalraft";
+
+const driver = await import(process.argv[2]);
+const Database = driver.DatabaseSync ?? driver.default;
+
+const SCHEMA = `
+  CREATE TABLE users (id INTEGER PRIMARY KEY, name);
+  CREATE TABLE orders (user REFERENCES users ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED);
+  CREATE TRIGGER guard BEFORE INSERT ON orders WHEN new.user < 0 BEGIN SELECT RAISE(ROLLBACK, 'negative'); END;
+  CREATE VIRTUAL TABLE texts USING fts5(body, content='');
+  INSERT INTO users VALUES (1, 'ada'); INSERT INTO orders VALUES (1), (1);`;
+const fill = (
+  rows,
+) => `CREATE TABLE big AS WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < ${rows})
+  SELECT printf('%01000d', i) AS body FROM c`;
+const value = (db, sql) => Object.values(db.prepare(sql).get())[0];
+const leak = (db) => void db.prepare("SELECT * FROM orders").iterate().next();
+const define = (more) =>
+  defineDurableMachine({
+    name: "shop",
+    ...sqliteStore((file) => new Database(file)),
+    initial: (db) => db.exec(SCHEMA),
+    commands: { exec: (db, sql) => void db.exec(sql), value, leak },
+    queries: { value, leak, count: (db, table) => value(db, `SELECT count(*) FROM ${table}`) },
+    ...more,
+  });
+const shop = define();
+
+const running = [];
+const notices = [];
+afterEach(async () => {
+  await Promise.all(running.splice(0).map((replica) => replica.stop()));
+  notices.length = 0;
+});
+
+const newDirectory = () => mkdtempSync("data-");
+const fileIn = (data) => `${data}/machine/state.db`;
+const noticeOf = (kind) => notices.find((notice) => notice.kind === kind)?.message;
+
+async function start(machine, data = newDirectory(), options = {}) {
+  const replica = await startReplica(machine, { data, onNotice: (notice) => notices.push(notice), ...options });
+  running.push(replica);
+  return replica;
+}
+
+function startAll(machine, directories) {
+  const capacity = { electionTimeout: 400, electionJitter: 200 };
+  const options = { network: new MemoryNetwork(), members: { 1: "a", 2: "b", 3: "c" }, capacity };
+  return Promise.all(directories.map((data, at) => start(machine, data, { ...options, id: at + 1 })));
+}
+
+/** Zeroes a page of the table `big`. */
+function damage(data) {
+  const bytes = readFileSync(fileIn(data));
+  writeFileSync(fileIn(data), bytes.fill(0, bytes.length - 8192, bytes.length - 4096));
+}
+
+test("an error of SQL is the outcome of its command alone", async () => {
+  const data = newDirectory();
+  const replica = await start(shop, data);
+  const { exec, leak } = replica.commands;
+  const refused = [
+    ["INSERT INTO orders VALUES (1); INSERT INTO orders VALUES (-1)", /negative/],
+    ["INSERT OR ROLLBACK INTO users VALUES (1, 'twin')", /UNIQUE/],
+    ["INSERT INTO orders VALUES (2)", /FOREIGN KEY/],
+    ["SELECT * FROM texts WHERE texts MATCH '\"'", /unterminated/],
+    ["INSERT INTO texts (texts, rowid, body) VALUES ('delete', 5, 'absent')", /malformed/],
+    ["PRAGMA wal_checkpoint", /locked/],
+  ];
+  const calls = refused.flatMap(([sql, error]) => [
+    exec("INSERT INTO orders VALUES (1)"),
+    leak(),
+    assert.rejects(exec(sql), error),
+  ]);
+  await Promise.all([
+    ...calls,
+    exec("INSERT INTO users VALUES (2, 'late')"),
+    assert.rejects(exec("INSERT INTO orders VALUES (3)")),
+  ]);
+  await replica.node.snapshot();
+  await replica.stop();
+  rmSync(`${data}/machine`, { recursive: true });
+  assert.equal(await (await start(shop, data)).queries.count("orders"), 2 + refused.length);
+});
+
+test("no outcome depends on the command before it", async () => {
+  const { commands } = await start(shop);
+  const read = () => commands.value("SELECT last_insert_rowid() || ' ' || changes()");
+  const alone = await read();
+  assert.equal((await Promise.all([commands.exec("INSERT INTO orders VALUES (1), (1)"), read()]))[1], alone);
+});
+
+test("a query cannot write, and leaves nothing open", async () => {
+  const { commands, queries } = await start(shop);
+  await assert.rejects(queries.value("DELETE FROM orders RETURNING user"), /readonly/);
+  await queries.leak();
+  await commands.exec("BEGIN; DELETE FROM orders; ROLLBACK; INSERT INTO orders VALUES (1)");
+  assert.equal(await queries.count("orders"), 3);
+});
+
+test("the documented rebuild of a table keeps all rows, and checks the foreign keys", async () => {
+  const rebuild = (condition) => (db) =>
+    db.exec(`PRAGMA foreign_keys = OFF; BEGIN TRANSACTION; CREATE TABLE next (id INTEGER PRIMARY KEY, name NOT NULL);
+      INSERT INTO next SELECT * FROM users WHERE ${condition}; DROP TABLE users; ALTER TABLE next RENAME TO users;
+      PRAGMA foreign_key_check; COMMIT; PRAGMA foreign_keys = ON; VACUUM`);
+  const data = newDirectory();
+  await (await start(shop, data)).stop();
+  for (const [condition, version] of [
+    ["false", 1],
+    ["true", 2],
+  ]) {
+    const replica = await start(define({ version: 2, previous: shop, migrate: rebuild(condition) }), data);
+    assert.deepEqual([replica.version, await replica.queries.count("users, orders")], [version, 2]);
+    await assert.rejects(replica.commands.exec("INSERT INTO orders VALUES (9)"), /FOREIGN KEY/);
+    await replica.stop();
+  }
+  assert.match(noticeOf("migration-failed"), /migrate.*a row of orders refers to no row of users/);
+});
+
+test("a command can VACUUM", async () => {
+  const data = newDirectory();
+  const replica = await start(shop, data);
+  await replica.commands.exec(fill(1000));
+  await replica.commands.exec("DELETE FROM big; VACUUM");
+  await replica.stop();
+  assert.ok(statSync(fileIn(data)).size < 100_000);
+});
+
+test("a snapshot is complete while another connection reads an earlier moment", async () => {
+  const data = newDirectory();
+  const replica = await start(shop, data);
+  const other = new Database(fileIn(data));
+  other.exec("BEGIN; SELECT * FROM users");
+  await replica.commands.exec(fill(3000));
+  await Promise.all([replica.node.snapshot(), replica.commands.exec("DELETE FROM big WHERE rowid <= 5")]);
+  other.close();
+  await replica.stop();
+  rmSync(`${data}/machine`, { recursive: true });
+  const { queries } = await start(shop, data);
+  assert.deepEqual([await queries.count("big"), await queries.value("PRAGMA integrity_check")], [2995, "ok"]);
+});
+
+test("an existing database reaches all members", async () => {
+  const directories = [1, 2, 3].map(newDirectory);
+  mkdirSync(`${directories[1]}/machine`);
+  const db = new Database(fileIn(directories[1]));
+  db.exec(`${SCHEMA}${fill(600)}`);
+  db.close();
+  const replicas = await startAll(shop, directories);
+  await replicas[0].commands.exec("INSERT INTO big VALUES ('new')");
+  assert.deepEqual(await Promise.all(replicas.map(({ queries }) => queries.count("big"))), [601, 601, 601]);
+});
+
+for (const rows of [100, 3000]) {
+  test(`a malformed database of ${rows} rows enters no snapshot, and is rebuilt at the next start`, async () => {
+    const data = newDirectory();
+    const first = await start(shop, data);
+    await first.commands.exec(fill(rows));
+    await first.stop();
+    const second = await start(shop, data);
+    damage(data);
+    await assert.rejects(second.node.snapshot(), /malformed/);
+    await second.stop();
+    assert.equal(await (await start(shop, data)).queries.count("big"), rows);
+  });
+}
+
+test("a database that turns out malformed in a command is rebuilt from a peer", async () => {
+  const directories = [1, 2, 3].map(newDirectory);
+  const replicas = await startAll(shop, directories);
+  await replicas[0].commands.exec(fill(100));
+  await replicas[0].node.snapshot();
+  await replicas[0].commands.exec("PRAGMA shrink_memory");
+  damage(directories[0]);
+  assert.equal(await replicas[0].commands.value("SELECT count(*) FROM big"), 100);
+  assert.match(noticeOf("state-needed"), /malformed/);
+});
+
+test("commands continue while a digest reads an earlier moment", async () => {
+  const seen = [];
+  let hasBegun = false;
+  let isWritten = false;
+  async function* digest(db) {
+    yield "first";
+    hasBegun = true;
+    while (!isWritten) await sleep(10);
+    seen.push(value(db, "SELECT count(*) FROM orders"));
+  }
+  const replica = await start(define({ digest }), newDirectory(), { network: new MemoryNetwork() });
+  await replica.node.addMember({ id: 2, address: "b" });
+  while (!hasBegun) await sleep(10);
+  await replica.commands.exec("DELETE FROM orders");
+  isWritten = true;
+  while (seen.length === 0) await sleep(10);
+  assert.deepEqual(seen, [2]);
+});
