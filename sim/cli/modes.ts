@@ -28,11 +28,21 @@ const HOST_CAMPAIGN: readonly Flag[] = ["seed", "minutes", "runs", "share", "job
 const MODES: readonly Mode[] = [
   { name: "--sum", chosenBy: ["sum"], takes: ["verbose", "json"] },
   { name: "--failure", chosenBy: ["failure"], takes: [] },
-  { name: "--host --trace", chosenBy: ["host", "trace"], takes: ["servers", "diagram", "shrink", "core", "json"] },
+  {
+    name: "--host --trace",
+    chosenBy: ["host", "trace"],
+    takes: ["servers", "replicas", "diagram", "shrink", "core", "json"],
+  },
+  { name: "--host --replicas --campaign", chosenBy: ["host", "replicas", "campaign"], takes: HOST_CAMPAIGN },
   { name: "--host --campaign", chosenBy: ["host", "campaign"], takes: ["servers", ...HOST_CAMPAIGN] },
   {
     name: "--host --servers",
     chosenBy: ["host", "servers"],
+    takes: ["seed", "swarm", "shrink", "diagram", ...COUNTED],
+  },
+  {
+    name: "--host --replicas",
+    chosenBy: ["host", "replicas"],
     takes: ["seed", "swarm", "shrink", "diagram", ...COUNTED],
   },
   { name: "--host --swarm", chosenBy: ["host", "swarm"], takes: ["seed", "shrink", "diagram", ...COUNTED] },

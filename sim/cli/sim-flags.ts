@@ -21,6 +21,8 @@ export interface SimFlags {
   readonly host: boolean;
   /** With `host`: worlds of whole servers only. */
   readonly servers: boolean;
+  /** With `host`: worlds of replicas only. */
+  readonly replicas: boolean;
   /** A module with a user's machine, and a failing run of one. */
   readonly machine?: string;
   readonly failure?: string;

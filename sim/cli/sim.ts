@@ -91,6 +91,7 @@ export function simCommand(): Command {
       "with --host: whole servers, with their API, users and pods; the seed determines the rest",
       false,
     )
+    .option("--replicas", "with --host: replicas, which an operator moves, recovers and restores", false)
     .option("--mutant <name>", "in a clone: remove one rule from the core, and show a run that fails for it")
     .option("--record <file>", "write the run as a trace")
     .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")

@@ -3,10 +3,9 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { type OnProgress, runAllSeeds, type SeedsOptions } from "../campaign/all-seeds.js";
 import type { Failure } from "../campaign/failure.js";
-import { drawServerSwarm } from "./servers/swarm.js";
 import { hostSimulator } from "./simulator.js";
-import { drawHostSwarm } from "./swarm.js";
-import { type HostTally, missedBy, missedByServers } from "./tally.js";
+import { SWARMS, swarmOf } from "./swarm.js";
+import { type HostTally, missedBy, missedByReplicas, missedByServers } from "./tally.js";
 import type { HostCampaignData } from "./worker.js";
 
 export interface HostCampaignResult extends Readonly<HostTally> {
@@ -28,20 +27,25 @@ export interface HostCampaignResult extends Readonly<HostTally> {
 export async function runHostCampaign(
   options: SeedsOptions & {
     /** Runs only worlds of servers. */ readonly servers?: boolean;
+    /** Runs only worlds of replicas. */ readonly replicas?: boolean;
   },
   core: CoreModule = shippedCore(),
   onProgress: OnProgress<HostTally> = () => undefined,
 ): Promise<HostCampaignResult> {
-  const { jobs, seed, servers = false } = options;
+  const { jobs, seed } = options;
+  const swarm = swarmOf(options);
   const script = new URL("./worker.js", import.meta.url);
-  const data: HostCampaignData = { core, servers };
-  const simulator = hostSimulator(core, servers ? drawServerSwarm : drawHostSwarm);
+  const data: HostCampaignData = { core, swarm };
+  const simulator = hostSimulator(core, SWARMS[swarm]);
   const all = await runAllSeeds(options, simulator, { script, data }, onProgress);
   const { endedEarly, failures, tally, troubles, wallMs } = all;
   // A campaign that ended early could not reach everything.
   const missed = endedEarly
     ? []
-    : [...(servers ? [] : missedBy(tally.faults, tally.probes)), ...missedByServers(tally)];
+    : [
+        ...(swarm === "all" ? missedBy(tally.faults, tally.probes) : []),
+        ...(swarm === "replicas" ? missedByReplicas(tally) : missedByServers(tally)),
+      ];
   return {
     seed,
     jobs,

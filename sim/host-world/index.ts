@@ -4,6 +4,7 @@ export { FaultListError } from "../base/fault-list.js";
 export { type HostCampaignResult, runHostCampaign } from "./campaign.js";
 export { drawHostTrace } from "./diagram.js";
 export { formatHostFaults, HOST_FAULTS, parseHostFaults } from "./kernel/faults.js";
+export { drawReplicaSwarm } from "./ledger/settings.js";
 export { recordHostRun, replayHostTrace } from "./replay.js";
 export { type HostRunResult, runHostWorld } from "./run.js";
 export { drawServerSwarm } from "./servers/swarm.js";

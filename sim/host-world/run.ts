@@ -7,6 +7,7 @@ import type { Script } from "./kernel/script.js";
 import type { World } from "./kernel/world.js";
 import { KvApplication } from "./kv/application.js";
 import { KvAppliedLog } from "./kv/checked-kv-machine.js";
+import { LedgerWorld } from "./ledger/ledger-world.js";
 import { NodeWorld } from "./nodes/node-world.js";
 import { ServerWorld } from "./servers/server-world.js";
 import { type HostSettings, hostSettings } from "./settings.js";
@@ -89,7 +90,8 @@ async function guarded<T>(world: World, run: () => Promise<T>): Promise<T> {
 
 /** A world that has not begun. */
 export function createWorld(settings: HostSettings, core: CoreModule = shippedCore(), script?: Script): World {
-  const { groups, servers } = settings;
+  const { groups, replicas, servers } = settings;
+  if (replicas !== undefined) return new LedgerWorld({ ...settings, replicas }, core, script);
   if (groups !== undefined) return new GroupWorld({ ...settings, groups }, core, script);
   if (servers !== undefined) return new ServerWorld({ ...settings, servers }, core, script);
   const application = settings.application ?? {

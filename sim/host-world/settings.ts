@@ -4,6 +4,7 @@ import type { Capacity } from "../../host/core/plan.js";
 import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { parseHostFaults } from "./kernel/faults.js";
 import type { KvSettings } from "./kv/settings.js";
+import type { ReplicaScenario } from "./ledger/settings.js";
 import type { ApplicationFactory } from "./nodes/context.js";
 import type { NodeSabotage, NodeSettings } from "./nodes/settings.js";
 import type { ServerScenario } from "./servers/settings.js";
@@ -17,6 +18,8 @@ export interface HostSettings extends NodeSettings, KvSettings {
   readonly sabotage: Sabotage;
   /** Makes it a world of whole servers. Otherwise it is a world of nodes. */
   readonly servers?: ServerScenario | undefined;
+  /** Makes it a world of replicas. */
+  readonly replicas?: ReplicaScenario | undefined;
   /** Makes it a world of group hosts, with so many groups. */
   readonly groups?: number | undefined;
   /** The application on the nodes; the key-value store by default. */

@@ -4,6 +4,7 @@
 import { SESSION_LIMITS } from "../../host/session/limits.js";
 import { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "./kernel/faults.js";
+import { drawReplicaSwarm } from "./ledger/settings.js";
 import { drawServerSwarm } from "./servers/swarm.js";
 import { HOST_CAPACITY, type HostSettings } from "./settings.js";
 
@@ -39,6 +40,20 @@ const ROT_FACTORS = [1, 3, 10];
 const KEYS = [1, 6, 6, 12];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x2f0b4a91;
+
+/** The worlds that a campaign can run. */
+export const SWARMS = { all: drawHostSwarm, servers: drawServerSwarm, replicas: drawReplicaSwarm } as const;
+
+export function swarmOf({
+  replicas,
+  servers,
+}: {
+  readonly replicas?: boolean;
+  readonly servers?: boolean;
+}): keyof typeof SWARMS {
+  if (replicas === true) return "replicas";
+  return servers === true ? "servers" : "all";
+}
 
 /** A world of nodes, of servers, or of group hosts. */
 export function drawHostSwarm(seed: number): Partial<HostSettings> {

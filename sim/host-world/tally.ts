@@ -64,6 +64,9 @@ const SERVER_PROBES: readonly string[] = [
   "files of removed nodes deleted",
 ];
 
+/** The same for worlds of replicas. */
+const REPLICA_PROBES: readonly string[] = ["emptied replicas refused"];
+
 /** Sums over runs. */
 export interface HostTally {
   runs: number;
@@ -117,6 +120,10 @@ export function missedBy(faults: Readonly<Record<string, number>>, probes: Reado
 /** The same for the worlds of servers among the runs. */
 export function missedByServers({ faults, probes }: HostTally): string[] {
   return [...SERVER_FAULTS.filter((fault) => !faults[fault]), ...SERVER_PROBES.filter((probe) => !probes[probe])];
+}
+
+export function missedByReplicas({ probes }: HostTally): string[] {
+  return REPLICA_PROBES.filter((probe) => !probes[probe]);
 }
 
 function add(to: Record<string, number>, from: Readonly<Record<string, number>>): void {

@@ -81,6 +81,7 @@ const settingsSchema = v.object({
       lockers: clientCount,
     }),
   ),
+  replicas: v.exactOptional(v.object({ isDurable: v.boolean() })),
   groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),
   thinking: positive,
   chaos: positive,

@@ -32,6 +32,8 @@ const MODULE_VARIABLE = "METALRAFT_MODULE";
 /** The runner of a checkout. */
 const RUNNER = "dist/sim/mutants/runner.js";
 
+/** About as many worlds of replicas as one core runs in a minute. */
+const REPLICA_RUNS = 150;
 /** About as many worlds of servers as one core runs in a minute. */
 const SERVER_RUNS = 40;
 
@@ -66,12 +68,13 @@ export async function checkCore(
 export async function checkHost(
   check: HostCheck,
   directory: string,
-  { servers = false, tests }: Pick<HostMutant, "servers" | "tests">,
+  { replicas = false, servers = false, tests }: Pick<HostMutant, "replicas" | "servers" | "tests">,
   { worlds }: CheckRuns,
 ): Promise<Finding> {
   if (check === "tests")
     return runTests({ root: directory, directory, files: tests, together: false, limit: LIMITS.tests });
   const module = join(directory, "build/metalraft.wasm");
+  if (replicas) return runCheck(check, directory, module, REPLICA_RUNS, "replicas");
   return servers
     ? runCheck(check, directory, module, SERVER_RUNS, "servers")
     : runCheck(check, directory, module, worlds);

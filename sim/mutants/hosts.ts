@@ -3,6 +3,7 @@
 import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
+import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
@@ -15,4 +16,5 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...GROUP_MUTANTS,
   ...STORE_MUTANTS,
   ...SERVER_MUTANTS,
+  ...REPLICA_MUTANTS,
 ];

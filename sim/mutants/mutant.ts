@@ -28,6 +28,8 @@ export interface HostMutant extends Mutant {
   readonly tests: readonly string[];
   /** Whether it is tested in worlds of whole servers, in place of worlds of nodes. */
   readonly servers?: boolean;
+  /** The same for worlds of replicas. */
+  readonly replicas?: boolean;
 }
 
 /** A mutant that does not fit the sources any more. */

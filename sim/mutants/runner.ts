@@ -1,5 +1,5 @@
 /**
- * The child process that runs one check on one mutant: node runner.js simulator|checker|world|servers <module> <runs>.
+ * The child process that runs one check on one mutant: node runner.js simulator|checker|world|servers|replicas <module> <runs>.
  * It writes a finding, without its time, as a line of JSON. A mutant may never return from a call, so the parent sets a
  * time limit. A host mutant uses the runner of its own checkout.
  */
@@ -12,7 +12,7 @@ import { runTimed } from "../core-world/timed/run.js";
 import { V8Core } from "../engines/v8-core.js";
 import { AssumptionBroken, type CheckOptions, check } from "../model-check/index.js";
 import type { Finding } from "./finding.js";
-import { findInServers, findInWorlds, namedWorlds } from "./worlds.js";
+import { findInServers, findInWorlds, namedWorlds, replicaWorlds } from "./worlds.js";
 
 type Verdict = Omit<Finding, "ms">;
 
@@ -99,6 +99,7 @@ const SEARCHES: Readonly<Record<string, (path: string, runs: number) => Verdict 
   simulator: simulate,
   checker: search,
   world: (path, runs) => runHosts(path, (core) => findInWorlds(namedWorlds(runs), core)),
+  replicas: (path, runs) => runHosts(path, (core) => findInWorlds(replicaWorlds(runs), core)),
   servers: (path, runs) => runHosts(path, (core) => findInServers(runs, core)),
 };
 

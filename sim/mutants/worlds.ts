@@ -6,6 +6,7 @@
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import {
   drawNodeSwarm,
+  drawReplicaSwarm,
   drawServerSwarm,
   type HostRunResult,
   parseHostFaults,
@@ -102,6 +103,11 @@ export function* namedWorlds(count: number): Generator<NamedWorld> {
       ? { name: `swarm, seed ${seed}`, settings: drawNodeSwarm(seed) }
       : { name: `${mix[0]}, seed ${seed}`, settings: { ...SHORT, ...mix[1], seed } };
   }
+}
+
+/** The first runs of `metalraft sim --host --replicas --campaign`. */
+export function* replicaWorlds(count: number): Generator<NamedWorld> {
+  for (let seed = 1; seed <= count; seed++) yield { name: `replicas, seed ${seed}`, settings: drawReplicaSwarm(seed) };
 }
 
 /**

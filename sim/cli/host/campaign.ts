@@ -11,19 +11,21 @@ import { describeCampaign } from "./report.js";
 const SUFFICIENT_RUNS = 3000;
 
 export async function hostCampaign(
-  flags: ReportFlags & Pick<SimFlags, "jobs" | "seed" | "servers" | "share">,
+  flags: ReportFlags & Pick<SimFlags, "jobs" | "replicas" | "seed" | "servers" | "share">,
 ): Promise<void> {
-  const { core, jobs, minutes, runs, servers } = flags;
+  const { core, jobs, minutes, replicas, runs, servers } = flags;
   const seed = firstSeed(flags);
   const report = new CampaignReport(flags, {
-    command: `metalraft sim --host${servers ? " --servers" : ""}`,
+    command: `metalraft sim --host${servers ? " --servers" : ""}${replicas ? " --replicas" : ""}`,
     parts: "faults",
     prefix: "host-",
     hasPage: false,
     sufficientRuns: SUFFICIENT_RUNS,
   });
-  const result = await runHostCampaign({ seed, runs, minutes, jobs, servers }, moduleOf(core), (tally, news) =>
-    report.progress(tally.runs, `${tally.events} events`, news),
+  const result = await runHostCampaign(
+    { seed, runs, minutes, jobs, servers, replicas },
+    moduleOf(core),
+    (tally, news) => report.progress(tally.runs, `${tally.events} events`, news),
   );
   report.end(
     result,

@@ -3,6 +3,7 @@
 import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
 import {
   drawHostSwarm,
+  drawReplicaSwarm,
   drawServerSwarm,
   ENDLESS_TICK,
   FaultListError,
@@ -54,7 +55,8 @@ async function runOnce(flags: HostFlags): Promise<void> {
   conclude(result.rule, flags.json);
 }
 
-function settingsOf({ faults, nodes, seed, servers, steps, swarm }: HostFlags): Partial<HostSettings> {
+function settingsOf({ faults, nodes, replicas, seed, servers, steps, swarm }: HostFlags): Partial<HostSettings> {
+  if (replicas) return drawReplicaSwarm(seed);
   if (servers) return drawServerSwarm(seed);
   if (swarm) return drawHostSwarm(seed);
   if (nodes > MAX_HOSTS) throw new UsageError(`--host takes up to ${MAX_HOSTS} nodes`);
@@ -66,8 +68,9 @@ function settingsOf({ faults, nodes, seed, servers, steps, swarm }: HostFlags): 
 }
 
 /** The command that gives the same run. */
-function repeat({ core, faults, nodes, seed, servers, steps, swarm }: HostFlags): string {
+function repeat({ core, faults, nodes, replicas, seed, servers, steps, swarm }: HostFlags): string {
   const on = onCore(core);
+  if (replicas) return `metalraft sim --host --replicas --seed ${seed}${on}`;
   if (servers) return `metalraft sim --host --servers --seed ${seed}${on}`;
   if (swarm) return `metalraft sim --host --swarm --seed ${seed}${on}`;
   const list = formatHostFaults(parseHostFaults(faults));

@@ -78,8 +78,10 @@ export interface ChaosOperator {
   /** Left out in a world without names, or without a time of day that matters. */
   misroute?(): void;
   stepClock?(host: ChaosTarget): void;
-  /** Left out in a world without node.json. */
+  /** Left out in a world whose members keep no record. */
   loseLog?(): void;
+  /** Left out in a world whose addresses are fixed. */
+  move?(): void;
 }
 
 export interface ChaosWorld {
@@ -223,6 +225,9 @@ export class Chaos {
         return;
       case "log-loss":
         operator.loseLog?.();
+        return;
+      case "move":
+        operator.move?.();
         return;
       case "disaster":
         void operator.meetDisaster(nth);

@@ -50,7 +50,7 @@ export const NETWORK_FAULTS = ["drop", "duplicate", "delay", "partition", "unhea
 export const OPERATOR_ACTIONS = ["snapshot", "transfer", "membership", "disaster"] as const;
 
 export const HOST_FAULTS = [...DISK_FAULTS, ...PROCESS_FAULTS, ...NETWORK_FAULTS, ...OPERATOR_ACTIONS] as const;
-/** Faults that only a world of servers has. */
+/** Faults that only worlds of servers or replicas have. */
 export const SERVER_FAULTS = [
   /** A host name leads to a member of another cluster of the same name. */
   "misroute",
@@ -58,6 +58,8 @@ export const SERVER_FAULTS = [
   "clock",
   /** A member loses all files except node.json, its copy, or its snapshots. */
   "log-loss",
+  /** One member, or all, restart at new addresses. */
+  "move",
 ] as const;
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
@@ -80,6 +82,7 @@ export const CHAOS = [
   "misroute",
   "clock",
   "log-loss",
+  "move",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

@@ -43,6 +43,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   misroute: 20,
   "log-loss": 20,
   clock: 10,
+  move: 20,
 };
 
 export * from "./fault-kinds.js";

@@ -39,8 +39,8 @@ export type ProgramFactory = (process: MemberProcess) => Program;
 /** A member's machine, as the workload and the operator see it. */
 export interface MemberHost {
   readonly id: number;
-  /** `leaving`: the operator is removing it. `retired`: it is gone. */
-  state: "member" | "leaving" | "retired";
+  /** `leaving`: the operator is removing it. `retired`: it is gone. `former`: it runs in an earlier cluster. */
+  state: "member" | "leaving" | "retired" | "former";
   /** The replica, while it takes calls. */
   readonly up: RunningReplica | undefined;
   /** Its disk is beyond repair, so another member must replace it. */

@@ -6,6 +6,7 @@ import { LostDataError } from "../../../host/member/roster.js";
 import { RaftError } from "../../../host/node/errors.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { Events } from "../../../host/replica/events.js";
+import type { ReplicaParts } from "../../../host/replica/parts.js";
 import { createReplica, type RunningReplica } from "../../../host/replica/replica.js";
 import { DIRECTORY } from "../disk/directory.js";
 import { isSimulated } from "../disk/errors.js";
@@ -123,6 +124,17 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     this.end("kill");
   }
 
+  /** Runs in each process before it opens the data directory. */
+  protected prepare?(incarnation: Incarnation): Promise<void>;
+
+  /** Changes the settings of a process. */
+  protected configure?(parts: ReplicaParts, incarnation: Incarnation): ReplicaParts;
+
+  /** Whether a process with an intact disk may fail with this error. */
+  protected isExpected(error: unknown): boolean {
+    return isSimulated(error) || this.state === "leaving";
+  }
+
   #createProcess(): Process {
     const incarnation = new Incarnation({
       id: this.id,
@@ -151,6 +163,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
       isUpgraded,
       isAlive: () => incarnation.alive,
     });
+    if (this.prepare !== undefined) await this.prepare(incarnation);
     const data = await openDataDirectory(DIRECTORY, machine, id, {
       fileSystem: new Mount(this.volume, incarnation),
       segmentBytes: SEGMENT_BYTES,
@@ -169,7 +182,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     const memberOf = (member: number) => ({ id: member, address: addressOf(member) });
     const contact = async () =>
       memberOf(world.hosts.find(({ state, up }) => state === "member" && up !== undefined)?.id ?? 1);
-    process.replica = await createReplica(this.#withSimulatedStore(machine, process), {
+    const parts: ReplicaParts = {
       ...data,
       ...(id > members && { join: { address: addressOf(id), contact } }),
       directory: async () => this.directory.open(),
@@ -183,7 +196,11 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
       timeout: CALL_TIMEOUT,
       stateObserver: observer,
       events,
-    });
+    };
+    process.replica = await createReplica(
+      this.#withSimulatedStore(machine, process),
+      this.configure?.(parts, incarnation) ?? parts,
+    );
     await process.replica.start();
     if (incarnation.alive) started?.(process.replica, incarnation);
   }
@@ -227,7 +244,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
   #failed(process: Process, error: unknown, what: string): void {
     if (!process.incarnation.alive) return;
     const isJoining = process.replica !== undefined && !process.isUp && this.id > this.world.settings.members;
-    if (isSimulated(error) || this.state === "leaving") this.world.probe("processes that failed");
+    if (this.isExpected(error)) this.world.probe("processes that failed");
     else if (this.#wasDamaged || this.volume.isDamaged || (this.#hasLostRecord && error instanceof LostDataError)) {
       this.isLost = true;
       this.world.lose(this);

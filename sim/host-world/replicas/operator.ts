@@ -12,7 +12,7 @@ export class ReplicaOperator implements ChaosOperator {
   /** Members to be replaced; the first one is in progress. */
   readonly #leaving: MemberHost[] = [];
 
-  constructor(private readonly world: ReplicaContext) {}
+  constructor(protected readonly world: ReplicaContext) {}
 
   get isBusy(): boolean {
     return this.#leaving.length > 0;

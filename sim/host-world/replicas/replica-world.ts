@@ -25,7 +25,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
   constructor(
     readonly settings: ReplicaWorldSettings,
     readonly programOf: ProgramFactory,
-    script: Script,
+    script: Script | undefined,
   ) {
     super(settings, script);
     while (this.hosts.length < settings.members) this.addHost();
@@ -76,7 +76,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
   }
 
   leader(): RunningReplica | undefined {
-    const leaders = this.hosts.flatMap(({ up }) => (up?.isLeader === true ? [up] : []));
+    const leaders = this.hosts.flatMap(({ state, up }) => (up?.isLeader === true && state !== "former" ? [up] : []));
     return leaders.sort((one, other) => other.node.term - one.node.term)[0];
   }
 
@@ -90,7 +90,7 @@ export class ReplicaWorld extends World implements ReplicaContext {
   }
 
   addHost(): ReplicaHost {
-    const host = new ReplicaHost(this, this.hosts.length + 1);
+    const host = this.createHost(this.hosts.length + 1);
     host.isUpgraded = this.hosts.some(({ isUpgraded }) => isUpgraded);
     this.hosts.push(host);
     return host;
@@ -99,6 +99,10 @@ export class ReplicaWorld extends World implements ReplicaContext {
   lose(host: MemberHost): void {
     this.probe("disks beyond repair");
     this.operator.replace(host);
+  }
+
+  protected createHost(id: number): ReplicaHost {
+    return new ReplicaHost(this, id);
   }
 
   /** The workload checks each command as it runs. */

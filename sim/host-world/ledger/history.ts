@@ -1,0 +1,48 @@
+/** The promises of one cluster. A recovery or a restore founds another cluster, with a history of its own. */
+
+import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
+
+export class History {
+  /** The greatest length of the ledger that a client has seen. */
+  length = 0;
+  /** The items that must be in the ledger. */
+  readonly promised: Set<number>;
+  readonly #commands = new Map<number, { readonly item: number; readonly text: string }>();
+
+  /** @param inherited the items that the cluster must begin with */
+  constructor(
+    private readonly violate: (rule: string, detail: string) => void,
+    inherited: Iterable<number> = [],
+  ) {
+    this.promised = new Set(inherited);
+  }
+
+  /** Every member and every replay must have the same command and outcome at an index. */
+  applied(member: number, { index, input, name, outcome }: AppliedCommand): void {
+    const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;
+    const first = this.#commands.get(index)?.text ?? text;
+    if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
+    this.#commands.set(index, { item: input as number, text });
+  }
+
+  /** @param least the length that the call had to see, by the calls that ended before it */
+  saw(member: number, length: number, least: number): void {
+    if (length < least)
+      this.violate("linearizability", `member ${member} reports ${length} items, and not ${least} or more`);
+    this.length = Math.max(this.length, length);
+  }
+
+  /** The items of the commands at some indexes. */
+  itemsAt(isWanted: (index: number) => boolean): number[] {
+    return [...this.#commands].flatMap(([index, { item }]) => (isWanted(index) ? [item] : []));
+  }
+
+  /** @param promised as of the beginning of the read */
+  checkItems(member: number, items: readonly number[], promised: readonly number[]): void {
+    const present = new Set(items);
+    const lost = promised.filter((item) => !present.has(item));
+    if (lost.length > 0)
+      this.violate("durability", `member ${member} lacks ${lost.length} acknowledged items, such as ${lost[0]}`);
+    if (present.size < items.length) this.violate("exactly once", `member ${member} has an item twice`);
+  }
+}

@@ -1,0 +1,109 @@
+/** The world of replicas that campaigns run: the ledger, its clients, and an operator who does everything that the manual describes. */
+
+import type { CoreModule } from "../../../host/core/module.js";
+import { RaftError } from "../../../host/node/errors.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import type { Rng } from "../kernel/rng.js";
+import type { Script } from "../kernel/script.js";
+import type { WorldTotals } from "../kernel/world.js";
+import { ReplicaWorld } from "../replicas/replica-world.js";
+import { History } from "./history.js";
+import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
+import { LedgerOperator } from "./operator.js";
+import type { LedgerSettings } from "./settings.js";
+import type { DiallingTransport } from "./transport.js";
+
+/** ms after which a client turns to its next call. */
+const CALL_MS = 1000;
+
+export class LedgerWorld extends ReplicaWorld implements LedgerContext {
+  declare readonly settings: LedgerContext["settings"];
+  declare readonly hosts: LedgerHost[];
+  override readonly operator: LedgerOperator = new LedgerOperator(this);
+  readonly listeners = new Map<string, DiallingTransport>();
+  history = new History((rule, detail) => this.violate(rule, detail));
+  #operations = 0;
+  #answered = 0;
+
+  constructor(
+    settings: LedgerSettings,
+    readonly core: CoreModule,
+    script?: Script,
+  ) {
+    super(
+      { ...settings, members: settings.nodes },
+      (process) => (this.hosts[process.id - 1] as LedgerHost).program(process),
+      script,
+    );
+    for (const host of this.hosts) host.listed = this.hosts.map(memberOf);
+  }
+
+  override get members(): readonly LedgerHost[] {
+    return this.hosts.filter(({ state }) => state === "member");
+  }
+
+  override begin(): void {
+    super.begin();
+    for (let client = 0; client < this.settings.clients; client++) this.spawn(this.#client(this.fork()));
+  }
+
+  /** In the end, every member takes a command, and has everything that was acknowledged. */
+  override async finish(): Promise<number | undefined> {
+    const { operator } = this;
+    const recovery = await super.finish(() => operator.task && `the operator is not done with ${operator.task}`);
+    if (recovery === undefined) return undefined;
+    const open = new Set(this.members);
+    const examine = async (host: LedgerHost) => {
+      while (!(await this.#call(host, this.#append)) || !(await this.#call(host, this.#readAll)))
+        await this.sleep(CALL_MS);
+      open.delete(host);
+    };
+    for (const host of open) this.spawn(examine(host));
+    await super.finish(() => (open.size > 0 ? `member ${[...open][0]?.id} serves no calls` : undefined));
+    return recovery;
+  }
+
+  override totals(): WorldTotals {
+    return { ...super.totals(), operations: this.#operations, answered: this.#answered };
+  }
+
+  protected override createHost(id: number): LedgerHost {
+    return new LedgerHost(this, id);
+  }
+
+  /** It also calls the members of an earlier cluster, which keep that cluster's promises. */
+  async #client(random: Rng): Promise<void> {
+    while (this.isServing) {
+      const hosts = this.hosts.filter(({ up }) => up !== undefined);
+      const host = hosts[random.below(Math.max(1, hosts.length))];
+      if (host !== undefined) await this.#call(host, random.oneIn(5) ? this.#readAll : this.#append);
+      await this.sleep(1 + random.below(2 * this.settings.thinking));
+    }
+  }
+
+  /** @returns whether the call has succeeded in time */
+  async #call(
+    { history, up }: LedgerHost,
+    call: (replica: RunningReplica, history: History) => Promise<void>,
+  ): Promise<boolean> {
+    if (up === undefined) return false;
+    const outcome = await this.within(CALL_MS, () => call(up, history));
+    if (outcome.kind === "error" && !(outcome.error instanceof RaftError)) throw outcome.error;
+    if (outcome.kind === "ok") this.#answered++;
+    return outcome.kind === "ok";
+  }
+
+  readonly #append = async ({ commands, id }: RunningReplica, history: History) => {
+    const [item, least] = [++this.#operations, history.length + 1];
+    history.saw(id, (await commands["append"]?.(item)) as number, least);
+    history.promised.add(item);
+  };
+
+  readonly #readAll = async ({ id, queries }: RunningReplica, history: History) => {
+    this.#operations++;
+    const [promised, least] = [[...history.promised], history.length];
+    const items = (await queries["items"]?.()) as number[];
+    history.checkItems(id, items, promised);
+    history.saw(id, items.length, least);
+  };
+}

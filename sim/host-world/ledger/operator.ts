@@ -1,0 +1,73 @@
+/** The operator of the ledger. Besides the routine of any cluster of replicas, it has tasks that begin and end with a settled cluster. */
+
+import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import { Rng } from "../kernel/rng.js";
+import { ReplicaOperator } from "../replicas/operator.js";
+import type { LedgerContext, LedgerHost } from "./host.js";
+
+/** ms between two looks. */
+const POLL_MS = 100;
+/** ms for which a member runs that does not belong to the cluster. */
+const VISIT_MS = 2000;
+
+export class LedgerOperator extends ReplicaOperator {
+  /** The task in progress. */
+  task: string | undefined;
+
+  constructor(protected override readonly world: LedgerContext) {
+    super(world);
+  }
+
+  override get isBusy(): boolean {
+    return this.task !== undefined || super.isBusy;
+  }
+
+  /** A member returns with an empty volume and its old settings, and is then replaced. */
+  loseLog(): void {
+    const { world } = this;
+    this.#run("an emptied member", async (random) => {
+      const host = this.#pick(random);
+      // A member that lists only itself has nobody to ask.
+      if (world.members.length < 3 || host.listed?.length === 1) return;
+      world.faults.count("log-loss", () => `member ${host.id} returns with an empty volume`);
+      host.wipe();
+      host.isEmptied = true;
+      await world.sleep(VISIT_MS);
+      host.retire();
+      host.isLost = true;
+      this.replace(host);
+    });
+  }
+
+  #run(task: string, work: (random: Rng) => Promise<void>): void {
+    if (this.isBusy) return;
+    this.task = task;
+    const random = new Rng(this.world.random.next());
+    const run = async () => {
+      await this.#settled();
+      await work(random);
+      await this.#settled();
+      this.task = undefined;
+    };
+    this.world.spawn(run());
+  }
+
+  #pick(random: Rng): LedgerHost {
+    const { members } = this.world;
+    return members[random.below(members.length)] as LedgerHost;
+  }
+
+  /** All members are ready, and know the cluster's identity and each other's addresses and storage ids. */
+  async #settled(): Promise<void> {
+    const { world } = this;
+    const isSettled = ({ up }: LedgerHost) => {
+      if (up?.isReady !== true || up.node.status.changePending || up.members.length !== world.members.length)
+        return false;
+      const { facts, identity } = up.operations.parts.record;
+      const isKnown = ({ address, id }: LedgerHost) =>
+        facts.storages[id] !== undefined && up.members.some((member) => member.address === address);
+      return identity !== NO_IDENTITY && world.members.every(isKnown);
+    };
+    while (super.isBusy || !world.members.every(isSettled)) await world.sleep(POLL_MS);
+  }
+}

@@ -1,0 +1,76 @@
+/** A replica's transport on the simulated network. Like TCP's, it dials addresses, keeps connections, and compares identities. */
+
+import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
+import { checkCluster } from "../../../host/transport/cluster-identity.js";
+import { EventLabel } from "../kernel/event-queue.js";
+import type { Incarnation } from "../kernel/incarnation.js";
+import type { World } from "../kernel/world.js";
+
+export interface DialContext extends Pick<World, "network" | "probe" | "queue"> {
+  /** The latest transport that has listened at each address. */
+  readonly listeners: Map<string, DiallingTransport>;
+}
+
+export class DiallingTransport implements Transport {
+  readonly #addresses = new Map<NodeId, string>();
+  readonly #connections = new Map<NodeId, DiallingTransport>();
+  #events: TransportEvents | undefined;
+
+  constructor(
+    private readonly world: DialContext,
+    private readonly incarnation: Incarnation,
+    private readonly address: string,
+    private readonly record: { readonly identity: bigint },
+  ) {}
+
+  async start(events: TransportEvents): Promise<void> {
+    if (!this.incarnation.alive) return;
+    this.#events = events;
+    this.world.listeners.set(this.address, this);
+    this.world.network.attach(this.incarnation, events);
+  }
+
+  addPeer(peer: NodeId, address: string): void {
+    this.#addresses.set(peer, address);
+  }
+
+  removePeer(peer: NodeId): void {
+    this.#addresses.delete(peer);
+    this.#connections.delete(peer);
+  }
+
+  connectedPeers(): NodeId[] {
+    return [...this.#connections].flatMap(([peer, other]) => (other.isOpen ? [peer] : []));
+  }
+
+  send(to: NodeId, bytes: Uint8Array): void {
+    const { incarnation, world } = this;
+    if (!this.isOpen) return;
+    if (this.#connect(to)) world.network.carry(incarnation, to, bytes);
+    else incarnation.at(world.queue.now + 1, EventLabel.HINT, () => this.#events?.unreachable(to, "no connection"));
+  }
+
+  async stop(): Promise<void> {
+    this.#events = undefined;
+    this.world.network.detach(this.incarnation);
+  }
+
+  get isOpen(): boolean {
+    return this.incarnation.alive && this.#events !== undefined;
+  }
+
+  #connect(peer: NodeId): boolean {
+    const candidates = [this.#connections.get(peer), this.world.listeners.get(this.#addresses.get(peer) ?? "")];
+    const other = candidates.find((each) => each?.isOpen);
+    this.#connections.delete(peer);
+    if (other === undefined) return false;
+    const idsOf = ({ identity }: { readonly identity: bigint }) => ({ cluster: 0n, identity });
+    if (checkCluster(idsOf(this.record), idsOf(other.record)) !== undefined) {
+      this.world.probe("former replicas refused");
+      return false;
+    }
+    this.#connections.set(peer, other);
+    other.#connections.set(this.incarnation.id, this);
+    return true;
+  }
+}
