@@ -27,7 +27,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
   expect(names).toHaveLength(15);
-  const manual = read("docs/guide/operations.md");
+  const manual = read("docs/reference/monitoring.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);
 });

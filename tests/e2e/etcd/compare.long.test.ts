@@ -1,6 +1,6 @@
 /**
  * The same random requests to etcd and to a server in memory: every field of the responses is the same, but for what
- * docs/guide/etcd.md lists.
+ * docs/reference/etcd.md lists.
  */
 
 import { spawn } from "node:child_process";

@@ -89,7 +89,7 @@ test("security.md: certificates, a new authority, and a lost password of root", 
   await reader.elected();
   await reader.type(...clients, ...commands("security", "openssl pkcs12"));
   const [node] = reader.servers;
-  const steps = ["--folder new", "cp new/ca-key.pem", "cp new/ca.pem"];
+  const steps = ["--directory new", "cp new/ca-key.pem", "cp new/ca.pem"];
   const renewals = () => node?.output.match(/certificates-renewed/g)?.length ?? 0;
   for (const step of steps) {
     const before = renewals();

@@ -1,4 +1,4 @@
-# Each alert has an entry in docs/guide/operations.md that says what to do.
+# Each alert has an entry in docs/reference/monitoring.md that says what to do.
 groups:
   - name: metalraft
     rules:
