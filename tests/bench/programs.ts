@@ -7,6 +7,8 @@ import { fileURLToPath } from "node:url";
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 /** Where the programs are built. */
 export const BUILT = `${ROOT}build/bench`;
+/** Installed for the tests in tests/runtimes/. */
+export const SQLITE_DRIVER = `${ROOT}build/runtimes/node_modules/better-sqlite3`;
 
 /** For each tool, the argument that makes it print its version, and how to get it. */
 const TOOLS = {

@@ -61,7 +61,7 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
   {
     name: "replicas",
     summary: "replicas beside hashicorp/raft and dragonboat",
-    flags: "[--seconds n] [--without-peers]",
+    flags: "[--seconds n] [--rounds n] [--only words] [--without-peers] [--memory commands]",
   },
 ];
 

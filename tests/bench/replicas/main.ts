@@ -1,126 +1,170 @@
 /**
- * `npm run bench -- --replicas [--seconds N] [--without-peers]`: commands a second of three durable processes on loopback, with commands of 128 bytes.
- * The same load runs on replicas, on bare nodes, on hashicorp/raft and on dragonboat. All sync before they acknowledge. The programs of the
- * last two are in peers/, with their versions pinned.
+ * `npm run bench -- --replicas`: three durable processes on loopback, with commands of 128 bytes. The same load runs on replicas, on bare
+ * nodes, on hashicorp/raft and on dragonboat. All sync before they acknowledge. The programs of the last two are in peers/, with their versions
+ * pinned. The contestants warm up, and then take turns, so that a slow minute of the machine hits them all.
+ *
+ * docs/reference/performance.md lists the flags.
  */
 
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
-import { createInterface } from "node:readline";
-import { setTimeout } from "node:timers/promises";
+import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { freePorts } from "../../support/processes/ports.js";
-import { BenchError, BUILT, build, expectTools, runBenchmark } from "../programs.js";
+import { BenchError, BUILT, build, expectTools, runBenchmark, SQLITE_DRIVER } from "../programs.js";
+import { Cluster, type Command, type Role, type Sample } from "./cluster.js";
 
-const IN_FLIGHT = [1, 64, 1024] as const;
 const STATE_MB = 100;
-const ELECTION_MS = 60_000;
+/** A rate is steady when a turn is within this share of the one before it. */
+const STEADY = 0.1;
+const MEMORY_LINES = 10;
 const MEMBER = fileURLToPath(new URL("member.js", import.meta.url));
 const PEERS = `${BUILT}/replica-peers`;
 
-type Role = "leader" | "follower";
-
-interface System {
+interface Contestant {
   readonly name: string;
-  readonly command: readonly [program: string, ...args: string[]];
+  /** Contestants with the same command share a cluster. */
+  readonly command: Command;
   /** Where it takes commands. */
-  readonly roles: readonly Role[];
+  readonly role: Role;
 }
 
-const OWN: readonly System[] = [
-  { name: "startReplica", command: [process.execPath, MEMBER, "replica"], roles: ["leader", "follower"] },
-  { name: "RaftNode", command: [process.execPath, MEMBER, "node"], roles: ["leader"] },
-];
-const OTHERS: readonly System[] = [
-  { name: "hashicorp/raft with raft-wal", command: [PEERS, "hashicorp"], roles: ["leader"] },
+const own = (kind: string): Command => [process.execPath, "--expose-gc", MEMBER, kind];
+const [BYTES, SQLITE] = [own("bytes"), own("sqlite")];
+const CONTESTANTS: readonly Contestant[] = [
+  { name: "startReplica, bytes", command: BYTES, role: "leader" },
+  { name: "startReplica, at a follower", command: BYTES, role: "follower" },
+  { name: "startReplica, an object", command: own("object"), role: "leader" },
+  { name: "startReplica, SQLite", command: SQLITE, role: "leader" },
+  { name: "RaftNode", command: own("node"), role: "leader" },
+  { name: "hashicorp/raft with raft-wal", command: [PEERS, "hashicorp"], role: "leader" },
   // Its followers take commands too, but may fail to complete one under this load, and the member does not retry.
-  { name: "dragonboat", command: [PEERS, "dragonboat"], roles: ["leader"] },
+  { name: "dragonboat", command: [PEERS, "dragonboat"], role: "leader" },
 ];
 
-function startMember(
-  { command: [program, ...args], name }: System,
-  id: number,
-  directory: string,
-  addresses: readonly string[],
-) {
-  const child = spawn(program, [...args, String(id), `${directory}/${id}`, ...addresses], {
-    stdio: ["pipe", "pipe", "inherit"],
+const isPeer = ({ command }: Contestant) => command[0] === PEERS;
+const whole = (value: number) => Math.round(value).toLocaleString("en-US");
+const clusters = new Map<Command, Cluster>();
+
+async function clusterOf(command: Command): Promise<Cluster> {
+  const cluster = clusters.get(command) ?? (await Cluster.start(command));
+  clusters.set(command, cluster);
+  return cluster;
+}
+
+function readFlags() {
+  const { values } = parseArgs({
+    options: {
+      seconds: { type: "string", default: "1" },
+      rounds: { type: "string", default: "5" },
+      "warm-ups": { type: "string", default: "8" },
+      "in-flight": { type: "string", default: "1024,64,1" },
+      only: { type: "string", default: "" },
+      "without-peers": { type: "boolean" },
+      memory: { type: "string" },
+    },
   });
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const closed = once(child, "close");
-  child.stdin.on("error", () => undefined);
+  const positive = (flag: string, text: string, scale = 1) => {
+    if (Number(text) > 0 && Number.isFinite(Number(text))) return Math.ceil(scale * Number(text));
+    throw new BenchError(`--${flag} is ${text}: give a number above 0`);
+  };
+  const named = CONTESTANTS.filter(({ name }) => values.only.split(",").some((word) => name.includes(word)));
+  if (named.length === 0)
+    throw new BenchError(`--only is ${values.only}: give words of the rows, such as bytes,dragonboat`);
   return {
-    async ask(line: string): Promise<string> {
-      child.stdin.write(`${line}\n`);
-      const { done, value } = await lines.next();
-      if (done === true) throw new BenchError(`member ${id} of ${name} has ended: see its messages above`);
-      return value;
-    },
-    async end(): Promise<void> {
-      child.kill("SIGKILL");
-      await closed;
-    },
+    ms: positive("seconds", values.seconds, 1000),
+    rounds: positive("rounds", values.rounds),
+    warmUps: positive("warm-ups", values["warm-ups"]),
+    loads: values["in-flight"].split(",").map((count) => positive("in-flight", count)),
+    contestants: named.filter((one) => values["without-peers"] !== true || !isPeer(one)),
+    takesSnapshot: values.only === "",
+    memory: values.memory === undefined ? undefined : positive("memory", values.memory),
   };
 }
 
-type Member = ReturnType<typeof startMember>;
+type Flags = ReturnType<typeof readFlags>;
 
-async function findMember(members: readonly Member[], role: Role): Promise<Member> {
-  for (const deadline = performance.now() + ELECTION_MS; performance.now() < deadline; await setTimeout(100)) {
-    for (const member of members) if ((await member.ask("role")) === role) return member;
+/** @returns whether the rate became steady */
+async function warmUp(turn: () => Promise<Sample>, maxTurns: number): Promise<boolean> {
+  for (let turns = 0, previous = 0; turns < maxTurns; turns++) {
+    const { rate } = await turn();
+    if (Math.abs(rate - previous) <= STEADY * rate) return true;
+    previous = rate;
   }
-  throw new BenchError(`there is no ${role} after ${ELECTION_MS} ms`);
+  return false;
 }
 
-/** Prints a line for each role. */
-async function measure(system: System, ms: number): Promise<void> {
-  // Not the directory of temporary files, which may be in memory.
-  mkdirSync(BUILT, { recursive: true });
-  const directory = mkdtempSync(`${BUILT}/replicas-`);
-  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-  const members = [1, 2, 3].map((id) => startMember(system, id, directory, addresses));
-  try {
-    for (const role of system.roles) {
-      const rates: string[] = [];
-      for (const inFlight of IN_FLIGHT) {
-        const member = await findMember(members, role);
-        // The first third warms up.
-        await member.ask(`load ${inFlight} ${Math.ceil(ms / 2)}`);
-        rates.push(Math.round(Number(await member.ask(`load ${inFlight} ${ms}`))).toLocaleString("en-US"));
-      }
-      printLine(`${system.name}, at the ${role}`, rates);
-    }
-    if (system === OWN[0])
-      process.stdout.write(`  ${await (await findMember(members, "leader")).ask(`snapshot ${STATE_MB}`)}\n`);
-  } finally {
-    await Promise.all(members.map((member) => member.end()));
-    rmSync(directory, { recursive: true, force: true });
+function median(samples: readonly Sample[], field: keyof Sample): number {
+  const sorted = samples.map((sample) => sample[field]).sort((a, b) => a - b);
+  return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
+}
+
+async function compare(
+  contestants: readonly Contestant[],
+  inFlight: number,
+  { ms, rounds, warmUps }: Flags,
+): Promise<void> {
+  const rows = [];
+  for (const contestant of contestants) {
+    const cluster = await clusterOf(contestant.command);
+    const turn = () => cluster.load(contestant.role, inFlight, ms);
+    rows.push({ ...contestant, turn, isSteady: await warmUp(turn, warmUps), samples: [] as Sample[] });
+  }
+  for (let round = 0; round < rounds; round++) {
+    for (const { samples, turn } of round % 2 === 0 ? rows : rows.toReversed()) samples.push(await turn());
+  }
+  const fastestPeer = Math.max(...rows.filter(isPeer).map(({ samples }) => median(samples, "rate")));
+  printLine(`${whole(inFlight)} in flight, medians of ${rounds}`, [
+    "commands/s",
+    "of faster peer",
+    "CPU us/command",
+    "p50 ms",
+    "p99 ms",
+  ]);
+  for (const { isSteady, name, samples } of rows) {
+    const rate = median(samples, "rate");
+    printLine(`  ${name}${isSteady ? "" : " (not steady)"}`, [
+      whole(rate),
+      fastestPeer > 0 ? (rate / fastestPeer).toFixed(2) : "-",
+      median(samples, "cpu").toFixed(1),
+      median(samples, "p50").toFixed(2),
+      median(samples, "p99").toFixed(2),
+    ]);
   }
 }
 
-function printLine(name: string, cells: readonly string[]): void {
-  process.stdout.write(`${name.padEnd(46)}${cells.map((cell) => cell.padStart(16)).join("")}\n`);
-}
-
-await runBenchmark(async () => {
-  const { values } = parseArgs({
-    options: { seconds: { type: "string", default: "4" }, "without-peers": { type: "boolean" } },
-  });
-  const ms = Math.round(1000 * Number(values.seconds));
-  if (!(ms > 0)) throw new BenchError(`--seconds is ${values.seconds}: give a number above 0`);
-  const others = values["without-peers"] === true ? [] : OTHERS;
-  if (others.length > 0) {
+async function compareAll(flags: Flags): Promise<void> {
+  const contestants = flags.contestants.filter(({ command }) => command !== SQLITE || existsSync(SQLITE_DRIVER));
+  if (contestants.length < flags.contestants.length)
+    process.stderr.write("SQLite is left out: `npm run test:all -- runtimes` installs its driver\n");
+  if (contestants.some(isPeer)) {
     expectTools("go");
     // Neither needs C.
     process.env["CGO_ENABLED"] = "0";
     build("replicas/peers", "go", ["build", "-o", PEERS, "."]);
   }
-  printLine(
-    "commands a second",
-    IN_FLIGHT.map((count) => `${count} in flight`),
-  );
-  for (const system of [...OWN, ...others]) await measure(system, ms);
+  for (const inFlight of flags.loads) await compare(contestants, inFlight, flags);
+  if (flags.takesSnapshot) printLine(await (await clusterOf(BYTES)).ask("leader", `snapshot ${STATE_MB}`), []);
+}
+
+async function watchMemory(commands: number, { loads, ms }: Flags): Promise<void> {
+  const cluster = await clusterOf(BYTES);
+  printLine("MB live / resident, after commands", ["member 1", "member 2", "member 3"]);
+  for (let done = 0, line = 1; done < commands; line++) {
+    do done += (await cluster.load("leader", Math.max(...loads), ms)).commands;
+    while (done < (commands * line) / MEMORY_LINES);
+    printLine(`  ${whole(done)}`, await cluster.askAll("memory"));
+  }
+}
+
+function printLine(name: string, cells: readonly string[]): void {
+  process.stdout.write(`${name.padEnd(44)}${cells.map((cell) => cell.padStart(16)).join("")}\n`);
+}
+
+await runBenchmark(async () => {
+  const flags = readFlags();
+  try {
+    await (flags.memory === undefined ? compareAll(flags) : watchMemory(flags.memory, flags));
+  } finally {
+    await Promise.all([...clusters.values()].map((cluster) => cluster.stop()));
+  }
   return undefined;
 });

@@ -1,30 +1,49 @@
 /**
- * One member of `npm run bench -- --replicas`. Arguments: "replica" or "node", the id, a directory, and the three
- * addresses.
+ * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite" or "node", the id, a directory, and the three
+ * addresses. It answers each line of its input. The members in peers/ answer the first three.
  *
- * Like the members in peers/, it answers each line of its input: "role" with "leader", "follower" or "none"; and "load N MS" with the commands
- * a second that it completes while it keeps N in flight for MS ms. A replica also answers "snapshot MB" with a sentence about a snapshot of so large a state.
+ *   role          "leader", "follower" or "none"
+ *   cpu           the CPU time of the process so far, in microseconds
+ *   load N MS     keeps N commands in flight for MS ms: the completed commands, the seconds, and p50 and p99 in ms
+ *   memory        live and resident MB after a garbage collection
+ *   snapshot MB   a sentence about a snapshot of so large a state
  */
 
+import { createRequire } from "node:module";
 import { createInterface } from "node:readline";
 import {
   DiskSnapshotStore,
+  defineDurableMachine,
   defineMachine,
   parseAddress,
   RaftNode,
   RealTimers,
+  sqliteStore,
   startReplica,
   TcpTransport,
   WalStorage,
 } from "../../../host/index.js";
+import { SQLITE_DRIVER } from "../programs.js";
 
 const COMMAND = new Uint8Array(128).fill(7);
+/** About as long as the command, as JSON. */
+const ORDER = {
+  id: "order-0001234567",
+  customer: "ada@example.com",
+  amount: 1299,
+  isPaid: true,
+  items: [{ sku: "A-1001", count: 2 }],
+};
+/** One in so many clients reads the clock. */
+const TIMED_CLIENTS = 16;
+const SQLITE_ROWS = 1000;
 
 /** Each takes about 200 bytes in a snapshot. */
 const RECORDS_PER_MB = 5000;
 
 const [kind, idText, directory = "", ...addresses] = process.argv.slice(2);
 const id = Number(idText);
+const members = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
 
 interface Member {
   readonly node: Pick<RaftNode<unknown>, "status" | "stop">;
@@ -38,13 +57,13 @@ async function startAsReplica(): Promise<Member> {
     initial: () => ({ bytes: 0, records: new Map<number, { text: string }>() }),
     commands: {
       count: (state, command: Uint8Array) => (state.bytes += command.length),
+      order: (state, { amount }: typeof ORDER) => (state.bytes += amount),
       grow({ records }) {
         for (let count = 0; count < RECORDS_PER_MB; count++)
           records.set(records.size, { text: String(records.size).padEnd(188) });
       },
     },
   });
-  const members = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
   const { commands, node } = await startReplica(counter, { id, data: directory, members });
   const snapshot = async (megabytes: number) => {
     for (let count = 0; count < megabytes; count++) await commands.grow();
@@ -53,7 +72,22 @@ async function startAsReplica(): Promise<Member> {
     const outcome = node.isLeader && node.term === term ? "stays" : "CHANGES";
     return `a snapshot of ${Math.round(bytes / 1e6)} MB takes ${Math.round(performance.now() - began)} ms, and the leader ${outcome}`;
   };
-  return { node, snapshot, submit: () => commands.count(COMMAND) };
+  return { node, snapshot, submit: kind === "object" ? () => commands.order(ORDER) : () => commands.count(COMMAND) };
+}
+
+async function startWithSqlite(): Promise<Member> {
+  const Database = createRequire(import.meta.url)(SQLITE_DRIVER);
+  const table = defineDurableMachine({
+    name: "table",
+    ...sqliteStore((file) => new Database(file)),
+    migrate: (db) => void db.exec("CREATE TABLE items (id INTEGER PRIMARY KEY, value BLOB)"),
+    commands: {
+      put: (db, value: Uint8Array, { index }) =>
+        void db.prepare("REPLACE INTO items VALUES (?, ?)").run(index % SQLITE_ROWS, value),
+    },
+  });
+  const { commands, node } = await startReplica(table, { id, data: directory, members });
+  return { node, submit: () => commands.put(COMMAND) };
 }
 
 async function startAsNode(): Promise<Member> {
@@ -76,25 +110,44 @@ async function startAsNode(): Promise<Member> {
   return { node, submit: () => node.propose(COMMAND) };
 }
 
-async function load({ submit }: Member, inFlight: number, ms: number): Promise<number> {
+async function load({ submit }: Member, inFlight: number, ms: number): Promise<string> {
   const began = performance.now();
   let isOver = false;
   let completed = 0;
   setTimeout(() => (isOver = true), ms);
-  const client = async () => {
-    for (; !isOver; completed++) await submit();
+  const latencies: number[] = [];
+  const client = async (isTimed: boolean) => {
+    for (; !isOver; completed++) {
+      const sent = isTimed ? performance.now() : 0;
+      await submit();
+      if (isTimed) latencies.push(performance.now() - sent);
+    }
   };
-  await Promise.all(Array.from({ length: inFlight }, client));
-  return (1000 * completed) / (performance.now() - began);
+  await Promise.all(Array.from({ length: inFlight }, (_, nth) => client(nth % TIMED_CLIENTS === 0)));
+  const seconds = (performance.now() - began) / 1000;
+  const sorted = Float64Array.from(latencies).sort();
+  return [completed, seconds, ...[0.5, 0.99].map((share) => sorted[Math.floor(share * sorted.length)])].join(" ");
 }
 
-const member = await (kind === "replica" ? startAsReplica() : startAsNode());
-for await (const line of createInterface({ input: process.stdin })) {
+async function respond(member: Member, line: string): Promise<string | number | undefined> {
   const [verb, count, ms] = line.split(" ");
+  if (verb === "load") return load(member, Number(count), Number(ms));
+  if (verb === "snapshot") return member.snapshot?.(Number(count));
+  if (verb === "cpu") {
+    const { system, user } = process.cpuUsage();
+    return system + user;
+  }
+  if (verb === "memory") {
+    globalThis.gc?.();
+    const { arrayBuffers, heapUsed, rss } = process.memoryUsage();
+    return [heapUsed + arrayBuffers, rss].map((bytes) => Math.round(bytes / 1e6)).join(" / ");
+  }
   const { leader } = member.node.status;
-  const role = leader === id ? "leader" : leader === 0 ? "none" : "follower";
-  const measure = () => (verb === "load" ? load(member, Number(count), Number(ms)) : member.snapshot?.(Number(count)));
-  process.stdout.write(`${verb === "role" ? role : await measure()}\n`);
+  return leader === id ? "leader" : leader === 0 ? "none" : "follower";
 }
+
+const member = await (kind === "node" ? startAsNode() : kind === "sqlite" ? startWithSqlite() : startAsReplica());
+for await (const line of createInterface({ input: process.stdin }))
+  process.stdout.write(`${await respond(member, line)}\n`);
 await member.node.stop();
 process.exit();
