@@ -1,7 +1,8 @@
 /** The codec of inputs and results: CBOR (RFC 8949), with tags for the plain data that has no type of its own there. */
 
 import * as cbor from "#included/cborg";
-import { dataKindOf, walk } from "./plain-data.js";
+import { isSimpleData, walk } from "./plain-data.js";
+import { decodeSmall, encodeSmall, UNSUPPORTED } from "./small-cbor.js";
 
 /** The encoder and the decoder are recursive. */
 const MAX_DEPTH = 256;
@@ -59,9 +60,7 @@ const DECODE: DecodeOptions = { tags: TAG_DECODERS };
  * @throws {DataError} unless the value is plain data
  */
 export function checkData(value: unknown, subject: string, root: string): void {
-  const type = typeof value;
-  if (type !== "object" && type !== "function" && type !== "symbol") return;
-  if (type === "object" && (value === null || dataKindOf(value as object) === "Uint8Array")) return;
+  if (isSimpleData(value)) return;
   let objects = 0;
   const enter = (_: object, depth: number) => {
     if (++objects > MAX_OBJECTS) return `one of more than ${MAX_OBJECTS} objects`;
@@ -72,16 +71,22 @@ export function checkData(value: unknown, subject: string, root: string): void {
 
 /** @param value plain data; see {@link checkData} */
 export function encodeData(value: unknown): Uint8Array {
-  return cbor.encode(value, ENCODE);
+  return encodeSmall(value)?.slice() ?? cbor.encode(value, ENCODE);
+}
+
+/** Like {@link encodeData}, for a caller that copies the bytes before anything else is encoded. */
+export function encodeTransient(value: unknown): Uint8Array {
+  return encodeSmall(value) ?? cbor.encode(value, ENCODE);
 }
 
 /** The value shares no memory with the bytes. */
 export function decodeData(bytes: Uint8Array): unknown {
-  return cbor.decode(bytes, DECODE);
+  const value = decodeSmall(bytes);
+  return value === UNSUPPORTED ? cbor.decode(bytes, DECODE) : value;
 }
 
 /** @throws {DataError} */
 export function copyData(value: unknown, subject: string, root: string): unknown {
   checkData(value, subject, root);
-  return typeof value === "object" ? decodeData(encodeData(value)) : value;
+  return typeof value === "object" ? decodeData(encodeTransient(value)) : value;
 }

@@ -6,6 +6,8 @@ const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 const PATH_ENDS = 8;
 /** Values that are checked between two pauses. */
 const VALUES_PER_STEP = 1024;
+/** Below every limit on the depth, so a simple value needs no check of that. */
+const MAX_SIMPLE_VALUES = 200;
 
 export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
 
@@ -66,10 +68,30 @@ export function* walk(root: unknown, options: WalkOptions): Generator<undefined,
   }
 }
 
+/** A quick check for a small input or result that consists of objects, arrays and bytes. If it fails, {@link walk} decides. */
+export function isSimpleData(value: unknown): boolean {
+  return spend(value, MAX_SIMPLE_VALUES) >= 0;
+}
+
+/** @returns the budget that is left after one for each value; negative if a value is not simple */
+function spend(value: unknown, budget: number): number {
+  if (budget <= 0 || typeof value === "function" || typeof value === "symbol") return -1;
+  let left = budget - 1;
+  if (typeof value !== "object" || value === null) return left;
+  const kind = dataKindOf(value);
+  if (kind === "Uint8Array") return left;
+  if ((kind !== "Object" && kind !== "Array") || checkKeys(value, kind) !== undefined) return -1;
+  const items = Array.isArray(value) ? value : Object.values(value);
+  for (let at = 0; at < items.length && left >= 0; at++) left = at in items ? spend(items[at], left) : -1;
+  return left;
+}
+
 /** The kind of a plain object, also of one from another realm; undefined for an instance of any other class. */
 export function dataKindOf(value: object): DataKind | undefined {
   const prototype: { constructor?: { name?: string } } | null = Object.getPrototypeOf(value);
   if (prototype === Object.prototype || prototype === null) return "Object";
+  if (prototype === Array.prototype && Array.isArray(value)) return "Array";
+  if (prototype === Uint8Array.prototype && ArrayBuffer.isView(value)) return "Uint8Array";
   const name = prototype.constructor?.name;
   if (name === "Object") return Object.getPrototypeOf(prototype) === null ? "Object" : undefined;
   if (name === "Array") return Array.isArray(value) ? name : undefined;
