@@ -147,12 +147,17 @@ export class SessionTable {
 }
 
 function acknowledge(session: Session, lowest: number): void {
+  const { responses } = session;
+  // The shorter of two walks: the acknowledged numbers, or the responses.
+  if (lowest - session.lowest <= responses.size) {
+    for (let sequence = session.lowest; sequence < lowest; sequence++) discard(session, sequence);
+  } else for (const sequence of responses.keys()) if (sequence < lowest) discard(session, sequence);
   session.lowest = lowest;
-  for (const [sequence, response] of session.responses) {
-    if (sequence >= lowest) continue;
-    session.responses.delete(sequence);
-    session.bytes -= response?.length ?? 0;
-  }
+}
+
+function discard(session: Session, sequence: number): void {
+  session.bytes -= session.responses.get(sequence)?.length ?? 0;
+  session.responses.delete(sequence);
 }
 
 /** A session that no longer changes. */

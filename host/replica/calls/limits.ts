@@ -4,6 +4,7 @@ import { expectObject, expectTime, kindOf } from "../../base/checks.js";
 import { expectKnownFields } from "../../machine/machine.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
+import { Deadlines, type Timed } from "./deadlines.js";
 
 /** The limit on the inputs of all pending calls. */
 const MAX_PENDING_BYTES = 64 << 20;
@@ -27,12 +28,9 @@ export class OverloadedError extends RaftError {
 }
 
 /** A pending call, as far as its limits go. */
-export interface Admission {
+export interface Admission extends Timed {
   readonly bytes: number;
   readonly signal: AbortSignal | undefined;
-  cancelTimeout: (() => void) | undefined;
-  /** @param reason the start of a sentence, such as "the signal was aborted" */
-  readonly expire: (reason: string, options?: ErrorOptions) => void;
 }
 
 /** One listener serves all calls with the same signal. */
@@ -42,7 +40,7 @@ interface Subscription {
 }
 
 export class CallLimits {
-  readonly #runtime: MemberRuntime;
+  readonly #deadlines: Deadlines;
   readonly #signals = new Map<AbortSignal, Subscription>();
   readonly #timeout: number;
   readonly #maxPending: number;
@@ -50,7 +48,7 @@ export class CallLimits {
   #pendingBytes = 0;
 
   constructor(runtime: MemberRuntime, timeout: number, maxPending: number) {
-    this.#runtime = runtime;
+    this.#deadlines = new Deadlines(runtime);
     this.#timeout = timeout;
     this.#maxPending = maxPending;
   }
@@ -69,19 +67,17 @@ export class CallLimits {
     }
     this.#pending++;
     this.#pendingBytes += bytes;
-    const call: Admission = { bytes, signal, cancelTimeout: undefined, expire };
-    if (timeout !== Number.POSITIVE_INFINITY) {
-      call.cancelTimeout = this.#runtime.after(timeout, () => expire(`${timeout} ms have passed`));
-    }
+    const call: Admission = { bytes, signal, timer: undefined, slot: 0, expire };
+    if (timeout !== Number.POSITIVE_INFINITY) this.#deadlines.add(call, timeout);
     if (signal !== undefined) this.#subscribe(signal).calls.add(call);
     return call;
   }
 
   release(call: Admission): void {
-    const { bytes, cancelTimeout, signal } = call;
+    const { bytes, signal } = call;
     this.#pending--;
     this.#pendingBytes -= bytes;
-    cancelTimeout?.();
+    this.#deadlines.remove(call);
     if (signal === undefined) return;
     const { abort, calls } = this.#subscribe(signal);
     calls.delete(call);
