@@ -116,22 +116,26 @@ class CheckedFile implements WalFile {
     return attempt(`read at byte ${at} of`, this.file, () => this.inner.read(into, at), this.next);
   }
 
-  write(bytes: Uint8Array, at: number): Promise<void> {
+  // Each batch passes here, so these two make no message and no further promise unless they fail.
+  async write(bytes: Uint8Array, at: number): Promise<void> {
     this.counters.bytes += bytes.length;
     this.begun = performance.now();
-    return attemptLater(
-      `write ${bytes.length} bytes at byte ${at} of`,
-      this.file,
-      () => this.inner.write(bytes, at),
-      this.next,
-    );
+    try {
+      await this.inner.write(bytes, at);
+    } catch (cause) {
+      throw ioFailure(`write ${bytes.length} bytes at byte ${at} of`, this.file, cause, this.next);
+    }
   }
 
   async sync(): Promise<void> {
     this.counters.syncs += 1;
     const { begun = performance.now() } = this;
     this.begun = undefined;
-    await attemptLater("sync (fdatasync)", this.file, () => this.inner.sync(), this.next);
+    try {
+      await this.inner.sync();
+    } catch (cause) {
+      throw ioFailure("sync (fdatasync)", this.file, cause, this.next);
+    }
     this.onSync(performance.now() - begun);
   }
 

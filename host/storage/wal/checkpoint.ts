@@ -19,12 +19,13 @@
  */
 
 import { crc32c } from "../../base/crc32c.js";
+import { crc32cInView } from "../../base/portable-crc32c.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
 import { withDescriptor } from "../fs/descriptors.js";
 import type { FileSystem } from "../fs/file-system.js";
 import { replaceFileWith } from "../fs/replace-file.js";
-import { decodeSegmentHeader, encodeSegmentHeader, getInteger, putInteger, SEGMENT_HEADER_BYTES } from "./format.js";
+import { decodeSegmentHeader, getInteger, putInteger, putSegmentHeader, SEGMENT_HEADER_BYTES } from "./format.js";
 import type { LogState } from "./log-state.js";
 
 export const CHECKPOINT_NAME = "checkpoint";
@@ -61,13 +62,10 @@ export interface StoredCheckpoint {
   readonly isIntact: boolean;
 }
 
-export function encodeSlot({ lastTerm, number, offset, salt, state }: Checkpoint): Uint8Array {
-  const bytes = new Uint8Array(SLOT_BYTES);
-  const view = new DataView(bytes.buffer);
-  bytes.set(encodeSegmentHeader({ number, salt, previousLength: offset, state }));
-  putInteger(view, LAST_TERM, lastTerm);
-  view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
-  return bytes;
+export function putSlot(view: DataView, at: number, { lastTerm, number, offset, salt, state }: Checkpoint): void {
+  putSegmentHeader(view, at, { number, salt, previousLength: offset, state });
+  putInteger(view, at + LAST_TERM, lastTerm);
+  view.setUint32(at + CRC, crc32cInView(view, at, at + CRC), true);
 }
 
 /** The slot at the start of `bytes`; undefined if it is bad. */
@@ -91,7 +89,7 @@ export function isSound(bytes: Uint8Array, crc: number): boolean {
 export function encodeCheckpoint(checkpoint: Checkpoint, termStarts: readonly TermStart[]): Uint8Array {
   const bytes = new Uint8Array(Math.max(1, Math.ceil(termStarts.length / ROWS_PER_PAGE)) * PAIR_BYTES);
   const view = new DataView(bytes.buffer);
-  bytes.set(encodeSlot(checkpoint));
+  putSlot(view, 0, checkpoint);
   for (const [i, { first, parent = 0, term }] of termStarts.entries()) {
     const at = Math.floor(i / ROWS_PER_PAGE) * PAIR_BYTES + FIRST_ROW + (i % ROWS_PER_PAGE) * ROW_BYTES;
     putInteger(view, at, first);

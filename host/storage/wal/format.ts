@@ -104,19 +104,22 @@ export interface SegmentHeader {
 
 export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
-  const view = new DataView(bytes.buffer);
-  bytes.set(MAGIC);
-  view.setUint32(HEADER_VERSION, header.version ?? FORMAT_VERSION, true);
-  view.setUint32(HEADER_NUMBER, header.number, true);
-  view.setUint32(HEADER_SALT, header.salt, true);
-  view.setUint32(HEADER_PREVIOUS_LENGTH, header.previousLength, true);
-  view.setUint32(HEADER_KNOWN, header.state.known ? 1 : 0, true);
-  putInteger(view, HEADER_TERM, header.state.term);
-  view.setUint32(HEADER_VOTE, header.state.vote, true);
-  putInteger(view, HEADER_COMPACTED, header.state.compacted);
-  putInteger(view, HEADER_LAST, header.state.last);
-  view.setUint32(HEADER_CRC, crc32c(bytes.subarray(HEADER_VERSION)), true);
+  putSegmentHeader(new DataView(bytes.buffer), 0, header);
   return bytes;
+}
+
+export function putSegmentHeader(view: DataView, at: number, header: SegmentHeader): void {
+  for (let i = 0; i < MAGIC.length; i++) view.setUint8(at + i, MAGIC[i] ?? 0);
+  view.setUint32(at + HEADER_VERSION, header.version ?? FORMAT_VERSION, true);
+  view.setUint32(at + HEADER_NUMBER, header.number, true);
+  view.setUint32(at + HEADER_SALT, header.salt, true);
+  view.setUint32(at + HEADER_PREVIOUS_LENGTH, header.previousLength, true);
+  view.setUint32(at + HEADER_KNOWN, header.state.known ? 1 : 0, true);
+  putInteger(view, at + HEADER_TERM, header.state.term);
+  view.setUint32(at + HEADER_VOTE, header.state.vote, true);
+  putInteger(view, at + HEADER_COMPACTED, header.state.compacted);
+  putInteger(view, at + HEADER_LAST, header.state.last);
+  view.setUint32(at + HEADER_CRC, crc32cInView(view, at + HEADER_VERSION, at + SEGMENT_HEADER_BYTES), true);
 }
 
 /** Parses the header in `bytes`, the start of `file`. Throws a StorageError if it cannot be trusted. */
@@ -172,7 +175,7 @@ export function sealRecord(bytes: Uint8Array, view: DataView, at: number, locati
 }
 
 /** Above this size, the native checksum is worth its call. */
-const SHORT_RECORD_BYTES = 192;
+const SHORT_RECORD_BYTES = 384;
 
 function recordChecksum(bytes: Uint8Array, view: DataView, at: number): number {
   const size = recordSize(view, at);

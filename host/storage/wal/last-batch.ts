@@ -11,7 +11,7 @@
  * A crash may also tear this file, and leave a copy of zeros or an older one. That lacks only a batch that was never reported.
  */
 
-import { crc32c } from "../../base/crc32c.js";
+import { crc32cInView } from "../../base/portable-crc32c.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import type { TermStart } from "../../traits/repair.js";
 import { PAGE_BYTES, readStored } from "../fs/bad-sectors.js";
@@ -22,9 +22,9 @@ import {
   CHECKPOINT_NAME,
   type Checkpoint,
   decodeSlot,
-  encodeSlot,
   isSound,
   newestFirst,
+  putSlot,
   readCheckpoint,
   SLOT_BYTES,
 } from "./checkpoint.js";
@@ -112,6 +112,7 @@ export class LastBatchFile implements BatchBound {
   readonly #name: string;
   /** Whole pages: to write a part of a bad one, the system would have to read it. */
   readonly #bytes = new Uint8Array(COPIES.length * PAGE_BYTES);
+  readonly #view = new DataView(this.#bytes.buffer);
   #file: WalFile | undefined;
   #isWriting = false;
 
@@ -132,12 +133,12 @@ export class LastBatchFile implements BatchBound {
   /** Overwrites the open file durably, or else replaces whatever has its name. */
   async write({ after, before, configuration }: LastBatch): Promise<void> {
     const bytes = this.#bytes;
-    bytes.set(encodeSlot(before));
-    bytes.set(encodeSlot(after), SLOT_BYTES);
-    const view = new DataView(bytes.buffer);
+    const view = this.#view;
+    putSlot(view, 0, before);
+    putSlot(view, SLOT_BYTES, after);
     putInteger(view, CONFIGURATION, configuration.index);
     putInteger(view, CONFIGURATION + 8, configuration.term);
-    view.setUint32(CRC, crc32c(bytes.subarray(0, CRC)), true);
+    view.setUint32(CRC, crc32cInView(view, 0, CRC), true);
     bytes.copyWithin(PAGE_BYTES, 0, COPY_BYTES);
     this.#isWriting = true;
     try {

@@ -65,6 +65,8 @@ export class Writer {
   private running: Promise<void> | undefined;
   /** The mark after the last batch, which may still be in flight. */
   private mark: Promise<void> = Promise.resolve();
+  /** The wait before the next mark. */
+  private lull: Promise<void> | undefined;
   /** A write to the active segment has failed, so the next batch begins a new one. */
   private isAbandoned = false;
   private removal: Promise<void> = Promise.resolve();
@@ -184,16 +186,19 @@ export class Writer {
     } finally {
       this.running = undefined;
     }
-    const { fs } = this.options;
-    if (fs.lull === undefined) this.writeMark();
-    else void this.markAfter(fs.lull());
+    if (this.options.fs.lull === undefined) this.writeMark();
+    else this.markWhenIdle();
   }
 
   /** While batches follow each other closely, marks between them would only cost time. */
-  private async markAfter(lull: Promise<void>): Promise<void> {
+  private markWhenIdle(): void {
     const { durable } = this;
-    await lull;
-    if (this.running === undefined && this.durable === durable) this.writeMark();
+    this.lull ??= this.options.fs.lull?.().then(() => {
+      this.lull = undefined;
+      if (this.running !== undefined) return;
+      if (this.durable === durable) this.writeMark();
+      else this.markWhenIdle();
+    });
   }
 
   /** Makes one batch durable and reports it. */
@@ -252,18 +257,18 @@ export class Writer {
    */
   private async write(batch: Batch, lastTerm: number, failed: (error: unknown) => void): Promise<void> {
     const before = this.checkpointOf(this.reached.state, this.reached.lastTerm);
-    const after = { ...before, offset: this.active.end + batch.end, state: this.state, lastTerm };
-    await Promise.all([
-      this.append(batch).catch(failed),
-      this.writeBound(before, after).catch((error: unknown) => this.fail(error)),
-    ]);
+    const after = this.checkpointOf(this.state, lastTerm, this.active.end + batch.end);
+    const appended = this.append(batch).catch(failed);
+    await this.writeBound(before, after).catch((error: unknown) => this.fail(error));
+    await appended;
     if (this.failure === undefined) await this.confirm();
   }
 
   private async append(batch: Batch): Promise<void> {
     const { active, file } = this;
     batch.seal(active.salt, active.end, active.durable);
-    await Promise.all([file.write(batch.bytes.subarray(0, batch.end), active.end), this.mark]);
+    await file.write(batch.bytes.subarray(0, batch.end), active.end);
+    await this.mark;
     // A failed mark has left a hole before this batch.
     if (this.failure !== undefined || this.isAbandoned) return;
     await file.sync();
@@ -338,9 +343,9 @@ export class Writer {
     this.rewritten = undefined;
   }
 
-  private checkpointOf(state: LogState, lastTerm: number): Checkpoint {
-    const { durable, number, salt } = this.active;
-    return { number, salt, offset: durable, state, lastTerm };
+  private checkpointOf(state: LogState, lastTerm: number, offset = this.active.durable): Checkpoint {
+    const { number, salt } = this.active;
+    return { number, salt, offset, state, lastTerm };
   }
 
   /** Writes the checkpoint and a new bound for a segment without records. */
@@ -431,9 +436,8 @@ export class Writer {
   }
 
   /** Makes sure that this node still owns the directory. */
-  private async confirm(): Promise<void> {
-    const { lock } = this.options;
-    if (lock.confirm !== undefined) await lock.confirm();
+  private confirm(): Promise<void> | undefined {
+    return this.options.lock.confirm?.();
   }
 
   private async remove(file: string): Promise<void> {

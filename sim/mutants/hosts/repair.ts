@@ -129,8 +129,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "batch-reported-before-its-bound",
     rule: "A batch is reported durable only when `last-batch` names it.",
     file: WRITER,
-    text: "      this.writeBound(before, after)",
-    instead: "      void this.writeBound(before, after)",
+    text: "await this.writeBound(before, after)",
+    instead: "void this.writeBound(before, after)",
     tests: ["tests/host/storage/wal/commit.test.ts"],
   },
   {

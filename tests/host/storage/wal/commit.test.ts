@@ -95,7 +95,6 @@ describe("group commit", () => {
     storage.sync();
     await reports.settled(storage);
     await turns();
-    lulls.length = 0;
     const calls = disk.calls.length;
     const write = async (index: number) => {
       storage.append(index, entry(1, 1, index));
