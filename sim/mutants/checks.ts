@@ -71,8 +71,11 @@ export async function checkHost(
   { replicas = false, servers = false, tests }: Pick<HostMutant, "replicas" | "servers" | "tests">,
   { worlds }: CheckRuns,
 ): Promise<Finding> {
-  if (check === "tests")
-    return runTests({ root: directory, directory, files: tests, together: false, limit: LIMITS.tests });
+  if (check === "tests") {
+    // The test of a rule may be a long one.
+    const env = { METALRAFT_TESTS: "all" };
+    return runTests({ root: directory, directory, env, files: tests, together: false, limit: LIMITS.tests });
+  }
   const module = join(directory, "build/metalraft.wasm");
   if (replicas) return runCheck(check, directory, module, REPLICA_RUNS, "replicas");
   return servers

@@ -52,6 +52,18 @@ describe("documents", () => {
     expect(named.filter((name) => !isThere(name))).toEqual([]);
   });
 
+  it.each(PAGES)("%s: source files that it names without their whole path exist", (page) => {
+    const prose = proseOf(page);
+    const named = [...prose.matchAll(/`(\w[\w./-]*\.(?:tsx?|mjs|c))`/g)].map(([, name = ""]) => name);
+    // A file that the reader writes appears in a code block, too.
+    const blocks =
+      readFileSync(page, "utf8")
+        .match(/^ *```.*?^ *```/gms)
+        ?.join() ?? "";
+    const exists = (name: string) => existsSync(name) || ENTRIES.some((entry) => entry.endsWith(`/${name}`));
+    expect(named.filter((name) => !exists(name) && !blocks.includes(name))).toEqual([]);
+  });
+
   it("a link without a target is found", () => {
     expect(checkLink("README.md", "docs/no-such-page.md")).toContain("no such file");
     expect(checkLink("README.md", "docs/internals/testing.md#no-such-heading")).toContain("no such heading");

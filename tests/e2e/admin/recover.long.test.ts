@@ -35,7 +35,12 @@ async function lostCluster(flags: readonly string[]): Promise<ServeCluster> {
   await cluster.done("add", cluster.member(2), cluster.member(3));
   for (let n = 0; n < KEYS; n++) expect(await put(cluster, 1 + (n % 3), `key/${n}`, `value ${n}`)).toBe(200);
   await cluster.settled([1, 2, 3]);
-  if (flags.length > 0) await snapshotAfter(first);
+  if (flags.length > 0) {
+    await snapshotAfter(first);
+    // While a node takes a snapshot, it has a third file.
+    const files = () => readdirSync(cluster.data(1)).filter((name) => name.startsWith("snapshot-"));
+    await eventually("the end of the last snapshot", () => files().length === 2 || undefined);
+  }
   for (const id of [1, 2, 3]) await cluster.end(id, "SIGKILL");
   return cluster;
 }
@@ -100,8 +105,7 @@ describe.each([
 test("a newest snapshot that is damaged is left aside, if the one before it and the log say the same", async () => {
   const cluster = await lostCluster(SNAPSHOTS);
   const snapshots = readdirSync(cluster.data(1)).filter((name) => name.endsWith(".snap"));
-  // The node may have been killed before it removed a third one.
-  expect(snapshots.length).toBeGreaterThanOrEqual(2);
+  expect(snapshots).toHaveLength(2);
   damage(join(cluster.data(1), snapshots.toSorted().at(-1) ?? ""));
   const { code, stderr } = await recover(cluster, "--yes");
   expect({ code, stderr }).toMatchObject({ code: 0 });

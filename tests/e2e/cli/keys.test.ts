@@ -118,38 +118,41 @@ describe("one node", () => {
     });
   });
 
-  test("a lock lets one command run at a time, passes signals on, and ends the command before it is lost", async () => {
-    const cluster = node();
-    const { done, run, start } = commands(cluster);
-    const busy = join(cluster.directory, "busy");
-    // Fails if another one runs.
-    const alone = ["sh", "-c", `mkdir "${busy}" && sleep 0.2 && rmdir "${busy}"`];
-    const ran = await Promise.all([1, 2, 3].map(() => run("lock", "job", "--", ...alone)));
-    expect(ran.map(({ code }) => code)).toEqual([0, 0, 0]);
-    expect(existsSync(busy)).toBe(false);
+  longTest(
+    "a lock lets one command run at a time, passes signals on, and ends the command before it is lost",
+    async () => {
+      const cluster = node();
+      const { done, run, start } = commands(cluster);
+      const busy = join(cluster.directory, "busy");
+      // Fails if another one runs.
+      const alone = ["sh", "-c", `mkdir "${busy}" && sleep 0.2 && rmdir "${busy}"`];
+      const ran = await Promise.all([1, 2, 3].map(() => run("lock", "job", "--", ...alone)));
+      expect(ran.map(({ code }) => code)).toEqual([0, 0, 0]);
+      expect(existsSync(busy)).toBe(false);
 
-    const loop = (trap: string) => ["sh", "-c", `trap '${trap}' TERM; echo runs; while :; do sleep 0.05; done`];
-    const stopped = start("lock", "job", "--", ...loop("exit 9"));
-    await eventually("the command", () => stopped.stdout.includes("runs") || undefined);
-    const waiting = start("lock", "job", "--", "true");
-    await eventually(
-      "a second in line",
-      () => waiting.stderr.includes("waiting for the lock job: the key job/") || undefined,
-    );
-    waiting.kill("SIGTERM");
-    expect(await waiting.ended).toMatchObject({ code: 143 });
-    expect((await done("get", "--prefix", "job/", "--keys-only")).split("\n")).toHaveLength(2);
-    stopped.kill("SIGTERM");
-    expect(await stopped.ended).toMatchObject({ code: 9 });
-    expect(await done("get", "--prefix", "job/")).toBe("");
+      const loop = (trap: string) => ["sh", "-c", `trap '${trap}' TERM; echo runs; while :; do sleep 0.05; done`];
+      const stopped = start("lock", "job", "--", ...loop("exit 9"));
+      await eventually("the command", () => stopped.stdout.includes("runs") || undefined);
+      const waiting = start("lock", "job", "--", "true");
+      await eventually(
+        "a second in line",
+        () => waiting.stderr.includes("waiting for the lock job: the key job/") || undefined,
+      );
+      waiting.kill("SIGTERM");
+      expect(await waiting.ended).toMatchObject({ code: 143 });
+      expect((await done("get", "--prefix", "job/", "--keys-only")).split("\n")).toHaveLength(2);
+      stopped.kill("SIGTERM");
+      expect(await stopped.ended).toMatchObject({ code: 9 });
+      expect(await done("get", "--prefix", "job/")).toBe("");
 
-    const lost = start("lock", "job", "--ttl", "2", "--", ...loop("echo ended; exit 0"));
-    await eventually("the command", () => lost.stdout.includes("runs") || undefined);
-    await cluster.end(1, "SIGKILL");
-    expect(await lost.ended).toMatchObject({ code: 1 });
-    expect(lost.stdout).toBe("runs\nended\n");
-    expect(lost.stderr).toContain("the lock job was lost");
-  });
+      const lost = start("lock", "job", "--ttl", "2", "--", ...loop("echo ended; exit 0"));
+      await eventually("the command", () => lost.stdout.includes("runs") || undefined);
+      await cluster.end(1, "SIGKILL");
+      expect(await lost.ended).toMatchObject({ code: 1 });
+      expect(lost.stdout).toBe("runs\nended\n");
+      expect(lost.stderr).toContain("the lock job was lost");
+    },
+  );
 });
 
 longTest("a node that was removed leads to the others", async () => {

@@ -8,6 +8,7 @@ import { defineMachine, type Machine, MemoryNetwork, type ReplicaOptions, startR
 import { Names } from "../../../host/transport/names.js";
 import { journal } from "../../host/replica/machines.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
+import { longTest } from "../../support/extent.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 const capacity = { electionTimeout: 400, electionJitter: 200, heartbeat: 50 };
@@ -34,7 +35,7 @@ describe("replicas over TCP", () => {
     expect(replica.node.status.running).toBe(false);
   });
 
-  it("grow from one member under TLS, keep a chosen address, and shrink", async () => {
+  longTest("grow from one member under TLS, keep a chosen address, and shrink", async () => {
     const { members, start } = await site();
     const authority = new TestAuthority();
     const tls = authority.directory;

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
 import { HOST, type Reply } from "../../support/processes/http-client.js";
@@ -60,7 +61,7 @@ describe("three nodes", () => {
   });
 });
 
-test("without a quorum nothing is acknowledged, and every response comes in time", async () => {
+longTest("without a quorum nothing is acknowledged, and every response comes in time", async () => {
   const cluster = await ServeCluster.start(3, [...STEADY, "--request-timeout", "800"]);
   const leader = await cluster.leader();
   expect((await ask(cluster, leader, "PUT", "/v1/kv/a", "1")).status).toBe(200);
@@ -90,7 +91,7 @@ test("without a quorum nothing is acknowledged, and every response comes in time
 describe("one node", () => {
   const node = sharedByTests((lifetime) => ServeCluster.start(1, [], lifetime));
 
-  test("a single node is a cluster", async () => {
+  longTest("a single node is a cluster", async () => {
     const cluster = node();
     expect((await ask(cluster, 1, "PUT", "/v1/kv/a", "1")).status).toBe(200);
     await cluster.end(1, "SIGKILL");
@@ -127,7 +128,7 @@ describe("one node", () => {
   });
 });
 
-test("a taken port is named, with a hint", async () => {
+longTest("a taken port is named, with a hint", async () => {
   const holder = createServer();
   const port = await freePort();
   await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));

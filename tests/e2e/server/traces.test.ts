@@ -79,7 +79,7 @@ test("a write through a follower explains itself", async () => {
   expect(collector.bodies.join("")).not.toContain("secret");
 });
 
-test("a call by gRPC is followed in the same way", async () => {
+longTest("a call by gRPC is followed in the same way", async () => {
   const collector = await TestCollector.start();
   const cluster = await ServeCluster.start(2, [...STEADY, "--otlp", `${collector.url}/`, "--otlp-ratio", "0"]);
   const leader = await cluster.leader();
@@ -152,7 +152,7 @@ longTest(
   },
 );
 
-test.each([
+longTest.each([
   [["--otlp", "127.0.0.1:4318"], "Write the URL of a collector"],
   [["--otlp", "http://user:password@127.0.0.1"], "OTEL_EXPORTER_OTLP_HEADERS"],
   [["--otlp-ratio", "0.5"], "--otlp-ratio needs --otlp"],

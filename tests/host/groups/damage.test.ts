@@ -12,6 +12,7 @@ import type { LogRepair } from "../../../host/traits/repair.js";
 import { DamageError, READ_LATER, type Storage } from "../../../host/traits/storage.js";
 import { concat, Reports } from "../../../sim/conformance/log-model.js";
 import { Clock } from "../../support/clocks.js";
+import { longTest } from "../../support/extent.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 import { flipBit } from "./group-hosts.js";
 
@@ -198,7 +199,7 @@ describe("at a start", () => {
     expect(found.last).toBeGreaterThanOrEqual(9);
   });
 
-  test("a flipped bit costs at most one entry, and no vote", async () => {
+  longTest("a flipped bit costs at most one entry, and no vote", async () => {
     const { disk, wal } = await written();
     await wal.close();
     let hits = 0;
@@ -708,7 +709,7 @@ describe("a log of format 1", () => {
     expect(await find(opened, 2)).toEqual({ ...intact(2), isDamaged: true, entries: commandsOf(2).toSpliced(3, 1) });
   });
 
-  test("with a flipped bit loses the entries of one record, and no vote or end of a log", async () => {
+  longTest("with a flipped bit loses the entries of one record, and no vote or end of a log", async () => {
     const { length } = segment();
     // The last record is a mark.
     for (let at = 64; at < length - 32; at += 7) {

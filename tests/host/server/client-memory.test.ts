@@ -3,6 +3,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { GrpcClient } from "../../../host/server/api/etcd/grpc-client.js";
 import { KVService } from "../../../host/server/api/etcd/messages.js";
+import { longTest } from "../../support/extent.js";
 import { freeNodePorts, Nodes } from "./service/nodes.js";
 
 const CLIENT_BYTES = 16 << 20;
@@ -29,7 +30,7 @@ async function serve() {
   return { burst, client, server, statusOf, url };
 }
 
-test("large puts take turns while the log is slow, over each protocol", async () => {
+longTest("large puts take turns while the log is slow, over each protocol", async () => {
   const { burst, client, server, statusOf } = await serve();
   const { budget } = server.store;
   const propose = server.node.propose.bind(server.node);

@@ -28,6 +28,7 @@ import type { World } from "../../../sim/core-world/world.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, type Step } from "../../../sim/trace/index.js";
+import { longTest } from "../../support/extent.js";
 
 /** A world of a run, which nothing happens in by itself. */
 function open(options: Partial<SettingsOptions> = {}) {
@@ -54,7 +55,7 @@ function hearing({ network, nodes }: World): number[][] {
 }
 
 describe("each of the rarer faults", () => {
-  it.each(RARER_FAULTS)("%s is injected, breaks nothing, is replayed from a trace, and heals", (fault) => {
+  longTest.each(RARER_FAULTS)("%s is injected, breaks nothing, is replayed from a trace, and heals", (fault) => {
     const faults = [...USUAL_FAULTS, fault];
     let injected = 0;
     for (let seed = 1; seed <= 2; seed++) {
@@ -551,12 +552,12 @@ describe("clocks that keep to no bound", () => {
     return rules;
   }
 
-  it("make reads by lease stale, which is found when they are checked, and not held against the core", () => {
+  longTest("make reads by lease stale, which is found when they are checked, and not held against the core", () => {
     expect([...brokenRules(["alone", "query", "drift"], true)]).toEqual(["linearizable reads"]);
     expect(brokenRules(["alone", "query", "drift"], false)).toEqual(new Set());
   });
 
-  it("and within the bound they are not", () => {
+  longTest("and within the bound they are not", () => {
     expect(brokenRules(["alone", "query", "jump", "pause"], true)).toEqual(new Set());
   });
 });

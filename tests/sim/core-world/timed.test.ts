@@ -6,11 +6,12 @@ import { ROOMY_CAPACITY } from "../../../sim/core-world/settings.js";
 import { EXPERIMENT_NAMES, runTimed } from "../../../sim/core-world/timed/run.js";
 import { PROGRESS, Timeline } from "../../../sim/core-world/timed/timeline.js";
 import { V8Core } from "../../../sim/index.js";
+import { longTest } from "../../support/extent.js";
 
 const core = new V8Core();
 
 describe("timed runs", () => {
-  it.each(EXPERIMENT_NAMES.map((name, seed) => ({ name, seed })))(
+  longTest.each(EXPERIMENT_NAMES.map((name, seed) => ({ name, seed })))(
     "$name breaks no rule, and repeats",
     ({ name, seed }) => {
       const result = runTimed(seed, core);

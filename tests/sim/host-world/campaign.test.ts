@@ -20,7 +20,7 @@ import { HOST_FAULTS, parseHostFaults } from "../../../sim/host-world/kernel/fau
 import type { Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSimulator } from "../../../sim/host-world/simulator.js";
 import { missedBy } from "../../../sim/host-world/tally.js";
-import { TAKES_ALL } from "../../support/extent.js";
+import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { runSome } from "../campaign/campaign-runs.js";
 import { withoutSync } from "./sabotage.js";
 
@@ -36,7 +36,7 @@ const BROKEN = {
 const withoutNode = (lines: readonly string[]) => lines.filter((line) => !line.includes("(node:internal/"));
 
 describe("a campaign", () => {
-  it("adds its runs up, and tells what it has missed", async () => {
+  longTest("adds its runs up, and tells what it has missed", async () => {
     const result = await runHostCampaign({ seed: 8, runs: 2, minutes: 10, jobs: 1 });
     expect(result).toMatchObject({ runs: 2, failures: [], passed: false });
     const run = await runHostWorld(drawHostSwarm(9));

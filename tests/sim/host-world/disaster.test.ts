@@ -3,6 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { parseHostFaults, recordHostRun, replayHostTrace, runHostWorld } from "../../../sim/host-world/index.js";
 import type { HostSettings } from "../../../sim/host-world/settings.js";
+import { longTest } from "../../support/extent.js";
 import { brokenBy, MAX_SEEDS, withoutSync } from "./sabotage.js";
 
 const DISASTERS: Partial<HostSettings> = {
@@ -27,12 +28,12 @@ async function missedOf(awaited: readonly string[], settings: Partial<HostSettin
 }
 
 describe("after a disaster", () => {
-  it.each([2, 3, 4, 5])("of %i nodes another cluster goes on, and keeps every rule", async (nodes) => {
+  longTest.each([2, 3, 4, 5])("of %i nodes another cluster goes on, and keeps every rule", async (nodes) => {
     const awaited = ["clusters recovered", "recoveries interrupted", "messages of another cluster"];
     expect(await missedOf(awaited, { nodes })).toEqual([]);
   });
 
-  it("some of what was acknowledged may be gone, and some of what was not may have come to stay", async () => {
+  longTest("some of what was acknowledged may be gone, and some of what was not may have come to stay", async () => {
     const awaited = ["recoveries that lost writes", "recoveries that committed more", "recoveries of several members"];
     expect(await missedOf(awaited, {})).toEqual([]);
   });

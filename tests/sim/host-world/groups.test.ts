@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 import { recordHostRun, replayHostTrace } from "../../../sim/host-world/replay.js";
 import { formatHostTrace, parseHostTrace } from "../../../sim/host-world/trace.js";
+import { longTest } from "../../support/extent.js";
 
 const PROBES = [
   "rot on all hosts of groups",
@@ -24,7 +25,7 @@ const WORLD = {
   faults: parseHostFaults("scattered-rot:20,bit-rot,power:0.2,lost,torn-sector,drop"),
 };
 
-test("hosts and groups are repaired, at a start and while they run", async () => {
+longTest("hosts and groups are repaired, at a start and while they run", async () => {
   const missing = new Set(PROBES);
   for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {
     const { answered, detail, probes, rule } = await runHostWorld({ ...WORLD, seed });

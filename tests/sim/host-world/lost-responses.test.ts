@@ -5,7 +5,7 @@ import { LostError } from "../../../host/node/errors.js";
 import { PendingProposals } from "../../../host/node/proposals/pending.js";
 import { drawNodeSwarm, runHostWorld } from "../../../sim/host-world/index.js";
 import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
-import { byExtent } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 
 /** One seed in three finds it. */
 const SEEDS = byExtent({ quick: 8, all: 15 });
@@ -40,7 +40,7 @@ describe("a command whose index a leader uses again", () => {
     expect(await findInWorlds(worlds())).toMatch(/^definite answers: .* is lost, and has committed nothing/);
   });
 
-  it("is not called lost by the nodes as they are", async () => {
+  longTest("is not called lost by the nodes as they are", async () => {
     expect(worlds()).toHaveLength(SEEDS);
     expect(await findInWorlds(worlds())).toBeUndefined();
   });

@@ -2,6 +2,7 @@
 
 import { describe, expect, it } from "vitest";
 import { check } from "../../../sim/model-check/index.js";
+import { longTest } from "../../support/extent.js";
 
 /** MiB that searches in tests reserve; they touch a fraction of it. */
 const MEMORY = 1024;
@@ -9,7 +10,7 @@ const MEMORY = 1024;
 const TIMEOUT = 240_000;
 
 describe("a small world", () => {
-  it(
+  longTest(
     "of three nodes is searched completely",
     async () => {
       const progress: number[] = [];

@@ -16,6 +16,7 @@ import {
 } from "../../../sim/real-time/index.js";
 import { Links } from "../../../sim/real-time/links.js";
 import { ignorePauses } from "../../support/clocks.js";
+import { longTest } from "../../support/extent.js";
 import { runCli } from "../../support/processes/harness.js";
 
 beforeEach(ignorePauses);
@@ -379,7 +380,7 @@ describe("the watch", () => {
 });
 
 describe("a random run in real time", () => {
-  it.each(TRANSPORTS)(
+  longTest.each(TRANSPORTS)(
     "over %s: with every fault the responses are linearizable, and it recovers",
     async (transport) => {
       const place = directory();
@@ -392,7 +393,7 @@ describe("a random run in real time", () => {
     },
   );
 
-  it.each(["membership", "snapshot"] as const)("%s comes as often as its factor says", async (fault) => {
+  longTest.each(["membership", "snapshot"] as const)("%s comes as often as its factor says", async (fault) => {
     const result = await runRealTime({ nodes: 3, seconds: 1, seed: 5, faults: new Map([[fault, 20]]) });
     expect(result).toMatchObject({ violation: null, explanation: null, recovered: true, nodes: 3 });
     // A replacement that was begun before the end is done after it.

@@ -3,6 +3,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { packed } from "../../../../host/kv/mvcc/packed.js";
 import { Table } from "../../../../host/kv/mvcc/table.js";
+import { longTest } from "../../../support/extent.js";
 
 const ENTRIES = 5000;
 const ROUNDS = 20;
@@ -31,7 +32,7 @@ const USES: Record<string, (table: Table, step: number) => void> = {
 };
 
 describe.each(Object.entries(USES))("a table in which %s", (_, use) => {
-  it("takes memory for its entries, and not for their changes", () => {
+  longTest("takes memory for its entries, and not for their changes", () => {
     const table = filled();
     const each = table.history.log.live / ENTRIES;
     let most = 0;

@@ -5,6 +5,7 @@ import { Header, MessageKind } from "../../../../host/core/abi.js";
 import { StoppedNode } from "../../../../host/node/stopped-node.js";
 import { DamageError } from "../../../../host/traits/storage.js";
 import { isPacket } from "../../../../host/transport/requests/format.js";
+import { longTest } from "../../../support/extent.js";
 import { text } from "../../../support/memory-cluster.js";
 import { drawFrom, FaultyDisk } from "../../storage/faulty-disk.js";
 import { command, DIRECTORY, DiskCluster, LOG, SNAPSHOT } from "./disk-cluster.js";
@@ -122,7 +123,7 @@ describe.each([
   });
 });
 
-test("a follower heals whichever byte of its files is changed", async () => {
+longTest("a follower heals whichever byte of its files is changed", async () => {
   const cluster = await DiskCluster.with(3, { segmentBytes: 512 });
   await cluster.snapshot(1, 2, 3);
   await cluster.write(1);

@@ -25,6 +25,7 @@ test("a node without a leader soon sends clients of etcd to another one, also wi
   await Promise.all(nodes.members.filter(({ id }) => id !== leader).map(({ id }) => nodes.stop(id)));
   const beforeTheLoss = call("range", {});
   await eventually("the loss of the leader", () => nodes.running.get(leader)?.status.leader === 0 || undefined);
+  await vi.advanceTimersByTimeAsync(3000);
   const elsewhere = { status: 503, body: { message: "there is no address available" } };
   expect(await put()).toMatchObject(elsewhere);
   expect(await beforeTheLoss).toMatchObject(elsewhere);

@@ -3,10 +3,11 @@
 import { expect, test } from "vitest";
 import { TimeSlicer } from "../../../../host/base/time-slicer.js";
 import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { longTest } from "../../../support/extent.js";
 import { bufferBytes } from "../../../support/garbage.js";
 import { memoryStore } from "./memory-store.js";
 
-test("does not keep compacted changes in memory", async () => {
+longTest("does not keep compacted changes in memory", async () => {
   const store = memoryStore();
   const stream = store.watch();
   const key = Buffer.from("a");

@@ -47,6 +47,16 @@ async function kill(): Promise<void> {
   await exited;
 }
 
+/** Takes the lock, and calls `between` in place of each wait. */
+function lockWithoutWaits(self: ProcessIdentity, between?: (step: number) => void): DirectoryLock {
+  const taking = take(directory, self, { timeout: 0 });
+  for (let count = 1; ; count++) {
+    const step = taking.next();
+    if (step.done === true) return step.value;
+    between?.(count);
+  }
+}
+
 describe("one owner at a time", () => {
   test("a second instance in the same process is refused", async () => {
     const first = new WalStorage({ directory });
@@ -114,7 +124,7 @@ describe("a worker thread", () => {
   test("that has ended is no obstacle, although its process runs", () => {
     // Nobody shows any more that it runs.
     writeLock(lockFile(directory, worker()), worker());
-    lockDirectory(directory).release();
+    lockWithoutWaits(identify(process.pid)).release();
     expect(readdirSync(directory)).toEqual([]);
   });
 
@@ -202,16 +212,7 @@ describe("an owner in another container or on another host", () => {
 
 describe("without /proc", () => {
   const blind = (identity: ProcessIdentity) => ({ ...identity, bootId: "0", namespace: "0" });
-
-  /** Takes the lock without waiting, and calls `between` in place of each wait. */
-  function lockAtOnce(between: (step: number) => void = () => undefined): DirectoryLock {
-    const taking = take(directory, blind(identify(process.pid)), { timeout: 0 });
-    for (let count = 1; ; count++) {
-      const step = taking.next();
-      if (step.done === true) return step.value;
-      between(count);
-    }
-  }
+  const lockAtOnce = (between?: (step: number) => void) => lockWithoutWaits(blind(identify(process.pid)), between);
 
   test("a dead owner whose process id was reused is no obstacle", () => {
     writeLock(lockFile(directory, blind(otherIdentity())), blind(otherIdentity()));

@@ -31,6 +31,7 @@ import {
   Reports,
   type Write,
 } from "../../../../sim/conformance/log-model.js";
+import { longTest } from "../../../support/extent.js";
 import { FaultyDisk } from "../faulty-disk.js";
 
 const DIRECTORY = "/log";
@@ -183,7 +184,7 @@ describe("a log that was closed", () => {
     expect(await open(closed)).toEqual({ found: describeModel(history.at(-1) ?? EMPTY), notices: [] });
   });
 
-  test("is refused when any byte is changed, but for the marks, whose loss loses nothing", async () => {
+  longTest("is refused when any byte is changed, but for the marks, whose loss loses nothing", async () => {
     const { closed, history } = await build();
     const whole = describeModel(history.at(-1) ?? EMPTY);
     for (const name of namesOf(closed)) {

@@ -21,6 +21,7 @@ import { Code } from "../../../../../host/server/net/grpc/status.js";
 import { NodeFileSystem } from "../../../../../host/storage/fs/node-file-system.js";
 import { SnapshotFile } from "../../../../../host/storage/snapshot/file.js";
 import { splitImage } from "../../../../../host/storage/snapshot/image.js";
+import { longTest } from "../../../../support/extent.js";
 import { bytes, text } from "./served.js";
 
 let server: MemoryServer;
@@ -301,7 +302,7 @@ test("a server stops at once, even while clients keep leases alive or watch", as
   await expect(user.call(KVService, "Range", { key: bytes("a") })).rejects.toMatchObject({ code: Code.UNAVAILABLE });
 });
 
-test("keys and leases are copied from another server", async () => {
+longTest("keys and leases are copied from another server", async () => {
   const other = await startServer();
   const to = new GrpcClient(other.url);
   const ID = await lease();
