@@ -40,6 +40,7 @@ export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
 export { BoardIdentityFile } from "./member/directory/identity-file.js";
+export type { MemberNotice } from "./member/notices.js";
 export { LostDataError } from "./member/roster.js";
 export * from "./node/errors.js";
 export {
@@ -60,17 +61,20 @@ export {
   type SnapshotThresholds,
 } from "./node/raft-node.js";
 export type { Runtime } from "./node/runtime.js";
-export {
-  StoppedNode,
-  type StoppedNodeOptions,
-  type StoppedState,
-  type WrittenConfiguration,
+export type {
+  StoppedState,
+  WrittenConfiguration,
 } from "./node/stopped-node.js";
+export {
+  StoppedMember as StoppedNode,
+  type StoppedMemberOptions as StoppedNodeOptions,
+} from "./recovery/stopped-member.js";
 export type { Callers, Replica, ReplicaMembers } from "./replica/api.js";
 export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
 export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
+export { StoreAheadError } from "./replica/cluster/store-position.js";
 export type { ChangeEvent, LeaderEvent, ReplicaEvents, ReplicaNotice } from "./replica/events.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";

@@ -6,18 +6,30 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
-import { StatusCode } from "../core/abi.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
+import type { MemberInfo } from "../core/configuration.js";
+import type { ClusterContext } from "../member/context.js";
 import { BoardIdentityFile } from "../member/directory/identity-file.js";
+import { listIfThere } from "../member/directory/kind.js";
+import { expectOwnDirectory } from "../member/directory/lock.js";
+import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
+import { GatedTransport } from "../member/gate.js";
+import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
 import {
-  BusyError,
-  CorruptError,
-  NotLeaderError,
-  OutcomeUnknownError,
-  RaftError,
-  StoppedError,
-} from "../node/errors.js";
-import type { RaftNodeOptions } from "../node/options.js";
+  exposureNotice,
+  isExposed,
+  type MemberNotice,
+  removalNotice,
+  TORN_TAIL,
+  warnUnlessRoutine,
+} from "../member/notices.js";
+import { PROCESS_RUNTIME } from "../member/runtime.js";
+import { BusyError, CorruptError, NodeFailedError, NotLeaderError, RaftError, StoppedError } from "../node/errors.js";
+import type { NodeNotice, RaftNodeOptions } from "../node/options.js";
+import { ownerIn } from "../node/owner.js";
 import { RaftNode } from "../node/raft-node.js";
+import { NodeFileSystem } from "../storage/fs/node-file-system.js";
+import { OwnerFile } from "../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { RealTimers } from "../timer/real.js";
 import type { EntryPosition, StateMachine } from "../traits/machine.js";
@@ -27,7 +39,7 @@ import type { Notice } from "../transport/notice.js";
 import { KeyFile } from "../transport/udp/aead/keys.js";
 import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
-import { RpcKind, RpcStatus } from "../transport/udp/rpc-format.js";
+import { RpcKind } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
 import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
 import { CallCode, MachineTrapError, type WasmProgram } from "../wasm-machine/program.js";
@@ -35,6 +47,7 @@ import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "
 import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { BOARD_CAPACITY } from "./plan.js";
+import { responseOf } from "./rpc-outcome.js";
 
 /** ms between two attempts while there is no leader, or it is busy. */
 const RETRY_MS = 50;
@@ -56,8 +69,23 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   readonly electionTimeout?: number;
   /** The state has changed, up to this index. */
   readonly onChange?: (index: number) => void;
-  readonly onNotice?: (notice: Notice) => void;
+  /** Receives the notices of the transport, the node and the member. Without it, a problem becomes a process warning. */
+  onNotice?(notice: (Notice | NodeNotice | MemberNotice) & { readonly peer?: NodeId }): void;
 }
+
+const OPTIONS = Object.keys({
+  id: 0,
+  cluster: 0,
+  listen: 0,
+  data: 0,
+  members: 0,
+  keyFile: 0,
+  electionTimeout: 0,
+  onChange: 0,
+  onNotice: 0,
+  onFailure: 0,
+  onLeader: 0,
+} satisfies Record<keyof BoardMemberOptions, 0>);
 
 /** The outcome of a command, in the form that boards exchange. */
 interface Applied {
@@ -111,6 +139,11 @@ export class BoardMember {
   readonly #machine: BoardMachine;
   readonly #identityFile: BoardIdentityFile;
   readonly #rpc: RpcClient;
+  readonly #lifecycle: MemberLifecycle;
+  readonly #record: MemberRecord;
+  /** The members that the directory names as the initial ones. */
+  readonly #initial: readonly NodeId[] | undefined;
+  readonly #running = new AbortController();
   /** ms that a call may take, as on a board. */
   readonly #timeout: number;
 
@@ -126,8 +159,20 @@ export class BoardMember {
       onChange,
       onFailure,
       onLeader,
-      onNotice,
+      onNotice = warnUnlessRoutine,
     } = options;
+    const fileSystem = new NodeFileSystem();
+    expectOwnDirectory(data, { kind: "board member", cluster, id }, fileSystem);
+    const storage = new LabelledLog(
+      { directory: data, onNotice: () => onNotice(TORN_TAIL) },
+      `wasm ${machine.program.sha256}`,
+    );
+    const hasFiles = listIfThere(data, fileSystem).length > 0;
+    this.#record = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
+    if (hasFiles) this.#record.load();
+    this.#initial = hasFiles ? ownerIn(storage.owner)?.members : undefined;
+    if (keyFile === undefined && isExposed(parseAddress(options.listen).host))
+      onNotice(exposureNotice(options.listen, "keyFile"));
     this.#identityFile = new BoardIdentityFile(data);
     const transport = new UdpTransport({
       ...parseAddress(options.listen),
@@ -137,7 +182,7 @@ export class BoardMember {
       identity: { node: () => this.node, store: this.#identityFile },
       maxMessageBytes: BOARD_CAPACITY.maxMessage,
       keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
-      ...(onNotice && { onNotice }),
+      onNotice,
     });
     const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
     let isNotifying = false;
@@ -151,34 +196,60 @@ export class BoardMember {
     });
     this.#timeout = 5 * Math.max(electionTimeout, 1000);
     this.#rpc = new RpcClient({ id, cluster, send, incarnation: Date.now() });
+    const listed = Object.entries(members).map(([member, address]) => ({ id: Number(member), address }));
+    const gate = new GatedTransport(transport, PROCESS_RUNTIME, listed);
+    const heartbeat = Math.ceil(electionTimeout / 10);
     this.node = new RaftNode({
       id,
       cluster,
-      members: Object.entries(members).map(([member, address]) => ({ id: Number(member), address })),
+      members: bootstrapMembers(listed, this.#initial),
       joins: options.members === undefined,
       strictMembers: true,
       machine: this.#machine,
       comparedState: () => [this.#machine.snapshot()],
-      transport,
-      storage: new LabelledLog({ directory: data }, `wasm ${machine.program.sha256}`),
+      transport: gate,
+      storage,
       snapshots: new DiskSnapshotStore({ directory: data }),
       timers: new RealTimers(),
       capacity: {
         ...BOARD_CAPACITY,
         electionTimeout,
         electionJitter: electionTimeout,
-        heartbeat: Math.ceil(electionTimeout / 10),
+        heartbeat,
       },
       proposalTimeout: this.#timeout,
       onLeader: (leader, term) => {
         if (leader !== 0) this.#rpc.leaderChanged(term);
+        this.#lifecycle.leaderChanged();
         onLeader?.(leader, term);
       },
+      onNotice: (notice) => {
+        this.#lifecycle.noticed(notice);
+        onNotice(notice);
+      },
       ...(onFailure && { onFailure }),
+    });
+    void this.node.stopped.then(() => this.#running.abort());
+    this.#lifecycle = this.#createLifecycle(options, listed, {
+      transport: gate,
+      electionTimeout,
+      heartbeat,
+      notice: onNotice,
     });
     const service = new LeaderService({ node: this.node, send, propose: (command) => this.node.propose(command) });
     this.#rpc.onRequest((request) => service.serve(request));
     transport.onRpc((message) => this.#rpc.received(message));
+  }
+
+  /** @internal */
+  async start(): Promise<void> {
+    await this.node.start();
+    try {
+      await this.#lifecycle.start(this.#initial);
+    } catch (error) {
+      await this.stop();
+      throw error;
+    }
   }
 
   /** The SHA-256 of the state in hexadecimal, as in a board's `status`. */
@@ -228,7 +299,37 @@ export class BoardMember {
    * @example await member.stop();
    */
   async stop(): Promise<void> {
+    this.#running.abort();
+    await this.#record.idle();
     await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
+  }
+
+  #createLifecycle(
+    { id, members, onFailure }: BoardMemberOptions,
+    listed: readonly MemberInfo[],
+    parts: Pick<ClusterContext, "electionTimeout" | "heartbeat" | "notice" | "transport">,
+  ): MemberLifecycle {
+    const { signal } = this.#running;
+    const context = { ...parts, id, node: this.node, record: this.#record, runtime: PROCESS_RUNTIME, signal };
+    return new MemberLifecycle(context, {
+      release: undefined,
+      joins: members === undefined,
+      listed,
+      address: members?.[id],
+      hasIdentity: () => this.identity !== 0,
+      readmitsLearners: true,
+      mayBeMute: () => true,
+      onFailure: (cause) => this.#fail(cause, onFailure),
+    });
+  }
+
+  #fail(cause: Error, onFailure: BoardMemberOptions["onFailure"]): void {
+    const error = new NodeFailedError(cause.message, { cause });
+    const report = () => {
+      if (onFailure === undefined) throw error;
+      onFailure(error);
+    };
+    this.stop().then(report, report);
   }
 
   /** Repeats an attempt for as long as it certainly has had no effect. */
@@ -236,6 +337,7 @@ export class BoardMember {
     for (const deadline = performance.now() + this.#timeout; ; await sleep(RETRY_MS)) {
       try {
         if (!this.node.status.running) throw new StoppedError("the member has stopped");
+        if (this.#lifecycle.isRemoved) throw new StoppedError(removalNotice(this.node.status.id).message);
         return await attempt(Math.max(deadline - performance.now(), RETRY_MS));
       } catch (error) {
         const passes = error instanceof RaftError && error.definite && !(error instanceof StoppedError);
@@ -248,15 +350,12 @@ export class BoardMember {
     const { leader, term } = this.node.status;
     if (leader === 0) throw new NotLeaderError(0);
     const outcome = await this.#rpc.request({ to: leader, kind: RpcKind.PROPOSE, term, payload, timeout });
-    if (outcome.kind === "busy" || outcome.sent === 0) throw new BusyError();
-    if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader} did not respond in time`);
-    const { response, sent } = outcome;
-    if (response.status === StatusCode.OK) return response;
-    // A leader that has restarted may have carried out an earlier copy.
-    if (response.status === RpcStatus.UNKNOWN || (response.status === StatusCode.NOT_LEADER && sent > 1)) {
-      throw new OutcomeUnknownError(`node ${leader} lost its leadership before it knew the outcome`);
+    try {
+      return responseOf(outcome, { to: leader, bytes: payload.length, maxBytes: this.node.maxCommandBytes });
+    } catch (error) {
+      // It is the leader that has stopped, and another one will follow.
+      throw error instanceof StoppedError ? new BusyError() : error;
     }
-    throw response.status === StatusCode.NOT_LEADER ? new NotLeaderError(response.leader) : new BusyError();
   }
 }
 
@@ -270,10 +369,11 @@ export class BoardMember {
 export async function startBoardMember(machine: WasmMachine, options: BoardMemberOptions): Promise<BoardMember> {
   if (machine?.program === undefined) throw new TypeError("boards run .wasm machines: give the result of loadMachine");
   expectObject("the options of startBoardMember", options);
+  warnOfUnknownOptions("startBoardMember", options, OPTIONS);
   expectNodeId("id", options.id);
   expectText("listen", options.listen);
   expectText("data", options.data);
   const member = new BoardMember(machine, options);
-  await member.node.start();
+  await member.start();
   return member;
 }

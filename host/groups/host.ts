@@ -7,10 +7,10 @@
 
 import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
-import { warn } from "../base/warning.js";
+import { warn, warnOfUnknownOptions } from "../base/warning.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
-import { checkIdentity, TIMERS } from "../node/check-options.js";
+import { capacityHint, checkIdentity, TIMERS } from "../node/check-options.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
 import { type NodeHealth, type NodeNotice, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
@@ -96,6 +96,20 @@ interface Placed<Result> {
 
 /** The header of a message has 32 bits for it. */
 const MAX_GROUP = 0xffffffff;
+const OPTIONS = [
+  "cluster",
+  "id",
+  "transport",
+  "wal",
+  "clock",
+  "capacity",
+  "core",
+  "onFailure",
+  "onNotice",
+  "runtime",
+  "tick",
+  "random",
+] satisfies (keyof GroupHostOptions)[];
 
 /**
  * The nodes of many Raft groups in one process, on one transport and one log.
@@ -133,6 +147,7 @@ export class GroupHost<Result> {
     if (options.clock !== undefined) expectObject("clock", options.clock, TIMERS);
     expectFunction("onFailure", options.onFailure);
     expectFunction("onNotice", options.onNotice);
+    warnOfUnknownOptions("GroupHost", options, OPTIONS, capacityHint);
     this.#options = options;
     this.#core = options.core ?? shippedCore();
     this.#instance = new GroupInstance(this.#core);
@@ -159,7 +174,7 @@ export class GroupHost<Result> {
     try {
       await wal.open(({ kind, message }) => {
         if (kind === "repaired") this.#repairs++;
-        else this.#damageFound++;
+        else if (kind === "damage-found") this.#damageFound++;
         this.#notice({ kind, message, group: undefined });
       });
       isOpen = true;

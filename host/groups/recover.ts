@@ -1,10 +1,11 @@
 /** The disaster recovery of one group: like `metalraft recover`, on the shared log of a running host. */
 
 import { expectObject } from "../base/checks.js";
-import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
+import type { MemberInfo } from "../core/configuration.js";
 import { LossyLog } from "../node/repair/lossy-log.js";
 import { Salvaged } from "../node/repair/salvaged.js";
 import { checkRecoveredMembers, writeLossy } from "../node/stopped-node.js";
+import { sessionStandIns } from "../session/stand-ins.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import type { IndexRange, LogRepair } from "../traits/repair.js";
 import { StorageError } from "../traits/storage.js";
@@ -36,8 +37,6 @@ export async function recoverGroup(id: NodeId, repair: LogRepair, options: Recov
   if (!Array.isArray(members)) throw new TypeError("members is no array: give the group's members from now on");
   if (snapshots !== undefined) expectObject("snapshots", snapshots, ["open", "read", "remove", "close"]);
   checkRecoveredMembers(id, members);
-  // Also a dry run refuses members that cannot be encoded.
-  encodeConfiguration(members);
   const salvage = await repair.salvage();
   snapshots?.reserve?.();
   try {
@@ -48,7 +47,7 @@ export async function recoverGroup(id: NodeId, repair: LogRepair, options: Recov
     const log = new LossyLog(salvaged);
     const { dropped, hasLostTail, head } = log;
     const snapshotIndex = log.snapshot?.index ?? 0;
-    if (!dryRun) await writeLossy({ salvage, salvaged, log, store: snapshots }, members);
+    if (!dryRun) await writeLossy({ salvage, salvaged, log, store: snapshots, standIns: sessionStandIns }, members);
     return { lastIndex: head.index, lastTerm: head.term, snapshotIndex, dropped, hasLostTail };
   } finally {
     salvage.release();

@@ -42,6 +42,10 @@ export class GroupTransport {
     return this.#transport.maxMessageBytes ?? Number.POSITIVE_INFINITY;
   }
 
+  connectedPeers(): readonly NodeId[] | undefined {
+    return this.#transport.connectedPeers?.();
+  }
+
   get stats(): GroupTransportStats {
     return { delivered: this.#delivered, dropped: this.#dropped };
   }
@@ -123,6 +127,10 @@ class Port implements Transport {
     this.#transport = transport;
     this.#group = group;
     this.maxMessageBytes = transport.maxMessageBytes;
+  }
+
+  connectedPeers(): readonly NodeId[] | undefined {
+    return this.#transport.connectedPeers();
   }
 
   async start(events: TransportEvents): Promise<void> {

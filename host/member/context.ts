@@ -1,23 +1,25 @@
-/** The context that a replica's cluster components share. */
+/** The context that the parts of a member share. */
 
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
-import type { ReplicaRecord } from "./directory/replica-record.js";
+import type { MemberRecord } from "./directory/record.js";
 import type { GatedTransport } from "./gate.js";
+import type { MemberNotice } from "./notices.js";
 import type { MemberRuntime } from "./runtime.js";
 
 export interface ClusterContext {
   readonly id: NodeId;
-  readonly node: RaftNode<void>;
+  readonly node: Omit<RaftNode<unknown>, "propose">;
   readonly transport: GatedTransport;
-  readonly record: ReplicaRecord;
+  readonly record: MemberRecord;
   readonly runtime: MemberRuntime;
   /** In ms. The first is also the time limit of a request. */
   readonly electionTimeout: number;
   readonly heartbeat: number;
-  /** Aborted when the replica stops. */
+  /** Aborted when the member stops. */
   readonly signal: AbortSignal;
+  readonly notice: (notice: MemberNotice) => void;
 }
 
 /**

@@ -1,26 +1,44 @@
 /**
- * Notices a member that returns without its data. Raft cannot: such a member could vote twice in a term, or elect a leader that lacks what it had
+ * Keeps out a member that returns without its data. Raft cannot: such a member could vote twice in a term, or elect a leader that lacks what it had
  * acknowledged.
  *
- * A replica draws a storage id at its first start, and members keep each other's. A replica with an empty log takes no part in Raft until it has
+ * A member draws a storage id at its first start, and members keep each other's. A member with an empty log takes no part in Raft until it has
  * asked every member that it can reach, none knows another id for it, and a majority has stored this one. It goes on asking the others. So the loss is
  * noticed at once if any member that knows is up, and otherwise when the first of them returns.
+ *
+ * An empty member that has met one with committed entries never campaigns: it could win only with the votes of other empty members.
  */
 
+import { MemberRole } from "../core/abi.js";
+import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
-import { RequestKind } from "../transport/requests/peer-requests.js";
+import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
-import type { Facts } from "./directory/replica-record.js";
 import { sleep } from "./runtime.js";
+import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
-/** Storage ids in one ms. Ids rise with the time of day, so that the older of two is known. */
-const IDS_PER_MS = 1024;
+/** A peer that may lack peer requests counts as mute after so many requests without a response. They share one election timeout. */
+const MAX_SILENT_REQUESTS = 3;
 
-type Storages = Facts["storages"];
-
+/** The response to a request, which holds the sender's storage ids. */
 interface Description<Release> {
   readonly storages: Storages;
   readonly release: Release;
+  /** The members of its cluster, if it knows of a committed entry. Release 0.2.0 leaves them out. */
+  readonly members?: readonly NodeId[] | undefined;
+}
+
+export interface RosterOptions<Release> {
+  /** Plain data about this member's program, for {@link Roster.releaseOf}. */
+  readonly release: Release;
+  /** Whether this member is added to a running cluster. */
+  readonly joins: boolean;
+  /** Whether the member has its cluster's identity, which it gets only after a commit. */
+  hasIdentity(): boolean;
+  /** Whether a leader accepts an empty directory for a learner, which no majority relies on. */
+  readonly readmitsLearners?: boolean;
+  /** Whether a peer may be up and never respond: a board, or a release without peer requests. */
+  readonly mayBeMute?: ((peer: NodeId) => boolean) | undefined;
 }
 
 /** A member id is used again, without the data that it had. */
@@ -36,26 +54,43 @@ export class LostDataError extends Error {
 
 export class Roster<Release> {
   readonly #context: ClusterContext;
-  /** The members that have stored this replica's storage id. */
+  readonly #options: RosterOptions<Release>;
+  /** The members that have stored this member's storage id. */
   readonly #confirmed = new Set<NodeId>();
+  /** The members that keep no storage ids. They count as confirmed, until a request shows that they have been upgraded. */
+  readonly #mute = new Set<NodeId>();
   /** Ends the request in flight to each peer. */
   readonly #asking = new Map<NodeId, AbortController>();
+  /** The latest sender of a Raft message. If this member does not know it, it has no configuration or an outdated one, and the sender decides. */
+  #caller: NodeId | undefined;
+  /** The true members, while this one refuses a wrong list of them. */
+  #announced: readonly NodeId[] | undefined;
   /** Ends the pause between two rounds. */
   #wake = new AbortController();
   #isNew = false;
+  #hasBegun = false;
+  #hasReportedCluster = false;
 
-  constructor(context: ClusterContext, release: Release) {
+  constructor(context: ClusterContext, options: RosterOptions<Release>) {
+    const { node, record, signal, transport } = context;
     this.#context = context;
-    context.transport.onUnreachable = (peer) => this.#asking.get(peer)?.abort();
-    context.signal.addEventListener("abort", () => {
+    this.#options = options;
+    transport.listener = {
+      unreachable: (peer) => this.#asking.get(peer)?.abort(),
+      dropped: (peer) => {
+        if (peer !== this.#caller) this.#wake.abort();
+        this.#caller = peer;
+      },
+      mayCampaign: () => record.facts.hasMetCluster !== true || node.status.lastIndex > 0,
+    };
+    signal.addEventListener("abort", () => {
       this.#wake.abort();
+      for (const request of this.#asking.values()) request.abort();
       void this.#noteLog();
     });
-    serve<Storages, Description<Release>>(context, RequestKind.DESCRIBE, async (storages, from) => {
-      await this.#merge(storages, from);
-      if (!this.#confirmed.has(from)) this.#wake.abort();
-      return { storages: context.record.facts.storages, release };
-    });
+    serve<Storages, Description<Release>>(context, RequestKind.DESCRIBE, (storages, from) =>
+      this.#describe(storages, from),
+    );
   }
 
   /**
@@ -65,40 +100,64 @@ export class Roster<Release> {
   async begin(isNew: boolean): Promise<void> {
     const { id, record, runtime, transport } = this.#context;
     this.#isNew = isNew;
+    this.#hasBegun = true;
     transport.isOpen = !isNew;
     if (!isNew) return;
     const { hasLog, storages } = record.facts;
     if (hasLog) throw new LostDataError(id, "its directory has no log any more");
-    const drawn = Math.floor((runtime.timeOfDay() + runtime.random()) * IDS_PER_MS);
-    await record.update({ storages: { ...storages, [id]: storages[id] ?? drawn } });
+    await record.update({ storages: { ...storages, [id]: storages[id] ?? drawStorageId(runtime) } });
   }
 
   /**
-   * Asks the peers that have not confirmed yet, and admits this replica to Raft if they make a majority with it.
+   * Asks the peers that have not confirmed yet, and admits this member to Raft if they make a majority with it.
    * @throws {LostDataError}
    */
   async round(peers: readonly NodeId[] = this.peers()): Promise<void> {
+    const { id, record, transport } = this.#context;
     this.#wake = new AbortController();
-    const open = peers.filter((peer) => !this.#confirmed.has(peer));
-    const problems = await Promise.all(open.map((peer) => this.#confirm(peer)));
-    const problem = problems.find((each) => each !== undefined);
-    if (problem !== undefined) throw problem;
-    if (2 * (this.#confirmed.size + 1) > peers.length + 1) this.#context.transport.isOpen = true;
+    const callers =
+      transport.isOpen || this.#caller === undefined || peers.includes(this.#caller) ? [] : [this.#caller];
+    const open = [...peers, ...callers].filter((peer) => !this.#isSettled(peer));
+    const known = await Promise.all(open.map((peer) => this.#confirm(peer)));
+    // Only now, because a leader among them may have accepted this directory.
+    const witness = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
+    if (witness !== undefined) {
+      transport.isOpen = false;
+      throw new LostDataError(id, `member ${witness} knows it with other data`);
+    }
+    const hasMajority =
+      peers.length === 0 ? !this.#options.joins : 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
+    if (hasMajority || callers.some((peer) => this.#isSettled(peer))) transport.isOpen = true;
   }
 
   /**
-   * Repeats rounds until all members have confirmed and the log has begun, or the replica stops.
+   * Repeats rounds whenever a member has not confirmed, until this one stops.
    * @throws {LostDataError}
    */
-  async complete(): Promise<void> {
+  async run(): Promise<void> {
     const { electionTimeout, heartbeat, record, runtime, signal } = this.#context;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
       await this.round();
       if (signal.aborted) return;
       await this.#noteLog();
-      if (record.facts.hasLog && this.peers().every((peer) => this.#confirmed.has(peer))) return;
-      await sleep(runtime, ms, this.#wake.signal);
+      const wake = this.#wake.signal;
+      const isComplete = record.facts.hasLog && this.isKnownToAll;
+      if (isComplete && !wake.aborted) await new Promise((resolve) => wake.addEventListener("abort", resolve));
+      else await sleep(runtime, ms, wake);
     }
+  }
+
+  /** In place of {@link begin}: makes these peers ask this member, and tells them the cluster's true members. */
+  async announce(members: readonly NodeId[], peers: readonly NodeId[]): Promise<void> {
+    const { electionTimeout, runtime, signal } = this.#context;
+    this.#announced = members;
+    for (const peer of peers) void this.releaseOf(peer);
+    await sleep(runtime, 2 * electionTimeout, signal);
+  }
+
+  /** Whether this member and each one that keeps storage ids have stored each other's. */
+  get isKnownToAll(): boolean {
+    return this.peers().every((peer) => this.#isSettled(peer));
   }
 
   /** The other members. */
@@ -112,45 +171,112 @@ export class Roster<Release> {
     return (await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
   }
 
+  #isSettled(peer: NodeId): boolean {
+    return this.#confirmed.has(peer) || this.#mute.has(peer);
+  }
+
+  /** The ids that this member sends. */
+  get #storages(): Storages {
+    const { id, record } = this.#context;
+    return this.#hasBegun ? { [id]: UNNAMED_STORAGE, ...record.facts.storages } : record.facts.storages;
+  }
+
   async #noteLog(): Promise<void> {
     const { node, record } = this.#context;
-    if (!record.facts.hasLog && node.status.durable > 0) await record.update({ hasLog: true }).catch(() => undefined);
+    if (this.#hasBegun && !record.facts.hasLog && node.status.durable > 0)
+      await record.update({ hasLog: true }).catch(() => undefined);
   }
 
-  async #confirm(peer: NodeId): Promise<LostDataError | undefined> {
-    const { id, record, signal } = this.#context;
-    const controller = new AbortController();
-    this.#asking.set(peer, controller);
-    const response = await ask<Description<Release>>(
-      this.#context,
-      peer,
-      RequestKind.DESCRIBE,
-      record.facts.storages,
-      controller.signal,
-    );
-    this.#asking.delete(peer);
-    if (response === undefined || signal.aborted) return undefined;
-    const [own, known] = [record.facts.storages[id], response.storages[id]];
-    // A peer that knows a younger id has met a later, empty run of this member first.
-    if (own !== undefined && known !== undefined && (this.#isNew ? known !== own : known < own)) {
-      return new LostDataError(id, `member ${peer} knows it with other data`);
+  async #describe(theirs: Storages, from: NodeId): Promise<Description<Release>> {
+    const { node } = this.#context;
+    const { hasIdentity, readmitsLearners, release } = this.#options;
+    if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
+    if (this.#announced === undefined) await this.#merge(theirs, from);
+    this.#mute.delete(from);
+    if (!this.#confirmed.has(from)) this.#wake.abort();
+    const { commit, lastIndex, running } = node.status;
+    const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity());
+    const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
+    return { storages: this.#storages, release, members };
+  }
+
+  /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
+  async #readmit(member: NodeId, storage: number | undefined): Promise<void> {
+    const { node, record } = this.#context;
+    const isLearner = () => node.isLeader && (node.roles(member) & MemberRole.LEARNER) !== 0;
+    if (storage === undefined || storage <= UNNAMED_STORAGE) return;
+    if (!provesLoss(record.facts.storages[member], storage, true) || !isLearner()) return;
+    await node.read("index");
+    if (node.status.changePending) throw new Error("a change of the members is pending");
+    if (isLearner()) await this.#merge({ [member]: -storage }, member);
+  }
+
+  /** @returns the storage id that the peer knows for this member */
+  async #confirm(peer: NodeId): Promise<number | undefined> {
+    const { id, node, record } = this.#context;
+    if (!this.#options.joins && node.status.lastIndex === 0) {
+      // A cluster that does not list this member must not store its id: it may join later, with another directory.
+      const found = await this.#request(peer, {});
+      if (found === undefined || !(await this.#isListedBy(peer, found))) return found?.storages[id];
     }
-    // A replica with a log and without a record takes its own id from its peers.
-    await this.#merge(response.storages, peer, !this.#isNew).catch(() => undefined);
-    if (!this.#isNew || known !== undefined) this.#confirmed.add(peer);
-    return undefined;
+    const response = await this.#request(peer, this.#storages);
+    if (response === undefined) return undefined;
+    const known = response.storages[id];
+    if (provesLoss(known, record.facts.storages[id], this.#isNew)) return known;
+    const isStored = await this.#merge(response.storages, peer, true).then(
+      () => true,
+      () => false,
+    );
+    if (isStored && known !== undefined) this.#confirmed.add(peer);
+    return known;
   }
 
-  /** Stores the ids that are new. A sender that contradicts a known one is believed only about itself. */
+  /** Notes that a cluster exists, if the peer has one. */
+  async #isListedBy(peer: NodeId, { members }: Description<Release>): Promise<boolean> {
+    const { id, notice, record } = this.#context;
+    if (members === undefined) return true;
+    if (record.facts.hasMetCluster !== true) await record.update({ hasMetCluster: true }).catch(() => undefined);
+    if (members.includes(id)) return true;
+    if (!this.#hasReportedCluster) {
+      const message =
+        `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, which is empty, founds ` +
+        "no second one: start it with join in place of the list of members";
+      notice({ kind: "cluster-exists", message });
+    }
+    this.#hasReportedCluster = true;
+    return false;
+  }
+
+  /** @returns undefined without a response */
+  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<Release> | undefined> {
+    const { electionTimeout, node, signal } = this.#context;
+    if (signal.aborted) return undefined;
+    const mayBeMute = this.#options.mayBeMute?.(peer) === true;
+    const controller = new AbortController();
+    const limits = { timeout: electionTimeout / (mayBeMute ? MAX_SILENT_REQUESTS : 1), signal: controller.signal };
+    this.#asking.set(peer, controller);
+    try {
+      const response = await node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
+      return signal.aborted ? undefined : (decodeData(response) as Description<Release>);
+    } catch (error) {
+      const reason = error instanceof PeerRequestError ? error.reason : "failed";
+      const isSilent = mayBeMute && reason === "timeout";
+      if (isSilent && attempt < MAX_SILENT_REQUESTS) return await this.#request(peer, storages, attempt + 1);
+      if (isSilent || reason === "unsupported") this.#mute.add(peer);
+      return undefined;
+    } finally {
+      this.#asking.delete(peer);
+    }
+  }
+
+  /** @param takesOwn for a member that has lost its record, or that a leader has accepted anew */
   #merge(theirs: Storages, sender: NodeId, takesOwn = false): Promise<void> {
     const { id, record, signal } = this.#context;
     const { storages } = record.facts;
-    if (signal.aborted) return Promise.reject(new Error("the replica has stopped"));
-    const entries = Object.entries(theirs).map(([member, storage]) => [Number(member), storage] as const);
-    const isConsistent = entries.every(([member, storage]) => (storages[member] ?? storage) === storage);
-    const isBelieved = (member: NodeId) => member === sender || (isConsistent && (takesOwn || member !== id));
-    const added = entries.filter(([member]) => storages[member] === undefined && isBelieved(member));
-    if (added.length === 0) return record.durable();
-    return record.update({ storages: { ...storages, ...Object.fromEntries(added) } });
+    if (signal.aborted) return Promise.reject(new Error("the member has stopped"));
+    const added = newStorages(storages, theirs, sender);
+    if (!takesOwn) delete added[id];
+    if (Object.keys(added).length === 0) return record.durable();
+    return record.update({ storages: { ...storages, ...added } });
   }
 }

@@ -28,3 +28,16 @@ export function sleep(runtime: Pick<Runtime, "after">, ms: number, signal?: Abor
     signal?.addEventListener("abort", wake);
   });
 }
+
+/**
+ * Runs a task every `ms` ms.
+ * @returns a function that cancels it
+ */
+export function repeat(runtime: Pick<Runtime, "after">, ms: number, task: () => void): () => void {
+  const run = () => {
+    cancel = runtime.after(ms, run);
+    task();
+  };
+  let cancel = runtime.after(ms, run);
+  return () => cancel();
+}

@@ -4,7 +4,7 @@
  */
 
 import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../base/checks.js";
-import { warn } from "../base/warning.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
 import { MemberRole } from "../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
@@ -57,16 +57,12 @@ export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
   checkSnapshots(options);
   expectFields("capacity", options.capacity ?? {}, Object.keys(SERVER_CAPACITY));
   checkMembers(options);
-  warnOfUnknown(options);
+  warnOfUnknownOptions("RaftNode", options, OPTIONS, capacityHint);
 }
 
-/** Only a warning, because programs have always been free to pass more than the options. */
-function warnOfUnknown(options: object): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || OPTIONS.includes(name)) continue;
-    const hint = name in SERVER_CAPACITY ? `give it as capacity.${name}` : `there are ${OPTIONS.join(", ")}`;
-    warn("unknown-option", `RaftNode has no option ${name}, and ignores it: ${hint}`);
-  }
+/** The hint for an unknown option that is a field of `capacity`. */
+export function capacityHint(name: string): string | undefined {
+  return name in SERVER_CAPACITY ? `give it as capacity.${name}` : undefined;
 }
 
 /**

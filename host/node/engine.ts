@@ -154,7 +154,7 @@ export class Engine<Result> implements NodeContext {
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
-    this.transfers = new Transfers(this, options.transferTimeout ?? DEFAULT_TRANSFER_TIMEOUT, runtime);
+    this.transfers = new Transfers(this, options.transferTimeout ?? DEFAULT_TRANSFER_TIMEOUT, runtime, transport);
     this.snapshots = new Snapshots(this, {
       store: options.snapshots,
       machine,
@@ -178,7 +178,7 @@ export class Engine<Result> implements NodeContext {
       slicer,
       snapshotOwner: this.snapshots,
       isSettled: () => this.#applier.isAt(this.core.applied),
-      handOver: () => this.transfers.handOver(),
+      handOver: async () => void (await this.transfers.handOver()),
       restart: (cause) => this.#restart(cause),
       dial: (peers) => this.#peerSync.meet(peers),
     });

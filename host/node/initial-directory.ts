@@ -31,7 +31,7 @@ export async function foundDirectory(
   await log.open({ durable: () => undefined, failed: () => undefined });
   await log.close();
   const node = new StoppedNode({
-    ...disk,
+    ...(disk.fileSystem && { fileSystem: disk.fileSystem }),
     directory,
     id,
     storage: (lock) => new WalStorage({ ...disk, directory, lock }),

@@ -94,6 +94,8 @@ export interface NodeNotice {
     | "snapshot-damaged"
     /** The log or a snapshot is damaged. The node repairs it. */
     | "damage-found"
+    /** The end of the log was being written when the node last stopped, and was cut off. */
+    | "torn-tail"
     /** The damage is repaired. */
     | "repaired"
     /** The repair needs a member that does not answer, or has failed and will be tried again. */

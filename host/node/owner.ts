@@ -29,11 +29,21 @@ type Noted = Omit<Owner, "cluster"> & { readonly cluster: string };
 export async function settleOwner(note: OwnerNote, given: Owner, isNew: boolean): Promise<readonly NodeId[]> {
   const text = note.read();
   const found = text === undefined ? undefined : parse(text);
-  if (found !== undefined) expectSame(found, given);
+  if (found !== undefined) expectSameOwner(found, given);
   if (found !== undefined && !isNew) return found.members;
-  const now = format(given);
+  const now = formatOwner(given);
   if (now !== text) await note.write(now);
   return given.members;
+}
+
+/** The owner that a note names; undefined if it is missing or damaged. */
+export function ownerIn(note: OwnerNote | undefined): Owner | undefined {
+  const text = note?.read();
+  try {
+    return text === undefined ? undefined : parse(text);
+  } catch {
+    return undefined;
+  }
 }
 
 /**
@@ -44,7 +54,7 @@ export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]):
   const [before, now] = [first, given].map(nameMembers);
   if (before === now) return;
   throw new RangeError(
-    `this node first started with ${before}, not with ${now}: give that again, and change members with addMember and removeMember`,
+    `this node first started with ${before}, not with ${now}: give that again, and change members with addMember and removeMember. A new replica takes the option join`,
   );
 }
 
@@ -70,7 +80,8 @@ function nameMembers(ids: readonly NodeId[]): string {
   return ids.length === 1 ? `member ${named} alone` : `the members ${named}`;
 }
 
-function expectSame(found: Owner, given: Owner): void {
+/** @throws {StorageError} if the log belongs to another node */
+export function expectSameOwner(found: Owner, given: Owner): void {
   if (found.id === given.id && found.cluster === given.cluster && found.group === given.group) return;
   throw new StorageError(
     `the log is that of ${nameNode(found)}, and this is ${nameNode(given)}: give each node a log of its own`,
@@ -81,7 +92,7 @@ function nameNode({ cluster, group, id }: Owner): string {
   return `node ${id} of cluster ${cluster}n${group === 0 ? "" : `, group ${group}`}`;
 }
 
-function format({ cluster, group, id, members }: Owner): string {
+export function formatOwner({ cluster, group, id, members }: Owner): string {
   return JSON.stringify({ cluster: String(cluster), group, id, members });
 }
 

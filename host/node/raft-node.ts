@@ -256,10 +256,19 @@ export class RaftNode<Result> {
     return this.#engine.stopped;
   }
 
+  /**
+   * The first step of {@link close}, for a leader that has more to do before it stops.
+   * @returns the new leader, or why there is none
+   * @internal
+   */
+  handOver(): Promise<NodeId | Error> {
+    return this.#engine.transfers.handOver();
+  }
+
   /** Stops like {@link stop}. With `handOver`, a leader first transfers leadership, if another member can take over in
    * time. */
   async close({ handOver = false }: { readonly handOver?: boolean } = {}): Promise<void> {
-    if (handOver && this.isLeader) await this.#engine.transfers.handOver();
+    if (handOver && this.isLeader) await this.handOver();
     await this.stop();
   }
 

@@ -15,14 +15,14 @@ import {
   encodeConfiguration,
   type MemberInfo,
 } from "../core/configuration.js";
-import { entrySizeAt, entrySizeOf } from "../core/entry.js";
+import { entrySizeAt } from "../core/entry.js";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { DirectoryLock, FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { snapshotIndex } from "../storage/fs/snapshot-names.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
-import { getInteger, putInteger } from "../storage/wal/format.js";
+import { getInteger } from "../storage/wal/format.js";
 import { Log } from "../storage/wal/log.js";
 import { LogReader } from "../storage/wal/reader.js";
 import { expectNoSnapshot, recover } from "../storage/wal/recovery.js";
@@ -35,6 +35,7 @@ import type { NodeNotice } from "./options.js";
 import { chooseSnapshot, continuesFrom, examine } from "./recovery.js";
 import { LossyLog } from "./repair/lossy-log.js";
 import { Salvaged } from "./repair/salvaged.js";
+import { encodeEntry, type StandIns, withStandIns } from "./stand-ins.js";
 
 /** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
  * election per second, that takes eleven days without a pause. */
@@ -51,6 +52,8 @@ export interface StoppedNodeOptions extends DirectoryOption {
   /** Creates the write-ahead log that is written to. It is not open yet, but its directory is already locked. Tests can
    * watch it. */
   readonly storage?: (lock: DirectoryLock) => Storage;
+  /** Draws a number from [0, 1). Simulations replace it to be repeatable. */
+  readonly random?: () => number;
 }
 
 /** The contents of a directory. */
@@ -89,13 +92,7 @@ export interface WrittenConfiguration {
   readonly index: number;
 }
 
-/**
- * The directory of a stopped node, locked until `release`.
- * @example
- * const stopped = new StoppedNode({ id: 1, directory: "data/1" });
- * const { lastIndex, configuration } = await stopped.read();
- * stopped.release();
- */
+/** The log and the snapshots of a stopped node, locked until `release`. Programs get recovery/stopped-member.ts under this name. */
 export class StoppedNode {
   readonly #id: NodeId;
   readonly #directory: string;
@@ -103,22 +100,26 @@ export class StoppedNode {
   readonly #storage: (lock: DirectoryLock) => Storage;
   readonly #lock: DirectoryLock;
   readonly #acceptsLoss: boolean;
+  /** Draws a u32. */
+  readonly #random: () => number;
 
   /** @throws {StorageError} if there is no such directory, or the node is running. */
   constructor({
     acceptsLoss = false,
     fileSystem = new NodeFileSystem(),
     id,
+    random = Math.random,
     storage,
     ...location
   }: StoppedNodeOptions) {
     expectNodeId("id", id);
     const directory = directoryOf(location);
     this.#id = id;
+    this.#random = () => Math.floor(random() * 2 ** 32);
     this.#acceptsLoss = acceptsLoss;
     this.#directory = directory;
     this.#fs = new CheckedFileSystem(fileSystem);
-    this.#storage = storage ?? ((lock) => new WalStorage({ directory, fileSystem, lock }));
+    this.#storage = storage ?? ((lock) => new WalStorage({ directory, fileSystem, lock, random: this.#random }));
     this.#lock = lock(this.#fs, directory);
   }
 
@@ -151,7 +152,7 @@ export class StoppedNode {
 
   async #withSalvage<T>(use: (salvaged: Salvaged, log: LossyLog, salvage: Salvage) => Promise<T>): Promise<T> {
     const options = { directory: this.#directory, fileSystem: this.#fs };
-    const salvage = await new WalStorage({ ...options, lock: this.#lock }).repair.salvage();
+    const salvage = await new WalStorage({ ...options, lock: this.#lock, random: this.#random }).repair.salvage();
     const store = new DiskSnapshotStore(options);
     try {
       const salvaged = await Salvaged.read(salvage, store, this.#snapshots(), []);
@@ -210,17 +211,19 @@ export class StoppedNode {
    * @throws {BadConfigurationError} for invalid members, before anything is written
    * @throws {StorageError} as `read` does, and if the disk fails; you may call it again
    */
-  async write(members: readonly MemberInfo[]): Promise<WrittenConfiguration> {
+  async write(members: readonly MemberInfo[], standIns?: StandIns): Promise<WrittenConfiguration> {
     checkRecoveredMembers(this.#id, members);
     const state = await this.read();
     if (state.loss !== undefined) {
       const store = new DiskSnapshotStore({ directory: this.#directory, fileSystem: this.#fs });
-      return this.#withSalvage((salvaged, log, salvage) => writeLossy({ salvage, salvaged, log, store }, members));
+      return this.#withSalvage((salvaged, log, salvage) =>
+        writeLossy({ salvage, salvaged, log, store, standIns }, members),
+      );
     }
     const { isLogSuperseded, lastIndex } = state;
     const term = Math.max(state.term, state.lastTerm) + TERM_LEAP;
     const index = lastIndex + 1;
-    const entry = encodeEntry(term, encodeConfiguration(members));
+    const entry = encodeEntry(term, EntryKind.CONFIGURATION, encodeConfiguration(members));
     const storage = this.#storage(this.#lock);
     let settle: (error?: Error) => void = () => undefined;
     const written = new Promise<void>((resolve, reject) => {
@@ -270,6 +273,7 @@ interface LossyParts {
   readonly salvaged: Salvaged;
   readonly log: LossyLog;
   readonly store: SnapshotStore | undefined;
+  readonly standIns: StandIns | undefined;
 }
 
 /**
@@ -277,13 +281,13 @@ interface LossyParts {
  * with less than it acknowledged.
  */
 export async function writeLossy(
-  { log, salvage, salvaged, store }: LossyParts,
+  { log, salvage, salvaged, standIns, store }: LossyParts,
   members: readonly MemberInfo[],
 ): Promise<WrittenConfiguration> {
   const term = Math.max(salvaged.own.term, log.head.term) + TERM_LEAP;
-  const entry = encodeEntry(term, encodeConfiguration(members));
+  const entry = encodeEntry(term, EntryKind.CONFIGURATION, encodeConfiguration(members));
   function* entries() {
-    yield* log.entries();
+    yield* withStandIns(log, standIns);
     yield entry;
   }
   await salvage.replace({ term, vote: 0, compacted: log.snapshot?.index ?? 0 }, entries());
@@ -291,8 +295,11 @@ export async function writeLossy(
   return { term, index: log.head.index + 1 };
 }
 
-/** @throws {BadConfigurationError} unless a cluster can go on with these members from the data of this node */
-export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]): void {
+/**
+ * @returns the member that this node is
+ * @throws {BadConfigurationError} unless a cluster can go on with these members from the data of this node
+ */
+export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]): MemberInfo {
   if (new Set(members.map((member) => member.id)).size < members.length) {
     throw new BadConfigurationError("a node is listed twice in the members: list each once");
   }
@@ -305,6 +312,9 @@ export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]
   if (((own.roles ?? MemberRole.VOTER) & (MemberRole.VOTER | MemberRole.WITNESS)) !== MemberRole.VOTER) {
     throw new BadConfigurationError(`node ${id} must be a voter and not a witness, because only it has the data`);
   }
+  // Refuses members that cannot be encoded.
+  encodeConfiguration(members);
+  return own;
 }
 
 function lock(fs: FileSystem, directory: string): DirectoryLock {
@@ -338,14 +348,4 @@ function newestIn(runs: Iterable<EntryRun>): { configuration: ConfigurationInfo 
     }
   }
   return { configuration, lastTerm };
-}
-
-function encodeEntry(term: number, payload: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(entrySizeOf(payload.length));
-  const view = new DataView(bytes.buffer);
-  putInteger(view, Entry.term, term);
-  view.setUint32(Entry.length, payload.length, true);
-  view.setUint8(Entry.kind, EntryKind.CONFIGURATION);
-  bytes.set(payload, Entry.size);
-  return bytes;
 }

@@ -45,6 +45,8 @@ export interface ReplicaMembers<C, Q> {
   /** The address at which the other members reach this one; empty without one. */
   readonly address: string;
   readonly isLeader: boolean;
+  /** Whether the cluster has removed this member. The replica then gives the notice "removed", and stops. */
+  readonly isRemoved: boolean;
   /** Whether this member should get traffic, as `/readyz` reports it: it knows a leader, has caught up, and its disk works. */
   readonly isReady: boolean;
   /** Why it is not ready; undefined if it is. */

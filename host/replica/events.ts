@@ -1,6 +1,6 @@
 /** The events of a replica. */
 
-import { warn } from "../base/warning.js";
+import { warnUnlessRoutine } from "../member/notices.js";
 import type { NodeId } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
 
@@ -23,7 +23,7 @@ export interface ChangeEvent {
 }
 
 export interface ReplicaNotice {
-  /** The kind of a notice of the node or of the transport, "record-damaged", or "digest-failed". */
+  /** The kind of a notice of the node or of the transport, MemberNotice["kind"], or "digest-failed". */
   readonly kind: string;
   readonly message: string;
 }
@@ -42,9 +42,6 @@ export interface ReplicaEvents {
 }
 
 export type Listener<Name extends keyof ReplicaEvents> = (event: ReplicaEvents[Name]) => void;
-
-/** Notices that a healthy cluster gives whenever a member restarts. */
-const ROUTINE = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced", "activated"];
 
 export class Events {
   readonly #listeners: { readonly [Name in keyof ReplicaEvents]: Set<Listener<Name>> } = {
@@ -79,7 +76,7 @@ export class Events {
 
   notice(notice: ReplicaNotice): void {
     if (this.has("notice")) this.emit("notice", notice);
-    else if (!ROUTINE.includes(notice.kind)) warn(notice.kind, notice.message);
+    else warnUnlessRoutine(notice);
   }
 
   /** Each call has a microtask of its own: a listener may call the replica, and its exception does not reach the node. */

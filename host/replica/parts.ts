@@ -1,11 +1,12 @@
 /** Everything that a replica takes from outside. start.ts makes these from a program's options; a simulator makes its own. */
 
+import { PlanLimit } from "../core/abi.js";
 import type { CoreModule } from "../core/module.js";
-import type { Capacity } from "../core/plan.js";
+import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import type { Machine } from "../machine/machine.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { MemberRuntime } from "../member/runtime.js";
-import type { RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
+import type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
 import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
 import type { EntryPosition } from "../traits/machine.js";
 import type { Observer } from "../traits/observer.js";
@@ -26,8 +27,12 @@ export interface ReplicaData {
   readonly storage: Storage;
   readonly snapshots: SnapshotStore;
   readonly record: ReplicaRecord;
-  /** For metrics. The listeners hear how many ms each sync of the log took. */
-  readonly disk?: { readonly directory: string; readonly syncListeners: Set<(ms: number) => void> };
+  /** The listeners hear how many ms each sync of the log took, and of a torn tail. */
+  readonly disk?: {
+    readonly directory: string;
+    readonly syncListeners: Set<(ms: number) => void>;
+    readonly noticeListeners: Set<(notice: NodeNotice) => void>;
+  };
   /** Set if the data outlives the process. A clean stop then also takes a snapshot. */
   readonly outcomes?: OutcomeFile;
   /** Creates the directory of a durable machine, and returns its path. */
@@ -57,6 +62,8 @@ export interface ReplicaSettings {
    * commands wait meanwhile, and otherwise "periodic". The same on all members.
    */
   readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
+  /** With `join`: the id of a dead member whose place this one takes. It may have the same address. Later starts ignore it. */
+  readonly replaces?: NodeId | undefined;
   /** Ends the wait for a cluster to join. */
   readonly signal?: AbortSignal | undefined;
   /** The core to run. Default: the shipped one. */
@@ -75,8 +82,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly join?: {
     /** The address at which the others reach it. */
     readonly address: string;
-    /** Finds any member. It is not called once the replica is a voter. */
-    contact(): Promise<Member>;
+    /** Finds any member. A voter calls it only while it has no leader. */
+    contact(signal?: AbortSignal): Promise<Member>;
   };
   readonly transport: Transport;
   /** See `RaftNodeOptions.standalone`. */
@@ -90,6 +97,12 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly stateObserver?: StateObserver;
   /** Lets a simulator put its checks around the node's machine and callbacks. */
   readonly wrapNodeOptions?: (options: RaftNodeOptions<void>) => RaftNodeOptions<void>;
+}
+
+/** Room for the longest addresses, such as the names of Kubernetes, unless a program's short messages cannot hold them. */
+export function addressBytesFor(capacity: ReplicaSettings["capacity"]): number {
+  const { addressBytes, maxMessage, nodes } = { ...SERVER_CAPACITY, ...capacity };
+  return 2 * nodes * PlanLimit.ADDRESS <= maxMessage ? PlanLimit.ADDRESS : addressBytes;
 }
 
 /** The name by which members and data directories tell machines apart. */

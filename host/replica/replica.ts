@@ -7,15 +7,18 @@ import { SERVER_CAPACITY } from "../core/plan.js";
 import { encodeData } from "../machine/codec.js";
 import type { Commands, Machine, Queries, StateStore } from "../machine/machine.js";
 import type { ClusterContext } from "../member/context.js";
-import { RECORD_FILE } from "../member/directory/replica-record.js";
 import { GatedTransport } from "../member/gate.js";
-import { LostDataError, Roster } from "../member/roster.js";
+import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
+import { LostDataError } from "../member/roster.js";
+import { sleep } from "../member/runtime.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
+import { ownerIn } from "../node/owner.js";
 import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
+import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import type { Callers, Replica, ReplicaMembers } from "./api.js";
 import { Forwarding } from "./calls/forwarding.js";
 import { CallLimits, type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
@@ -24,10 +27,11 @@ import { Submitter } from "./calls/submitter.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
+import { checkRecoveredStore, StoreAheadError } from "./cluster/store-position.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
-import { clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
+import { addressBytesFor, clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { ProgramGuards } from "./program/guards.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
@@ -54,7 +58,9 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
       hasLog: parts.record.hasRun,
       notice: (notice) => parts.events?.notice(notice),
     });
-    return new RunningReplica(machine, parts, store, (await store.durability?.appliedIndex()) ?? 0, slicer);
+    const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
+    await checkRecoveredStore(parts.record, storedIndex);
+    return new RunningReplica(machine, parts, store, storedIndex, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
     throw error;
@@ -77,7 +83,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #queue: QueuedMachine;
   readonly #submitter: Submitter;
   readonly #queryRunner: QueryRunner;
-  readonly #roster: Roster<Release>;
+  readonly #lifecycle: MemberLifecycle<Release>;
+  /** The members that the directory names as the initial ones. */
+  readonly #initial: readonly NodeId[] | undefined;
   readonly #membership: MemberChanges;
   readonly #leadership: Leadership;
   readonly #guards: ProgramGuards;
@@ -96,6 +104,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#machine = machine;
     this.#parts = parts;
     this.#store = store;
+    this.#initial = record.hasRun ? ownerIn(parts.storage.owner)?.members : undefined;
     this.#timers = new SkippingTimers(parts.timers);
     this.#events = parts.events ?? new Events();
     this.stopped = new Promise((resolve) => {
@@ -104,7 +113,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
     const interpreter = this.#createInterpreter(storedIndex);
     const queue = this.#createQueue(interpreter, slicer);
-    const transport = new GatedTransport(parts.transport);
+    const listed = parts.join === undefined ? parts.members : [];
+    const transport = new GatedTransport(parts.transport, runtime, listed);
+    parts.disk?.noticeListeners.add((notice) => this.#events.notice(notice));
     const snapshots = new PinnedSnapshots(parts.snapshots);
     const options = { ...this.#nodeOptions(queue, transport), snapshots };
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
@@ -137,8 +148,26 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.queries = callers(machine.queries, (name) => calls.wrap("query", name, this.#queryRunner.caller(name)));
 
     const release = releaseOf(machine);
-    this.#context = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal: this.#running.signal };
-    this.#roster = new Roster(this.#context, release);
+    this.#context = {
+      id,
+      node,
+      transport,
+      record,
+      runtime,
+      electionTimeout,
+      heartbeat,
+      signal: this.#running.signal,
+      notice: (notice) => this.#events.notice(notice),
+    };
+    this.#lifecycle = new MemberLifecycle(this.#context, {
+      release,
+      joins: parts.join !== undefined,
+      listed,
+      address: parts.join?.address ?? listed.find((member) => member.id === id)?.address,
+      hasIdentity: () => record.identity !== NO_IDENTITY,
+      onRemoved: () => this.#removed(),
+      onFailure: (error) => this.#fail(error),
+    });
     this.#membership = new MemberChanges(this.#context, versions);
     this.#guards = this.#createGuards(forwarding);
     this.#leadership = new Leadership(this.#context, { queue, upgrades: this.#guards.upgrades });
@@ -163,6 +192,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.operations.checkReadiness();
   }
 
+  get isRemoved(): boolean {
+    return this.#lifecycle.isRemoved;
+  }
+
   get leader(): NodeId {
     const { leader, running } = this.node.status;
     return running ? leader : 0;
@@ -183,7 +216,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         throw new StoppedError(`member ${this.id} has left its cluster: join under a new id, with an empty directory`);
       await this.node.start();
       // The members that a damaged one needs may be started only after this call.
-      if (this.node.health.isDamaged && !this.node.status.running) return this.#enterWhenRepaired();
+      if (this.#lifecycle.awaitsRepair) return this.#enterWhenRepaired();
       await this.#enter();
       if (this.#running.signal.aborted) throw new StoppedError("the replica was stopped before it had started");
     } catch (error) {
@@ -192,7 +225,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       throw failure;
     }
     this.#hasStarted = true;
-    this.#roster.complete().catch((error: Error) => this.#fail(error));
+    this.#lifecycle.run();
   }
 
   on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): () => void {
@@ -220,10 +253,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   async leave(options: CallOptions = {}): Promise<void> {
     checkCallOptions("leave()", options, ["timeout", "signal"]);
+    if (this.isRemoved) return this.#shutDown(false);
     if (this.#stopping !== undefined) throw new StoppedError("the replica has stopped");
     const { signal, timeout = this.#parts.timeout ?? DEFAULT_TIMEOUT } = options;
     await this.#submitter.drain(this.#context.electionTimeout);
-    await this.#membership.leave({ timeout, signal });
+    await this.#lifecycle.leave(() => this.#membership.leave({ timeout, signal }));
     await closeAll([() => this.#parts.record.update({ hasLeft: true }), () => this.#shutDown(false)]);
   }
 
@@ -237,7 +271,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const enter = async () => {
       if (!(await this.node.repaired())) return;
       await this.#enter();
-      await this.#roster.complete();
+      this.#lifecycle.run();
     };
     enter().catch((error: Error) => this.#running.signal.aborted || this.#fail(error));
   }
@@ -251,6 +285,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       );
     const onChange = () => (this.#events.has("change") ? changed : undefined);
     return new Interpreter({
+      onVersionEntry: (index, entry) => this.#parts.record.keepVersionEntry(index, entry),
       machine,
       store,
       storedIndex,
@@ -302,20 +337,21 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         interpreter,
         queue,
         notice: (notice) => this.#events.notice(notice),
-        peers: () => this.#roster.peers(),
+        peers: () => this.#lifecycle.roster.peers(),
       },
-      { releaseOf: (peer) => this.#roster.releaseOf(peer), propose: (entry) => forwarding.propose(entry) },
+      { releaseOf: (peer) => this.#lifecycle.roster.releaseOf(peer), propose: (entry) => forwarding.propose(entry) },
     );
   }
 
   #nodeOptions(machine: QueuedMachine, transport: GatedTransport): RaftNodeOptions<void> {
     const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, storage } = this.#parts;
-    const optional = Object.entries({ capacity, core, observer, snapshot }).filter(([, value]) => value !== undefined);
+    const optional = Object.entries({ core, observer, snapshot }).filter(([, value]) => value !== undefined);
     return {
       ...Object.fromEntries(optional),
       cluster: cluster ?? clusterOf(this.#machine),
       id,
-      members: join === undefined ? members : [],
+      capacity: { addressBytes: addressBytesFor(capacity), ...capacity },
+      members: join === undefined ? bootstrapMembers(members, this.#initial) : [],
       joins: join !== undefined,
       standalone: this.#parts.standalone === true,
       machine,
@@ -325,6 +361,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       runtime,
       onLeader: (leader, term) => {
         this.#guards.leaderChanged();
+        if (this.node.isLeader) this.#checkStore();
+        this.#lifecycle.leaderChanged();
         this.#leadership.changed();
         this.#identity.check();
         this.operations.leaderChanged();
@@ -339,8 +377,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         explain: () => this.#guards.edits.explain(),
       },
       onNotice: (notice) => {
-        // A damaged member may know its peers only by their messages. Its core gets none of them.
-        if (notice.kind === "damage-found" && !this.node.status.running) transport.isOpen = true;
+        this.#lifecycle.noticed(notice);
         this.#events.notice(notice);
       },
       onFailure: (error) => this.#fail(error),
@@ -374,37 +411,56 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const { durable, snapshotIndex } = this.node.status;
     const isNew = durable === 0 && snapshotIndex === 0;
     const { storedIndex } = this.#interpreter;
-    const isAlone = join === undefined && this.#roster.peers().length === 0;
+    const isAlone = join === undefined && this.#lifecycle.roster.peers().length === 0;
     this.#queue.abandonRestoration();
     // In a cluster, a store may be ahead of a log whose first write was lost in a crash. The roster tells that from a lost directory.
     if (isNew && storedIndex > 0 && (isAlone || record.facts.storages[id] === undefined)) {
       throw new LostDataError(id, `the machine's store is at index ${storedIndex}, and there is no log`);
     }
-    if (record.isDamaged) {
-      this.#events.notice({ kind: "record-damaged", message: `${RECORD_FILE} is damaged, and is written anew` });
-      this.node.countRepair();
-    }
     if (storedIndex > 0)
       stateObserver?.replaced?.(storedIndex, this.#store.state, this.#interpreter.versions.machine.version);
-    await this.#roster.begin(isNew);
+    await this.#lifecycle.begin(this.#initial, isNew);
     await this.#queue.drained();
     this.#guards.start();
     if (join !== undefined) await this.#join(join);
-    else if (isNew) await this.#roster.round();
+    else if (isNew) await this.#lifecycle.roster.round();
     if (!isAlone || !this.#membership.isVoter) return;
     // With leases, a former leader may still rely on this member's wait.
     if ((this.#parts.capacity?.leaseDrift ?? 0) === 0) this.#timers.skip(this.#context.electionTimeout);
     await this.#leadership.next(0);
+    // The next member that joins must learn this address.
+    await this.#lifecycle.advertise();
   }
 
   async #join(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
-    if (this.#membership.isVoter) return;
+    if (this.#membership.isVoter) return void this.#membership.findCluster((signal) => join.contact(signal));
     const { signal, timeout = DEFAULT_TIMEOUT } = this.#parts;
-    const request = { address: join.address, release: releaseOf(this.#machine) };
+    const request = { address: join.address, replaces: this.#parts.replaces, release: releaseOf(this.#machine) };
     await this.#membership.join(await join.contact(), request, { timeout, signal }, async (peer) => {
-      await this.#roster.round([peer]);
+      await this.#lifecycle.roster.round([peer]);
       return this.#context.transport.isOpen;
     });
+  }
+
+  /** A new leader's first entry comes after everything that was ever committed. */
+  #checkStore(): void {
+    const { storedIndex } = this.#interpreter;
+    const { lastIndex } = this.node.status;
+    if (storedIndex < lastIndex) return;
+    // Otherwise each restart would add an entry, until the log had passed the store.
+    this.#parts.record.update({ intactIndex: lastIndex - 1 }).catch(() => undefined);
+    this.#fail(new StoreAheadError(storedIndex, lastIndex - 1));
+  }
+
+  #removed(): void {
+    const reason = `member ${this.id} was removed from its cluster`;
+    this.#submitter.close(reason);
+    this.#queryRunner.close(reason);
+    // A leader that has removed itself still has responses to send, and a successor to call.
+    const { electionTimeout, runtime, signal } = this.#context;
+    sleep(runtime, electionTimeout, signal)
+      .then(() => this.#shutDown(false))
+      .catch((error: Error) => this.#fail(error));
   }
 
   #fail(error: Error): void {

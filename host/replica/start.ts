@@ -29,7 +29,7 @@ export interface ReplicaOptions extends ReplicaSettings {
   readonly id?: NodeId | undefined;
   /** The directory for the log and the snapshots; created if necessary. Without it, the replica lives in memory. */
   readonly data?: string | undefined;
-  /** The addresses, as "host:port", of the members that the cluster starts with, by id. The same on all of them, at each start. Without this and
+  /** The addresses, as "host:port", of the members that the cluster starts with, by id. The same ids at each start; addresses may change. Without this and
    * `join`, the replica is alone. */
   readonly members?: Readonly<Record<NodeId, string>> | undefined;
   /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
@@ -71,6 +71,7 @@ const OPTIONS = Object.keys({
   data: 0,
   members: 0,
   join: 0,
+  replaces: 0,
   address: 0,
   listen: 0,
   tls: 0,
@@ -108,6 +109,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     ...parts,
     ...connection,
     ...settings,
+    replaces: options.replaces,
     id,
     events,
     writeBackup: platform.writeBackup,
@@ -156,6 +158,12 @@ function checkOptions(options: ReplicaOptions): void {
     throw new TypeError(
       "members founds a cluster, and join enters one: give only one of them. With join, address is this member's",
     );
+  }
+  if (options.replaces !== undefined) {
+    expectNodeId("replaces", options.replaces);
+    if (join === undefined) throw new TypeError("replaces needs join: give the address of any running member");
+    if (options.replaces === id)
+      throw new RangeError(`member ${id} cannot replace itself: give the new member an id that was never used`);
   }
   for (const name of ["capacity", "snapshot"] as const)
     if (options[name] !== undefined) expectObject(name, options[name]);

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
 import { expectObject, expectText } from "../base/checks.js";
+import { exposureNotice, isExposed } from "../member/notices.js";
 import { PROCESS_RUNTIME, sleep } from "../member/runtime.js";
 import { type NodeId, TransportError } from "../traits/transport.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
@@ -25,9 +26,9 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
   const joinAddress = typeof join === "object" ? join.address : join;
   const given = joinAddress === undefined ? members.map((member) => member.address) : [joinAddress];
   for (const each of given) parseAddress(each);
-  let greeting: Promise<Greeting> | undefined;
-  const reach = (address: string) => {
-    greeting ??= reachCluster(request, address, tls);
+  let greeting: Greeting | undefined;
+  const reach = async (address: string, signal = options.signal) => {
+    greeting ??= await reachCluster({ ...request, options: { ...options, signal } }, address, tls);
     return greeting;
   };
 
@@ -39,12 +40,14 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     await record.update({ address });
   }
   parseAddress(address);
+  const { listen = address } = options;
+  if (tls === undefined && isExposed(parseAddress(listen).host)) events.notice(exposureNotice(listen, "tls"));
   const onNotice = (notice: Notice) => {
     const hint = notice.message.includes("belongs to cluster") ? `. Its machine is not "${machine.name}"` : "";
     events.notice({ ...notice, message: `member ${id}: ${notice.message}${hint}` });
   };
   const transport = new TcpTransport({
-    ...parseAddress(options.listen ?? address),
+    ...parseAddress(listen),
     id,
     cluster: clusterOf(machine),
     identity: () => record.identity,
@@ -52,7 +55,7 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     onNotice,
   });
   if (joinAddress === undefined) return { transport, members };
-  const contact = async () => ({ id: (await reach(joinAddress)).id, address: joinAddress });
+  const contact = async (signal?: AbortSignal) => ({ id: (await reach(joinAddress, signal)).id, address: joinAddress });
   return { transport, members, join: { address, contact } };
 }
 

@@ -3,6 +3,7 @@
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
 import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
+import { RemovalMonitor } from "../member/removal-monitor.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -23,8 +24,8 @@ import type { MemberClient } from "./environment/member-client.js";
 import type { ServerRuntime } from "./environment/runtime.js";
 import type { Route } from "./net/http/route.js";
 import type { Tracer } from "./net/tracer.js";
+import { askListing } from "./service/listing.js";
 import { type BackendNode, NodeBackend } from "./service/node-backend.js";
-import { RemovalMonitor } from "./service/removal-monitor.js";
 import { StoreService, type StoreServiceOptions } from "./service/store-service.js";
 import { VersionMonitor } from "./service/version-monitor.js";
 
@@ -152,7 +153,7 @@ export class ClusterServices {
       this.#remoteAuthorizer = createRemoteAuthorizer(options, { activation, backend, forwarder });
       this.#removal = new RemovalMonitor({
         node,
-        forwarder,
+        ask: (peer) => askListing(node, forwarder, peer),
         runtime,
         onRemoved: () => {
           onRemoved?.();

@@ -1,14 +1,18 @@
 /** A server's log, snapshots and small files: in its data directory or, without one, in memory. */
 
 import { resolve } from "node:path";
+import { expectKind, listIfThere } from "../member/directory/kind.js";
 import {
   checkDirectory,
   hasNodeFile,
+  initialMembersOf,
   isNodeRecordLost,
   type NodeRecord,
   type NodeStart,
   readNodeRecord,
 } from "../member/directory/node-record.js";
+import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
+import { OwnerFile } from "../storage/fs/owner-file.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
@@ -35,15 +39,17 @@ export interface Persistence {
   readonly snapshots: SnapshotStore;
   readonly usersMemory: UsersMemory;
   readonly record: ClusterRecord;
+  readonly roster: MemberRecord;
   /** Whether the directory keeps the defaults of release 0.1.0. */
   readonly isLegacy: boolean;
   stats(): WalStats;
   /**
    * Call it before the node starts.
    * @param onRepair called if node.json is damaged, and will be written again
-   * @throws {UsageError} if the data is another node's
+   * @returns the initial members, if the directory names them
+   * @throws {UsageError | StorageError} if the data is another node's
    */
-  verify(onRepair: () => void): Promise<void>;
+  verify(onRepair: () => void): Promise<readonly number[] | undefined>;
   /** Call it after the node has started: records whose data this is, and how the node was started. */
   recordOwner(): Promise<void>;
   close(): Promise<void>;
@@ -93,15 +99,18 @@ export function openPersistence(
   const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
   const legacy = new LegacyDefaults(data, fileSystem);
+  const roster = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
   let changes: NodeFileChanges | undefined;
   return {
     record,
+    roster,
     storage,
     snapshots,
     usersMemory,
     isLegacy: legacy.isInEffect,
     stats: () => storage.stats,
     verify: async (onRepair) => {
+      expectKind("server", data, fileSystem);
       changes = new NodeFileChanges(data, fileSystem);
       // First, because the errors below are about the copy.
       if (changes.isFromCopy) {
@@ -118,6 +127,9 @@ export function openPersistence(
       }
       if (legacy.isInEffect) log.warn({ event: "legacy-defaults" }, legacy.warning);
       await legacy.mark();
+      if (listIfThere(data, fileSystem).includes(ROSTER_FILE)) roster.load();
+      const found = readNodeRecord(data, fileSystem);
+      return found && initialMembersOf(found);
     },
     recordOwner: async () => {
       try {
@@ -131,7 +143,7 @@ export function openPersistence(
       }
     },
     close: async () => {
-      await Promise.all([usersMemory.close(), record.close()]);
+      await Promise.all([usersMemory.close(), record.close(), roster.idle()]);
     },
   };
 }
@@ -140,6 +152,7 @@ function inMemory({ identity = NO_IDENTITY }: ServerConfig): Persistence {
   let hasUsers = false;
   return {
     record: new MemoryClusterRecord(identity),
+    roster: new MemberRecord(undefined, NO_FACTS),
     storage: new MemoryStorage(),
     snapshots: new MemorySnapshotStore(),
     usersMemory: {

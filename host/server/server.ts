@@ -3,12 +3,14 @@
  * and the simulator all construct this class, with their own configuration and environment.
  */
 
-import { reasonOf } from "../base/fs-errors.js";
 import { MemoryBudget } from "../base/memory-budget.js";
 import { KvMachine, type KvResult } from "../kv/machine.js";
 import { SLABS } from "../kv/mvcc/slabs.js";
-import { hasSuccessor, successor } from "../node/membership/successor.js";
+import type { ClusterContext } from "../member/context.js";
+import { GatedTransport } from "../member/gate.js";
+import { MemberLifecycle } from "../member/lifecycle.js";
 import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
+import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
@@ -41,9 +43,6 @@ import { usedBytesOf } from "./service/quota.js";
 import type { StoreService } from "./service/store-service.js";
 import type { ServerTuning } from "./tuning.js";
 
-/** ms between two checks of a stopping leader whether a successor is still connected. */
-const SUCCESSOR_CHECK_MS = 50;
-
 export class Server {
   /** Resolves with the reason when the node cannot continue. The reason has been logged. */
   readonly failed: Promise<Error>;
@@ -64,6 +63,8 @@ export class Server {
   readonly #http: HttpServer;
   readonly #joining: Joining;
   readonly #monitors: readonly Monitor[];
+  readonly #lifecycle: MemberLifecycle;
+  readonly #running = new AbortController();
   #fail: (error: Error) => void = () => undefined;
 
   constructor(config: ServerConfig, environment: ServerEnvironment = SYSTEM_ENVIRONMENT) {
@@ -73,7 +74,10 @@ export class Server {
     const kind = clusterKindOf(config.boards, environment.runtime);
     this.#kind = kind;
     this.failed = new Promise((resolve) => {
-      this.#fail = resolve;
+      this.#fail = (error) => {
+        this.#events.failed(error);
+        resolve(error);
+      };
     });
     const events = new NodeEvents({
       id,
@@ -98,7 +102,13 @@ export class Server {
     if (quota.warning !== undefined) log.warn({ event: "quota-above-memory" }, quota.warning);
     this.#tuning = { ...tuningOf(config), quotaBytes: quota.bytes };
     this.#network = this.#openNetwork();
-    this.node = this.#createNode();
+    const transport = new GatedTransport(
+      this.#network.transport,
+      environment.runtime,
+      (config.addresses ?? []).map(memberInfo),
+    );
+    this.node = this.#createNode(transport);
+    this.#lifecycle = this.#createLifecycle(transport);
     kind.start({ node: this.node, cluster: config.cluster, rpc: this.#network.rpc });
     this.#services = this.#createServices();
     const backups = new BackupSource({ node: this.node, machine: this.#machine, runtime: environment.runtime });
@@ -126,7 +136,7 @@ export class Server {
       credentials: this.credentials,
       diskSpace: data === undefined || diskSpace === undefined ? undefined : () => diskSpace(data),
       checkStoreSpace: () => this.store.checkSpace()?.message,
-      connected: this.#network.connected,
+      connected: kind.transport === "tcp" ? () => transport.connectedPeers() ?? [] : undefined,
     });
   }
 
@@ -142,6 +152,11 @@ export class Server {
   /** Whether the node belongs to the cluster, according to its own log. */
   get isMember(): boolean {
     return this.node.members().some(({ id }) => id === this.#config.id);
+  }
+
+  /** Whether every other member would notice if this node returned without its data. */
+  get isKnownToAll(): boolean {
+    return this.#lifecycle.roster.isKnownToAll;
   }
 
   /** The store's service, which both APIs translate to. */
@@ -177,13 +192,15 @@ export class Server {
     const { data, http, listen, log, metrics } = this.#config;
     const { hasSockets, runtime } = this.#environment;
     try {
-      await this.#persistence.verify(() => this.node.countRepair());
+      const initial = await this.#persistence.verify(() => this.node.countRepair());
       warnOfExposure(this.#config, this.credentials !== undefined);
       // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
       await this.node.start();
-      this.#services.started();
-      await this.#persistence.recordOwner();
+      await this.#lifecycle.start(initial, () => {
+        this.#services.started();
+        return this.#persistence.recordOwner();
+      });
     } catch (error) {
       await this.stop({ handOver: false });
       throw error;
@@ -203,6 +220,7 @@ export class Server {
     this.#joining.stop();
     for (const monitor of this.#monitors) monitor.stop();
     if (handOver && this.node.isLeader && this.node.members().length > 1) await this.#handOver();
+    this.#running.abort();
     this.#services.stop();
     this.#etcd.close();
     await this.#http.close();
@@ -231,7 +249,33 @@ export class Server {
     });
   }
 
-  #createNode(): RaftNode<KvResult> {
+  #createLifecycle(transport: GatedTransport): MemberLifecycle {
+    const { addresses, id, members, origin } = this.#config;
+    const context: ClusterContext = {
+      id,
+      node: this.node,
+      transport,
+      record: this.#persistence.roster,
+      runtime: this.#environment.runtime,
+      electionTimeout: this.#tuning.electionTimeout,
+      heartbeat: this.#tuning.heartbeat,
+      signal: this.#running.signal,
+      notice: (notice) => this.#events.memberNotice(notice),
+    };
+    return new MemberLifecycle(context, {
+      release: undefined,
+      joins: origin === "joined",
+      listed: members.map(memberInfo),
+      address: addresses?.map(memberInfo).find((member) => member.id === id)?.address,
+      hasIdentity: () => this.identity !== NO_IDENTITY,
+      monitorsRemoval: true,
+      readmitsLearners: true,
+      mayBeMute: this.#network.mayBeMute,
+      onFailure: (error) => this.#fail(error),
+    });
+  }
+
+  #createNode(transport: GatedTransport): RaftNode<KvResult> {
     const { capacity, cluster, id, members, onMembers, origin, tracing } = this.#config;
     const tuning = this.#tuning;
     const { runtime } = this.#environment;
@@ -244,7 +288,7 @@ export class Server {
       standalone: this.#config.listen === undefined,
       machine: this.#machine,
       comparedState: () => this.#machine.snapshot(),
-      transport: this.#network.transport,
+      transport,
       storage: this.#persistence.storage,
       snapshots: this.#persistence.snapshots,
       timers: this.#environment.createTimers(),
@@ -271,11 +315,11 @@ export class Server {
         events.configuration(configuration);
         onMembers?.(configuration.members.map((member) => member.id));
       },
-      onNotice: (notice) => events.notice(notice, this.status.diskHangs),
-      onFailure: (error) => {
-        events.failed(error);
-        this.#fail(error);
+      onNotice: (notice) => {
+        this.#lifecycle.noticed(notice);
+        events.notice(notice, this.status.diskHangs);
       },
+      onFailure: (error) => this.#fail(error),
     };
     if (tracing !== undefined) return tracing.node(options, (peer) => this.#network.roundTrip?.(peer));
     return this.#environment.createNode?.(options) ?? new RaftNode(options);
@@ -392,23 +436,12 @@ export class Server {
   async #handOver(): Promise<void> {
     const { runtime } = this.#environment;
     const begun = runtime.now();
-    // Over UDP there are no connections: then the core chooses.
-    const connected = () => this.#network.connected?.() ?? this.node.members().map(({ id }) => id);
-    let stopChecks: () => void = () => undefined;
-    // When all nodes stop at once, the others may leave during the transfer.
-    const abandoned = new Promise<never>((_, reject) => {
-      stopChecks = runtime.every(SUCCESSOR_CHECK_MS, () => {
-        if (!hasSuccessor(this.node.report(), connected())) reject(new Error("no member that could lead is connected"));
-      });
-    });
-    try {
-      const leader = await Promise.race([this.node.transfer(successor(this.node.report(), connected())), abandoned]);
-      this.#events.transferred(leader, runtime.now() - begun);
-    } catch (error) {
-      const reason = reasonOf(error);
-      this.#config.log.warn({ reason }, "could not transfer leadership: the others will elect a leader");
-    } finally {
-      stopChecks();
-    }
+    const outcome = await this.node.handOver();
+    if (typeof outcome === "number") this.#events.transferred(outcome, runtime.now() - begun);
+    else
+      this.#config.log.warn(
+        { reason: outcome.message },
+        "could not transfer leadership: the others will elect a leader",
+      );
   }
 }

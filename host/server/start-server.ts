@@ -2,13 +2,14 @@
 
 import { pino } from "#included/pino";
 import { expectFunction, expectNodeId, expectObject, expectText, expectTime, expectWhole } from "../base/checks.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
 import { StoreError } from "../kv/errors.js";
 import { sleep } from "../member/runtime.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
 import { checkHostPattern } from "./auth/host-check.js";
 import { Passwords } from "./auth/passwords.js";
 import { isWitness } from "./cluster/served-node.js";
-import { type ServerConfig, tuningOf } from "./config.js";
+import { DEFAULT_TUNING, type ServerConfig, tuningOf } from "./config.js";
 import { SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { checkMember, type MemberSpec, memberInfo, parseClusterName } from "./lifecycle/cluster-spec.js";
 import { THIS_NODE } from "./net/caller.js";
@@ -56,7 +57,7 @@ export interface ServerOptions extends Partial<ServerTuning> {
   readonly id?: number;
   /** The cluster's name, as `metalraft serve --cluster` has it; "0x1" by default. */
   readonly cluster?: string;
-  /** The initial members by id, this one included; the same on all of them and at each start. Needs `data`. */
+  /** The initial members by id, this one included; the same ids on all of them and at each start. Addresses may change. Needs `data`. */
   readonly members?: Readonly<Record<number, ServerMember>>;
   /**
    * API addresses of a running cluster that will add this node (`metalraft add`). `members` then has only this node.
@@ -84,6 +85,21 @@ export interface ServerOptions extends Partial<ServerTuning> {
    */
   readonly onError?: (error: unknown) => void;
 }
+
+const OPTIONS = Object.keys({
+  host: 0,
+  port: 0,
+  data: 0,
+  id: 0,
+  cluster: 0,
+  members: 0,
+  join: 0,
+  tls: 0,
+  allowedHosts: 0,
+  statusWithoutQuorum: 0,
+  onLog: 0,
+  onError: 0,
+} satisfies Record<Exclude<keyof ServerOptions, keyof ServerTuning>, 0>);
 
 export interface RunningServer {
   /** "host:port", the form that clients of etcd expect. */
@@ -169,6 +185,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
 
 function configOf(options: ServerOptions): ServerConfig {
   expectObject("the options object of a server", options);
+  warnOfUnknownOptions("startServer", options, [...OPTIONS, ...Object.keys(DEFAULT_TUNING)]);
   const { cluster = "0x1", data, host, id = 1, members, onError = console.error, onLog, port, tls } = options;
   if (host !== undefined) expectText("host", host);
   if (data !== undefined) expectText("data", data);
@@ -179,6 +196,7 @@ function configOf(options: ServerOptions): ServerConfig {
   expectFunction("onLog", onLog);
   if (tls !== undefined) {
     expectObject("tls", tls);
+    warnOfUnknownOptions("tls", tls, ["ca", "cert", "key", "anonymousClients"]);
     for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
   }
   const { allowedHosts = [], statusWithoutQuorum = true } = options;
@@ -225,6 +243,7 @@ function clusterOf({ data, host, join, port }: ServerOptions, id: number, given:
   const raft = parseAddress(own.raft);
   const http = parseAddress(own.http);
   const addresses = {
+    addresses: members,
     listen: { host: host ?? raft.host, port: raft.port },
     http: { host: host ?? http.host, port: port ?? http.port },
   };
@@ -245,6 +264,7 @@ function membersOf(given: Record<number, ServerMember>): MemberSpec[] {
     const name = `members[${key}]`;
     expectNodeId(`the id of ${name}`, Number(key));
     expectObject(name, member);
+    warnOfUnknownOptions(name, member, ["raft", "http", "witness", "priority"]);
     const { http, priority = 0, raft, witness = false } = member;
     expectText(`${name}.raft`, raft);
     expectText(`${name}.http`, http);

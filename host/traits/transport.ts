@@ -30,6 +30,8 @@ export interface Transport {
   readonly maxMessageBytes?: number;
   /** While this is a promise, no command may enter the log. A proposal waits for it once, and is refused as busy if there is another. */
   readonly commandHold?: Promise<void> | undefined;
+  /** The peers with an open connection, if the transport knows. A stopping leader hands over to one of them. */
+  connectedPeers?(): readonly NodeId[] | undefined;
   /** Starts receiving. Rejects with a {@link TransportError} that says what to do, e.g. when a port is taken. */
   start(events: TransportEvents): Promise<void>;
   /** Sets the address of a peer. Called again when the address changes, and also before `start`. The transport defines

@@ -79,6 +79,11 @@ export class MemoryNetwork {
     return { ...this.#stats };
   }
 
+  /** The nodes that are on the network. */
+  get nodes(): readonly NodeId[] {
+    return [...this.#stations.keys()];
+  }
+
   /**
    * Called by a transport when it starts.
    * @throws TransportError if the id is taken.
@@ -178,6 +183,10 @@ export class MemoryTransport implements Transport {
 
   get id(): NodeId {
     return this.#id;
+  }
+
+  connectedPeers(): readonly NodeId[] {
+    return this.#network.nodes.filter((node) => node !== this.#id);
   }
 
   async start(events: TransportEvents): Promise<void> {

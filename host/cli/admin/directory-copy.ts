@@ -1,6 +1,7 @@
 /** A copy of the data directory of a stopped node, made before anything in it is changed. */
 
 import {
+  accessSync,
   appendFileSync,
   closeSync,
   constants,
@@ -14,29 +15,32 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
 import { isIoError, readSectors } from "../../storage/fs/bad-sectors.js";
 import { makeDirectories, NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { UsageError } from "../process/output.js";
 
-const LOCK_PREFIX = "lock.";
+/** Locks, the system's directory at the root of a volume, and earlier copies. */
+const NOT_COPIED = /^(lock\.|lost\+found$|backup-\d+-\d+$)/;
 const CHUNK_BYTES = 1 << 20;
 
 /**
  * Copies a directory durably, and unchanged except for sectors that the disk cannot read.
  * @returns the copy's path.
  */
-export function copyDirectory(directory: string, { lastIndex, term }: StoppedState): string {
-  const target = `${directory.replace(/\/+$/, "")}.backup-${term}-${lastIndex}`;
-  if (existsSync(target)) throw new UsageError(`${target} already exists from an earlier time: move it away`);
+export function copyDirectory(directory: string, { lastIndex, term }: StoppedState, to?: string): string {
+  const target = to ?? defaultTarget(directory, `backup-${term}-${lastIndex}`);
+  if (existsSync(target))
+    throw new UsageError(`${target} already exists from an earlier time: move it away, or give another with --copy-to`);
   try {
     const mode = constants.COPYFILE_FICLONE;
     // A link would be copied as a link, to the very directory that is about to change.
     const real = realpathSync(directory);
+    const names = readdirSync(real).filter((name) => !NOT_COPIED.test(name));
     makeDirectories(target);
-    for (const name of readdirSync(real).filter((entry) => !entry.startsWith(LOCK_PREFIX))) {
+    for (const name of names) {
       try {
         cpSync(join(real, name), join(target, name), { recursive: true, mode, preserveTimestamps: true });
       } catch (error) {
@@ -48,13 +52,24 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
     sync(target);
     sync(dirname(target));
   } catch (error) {
-    rmSync(target, { recursive: true, force: true });
+    if (existsSync(target)) rmSync(target, { recursive: true, force: true });
     const reason = reasonOf(error);
     throw new UsageError(
-      `cannot copy ${directory} to ${target} (${reason}): nothing was changed. Make room for it there`,
+      `cannot copy ${directory} to ${target} (${reason}): nothing was changed. Make room for it there, or give another place with --copy-to`,
     );
   }
   return target;
+}
+
+/** Beside the directory, or inside it if its parent cannot be written. */
+function defaultTarget(directory: string, name: string): string {
+  const path = /(^|[/\\])\.*$/.test(directory) ? resolve(directory) : directory;
+  try {
+    accessSync(dirname(path), constants.R_OK | constants.W_OK);
+    return `${path}.${name}`;
+  } catch {
+    return join(path, name);
+  }
 }
 
 /** Copies a file with bad sectors. Their ranges in the copy fail their checksums. */

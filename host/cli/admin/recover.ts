@@ -2,20 +2,16 @@
  * `metalraft recover`: a cluster that has lost a majority for good continues from the directory of one stopped node.
  */
 
-import { randomBytes } from "node:crypto";
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { Command } from "#included/commander";
 import { MemberRole } from "../../core/abi.js";
-import { readNodeRecord, writeNodeRecord } from "../../member/directory/node-record.js";
-import { RECORD_FILE } from "../../member/directory/replica-record.js";
 import { describeRanges } from "../../node/repair/inventory.js";
-import { StoppedNode, type StoppedState } from "../../node/stopped-node.js";
-import { formatMemberAddress } from "../../server/cluster/member-address.js";
+import type { StoppedState } from "../../node/stopped-node.js";
+import { readRecord, type StoppedRecord } from "../../recovery/records.js";
+import { StoppedMember } from "../../recovery/stopped-member.js";
 import { memberInfo } from "../../server/lifecycle/cluster-spec.js";
-import { drawIdentity, formatCluster } from "../../transport/cluster-identity.js";
-import { drawFinalIdentity } from "../../transport/udp/identity.js";
-import { clusterId, directoryPath, formatMember, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
+import { recordRecoveredStart } from "../../server/lifecycle/recovered-start.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
 import { copyDirectory } from "./directory-copy.js";
@@ -25,8 +21,8 @@ Only for a cluster whose majority is lost for good, or that reports entries-lost
 folder. If it is damaged, let the nodes that remain run together first. Then stop them all.
 Without --yes, this says what it would do and what may be lost, and changes nothing.
 
-Example: nodes 2 and 3 are gone, and node 1 continues alone, under a new name so that the lost ones can never reach it:
-  metalraft recover --data data/1 --members 1=10.0.0.1:8201,http=10.0.0.1:8101 --cluster demo-2 --yes
+Example: nodes 2 and 3 are gone, and node 1 continues alone. Its cluster gets a new identity, so the lost ones cannot reach it:
+  metalraft recover --data data/1 --members 1=10.0.0.1:8201,http=10.0.0.1:8101 --yes
   metalraft serve --data data/1
 
 Then add new nodes with \`metalraft add\`, under ids that were never used.
@@ -42,6 +38,7 @@ interface RecoverFlags {
   readonly members: readonly RecoveredMember[];
   readonly id?: number;
   readonly cluster?: bigint;
+  readonly copyTo?: string;
   readonly yes?: boolean;
   readonly json?: boolean;
 }
@@ -55,7 +52,12 @@ export function recoverCommand(): Command {
       recoveredMembers,
     )
     .option("--id <n>", "this node's id (default: as the folder says)", nodeId)
-    .option("--cluster <name>", "the cluster's name from now on, so that lost nodes cannot reach it", clusterId)
+    .option("--cluster <name>", "the cluster's name from now on; not for replicas", clusterId)
+    .option(
+      "--copy-to <folder>",
+      "where the copy of the folder goes (default: beside it, or else inside it)",
+      directoryPath,
+    )
     .option("--yes", "do it")
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
@@ -72,13 +74,14 @@ function recoveredMembers(text: string): RecoveredMember[] {
 
 async function runRecover(flags: RecoverFlags): Promise<void> {
   const { data: directory } = flags;
-  const own = ownId(flags);
-  checkAddresses(flags);
-  const node = new StoppedNode({ directory, id: own, acceptsLoss: true });
+  const record = await readRecord(directory, new NodeFileSystem());
+  const own = ownId(flags, record);
+  if (record.kind === "server") checkAddresses(flags);
+  const node = new StoppedMember({ directory, id: own, cluster: flags.cluster, acceptsLoss: true });
   try {
     const state = await node.read();
     checkMembers(flags.members, own, state);
-    for (const line of warning(own, flags, state)) tell(line);
+    for (const line of warning(own, flags, state, record)) tell(line);
     const report = { id: own, ...describe(state) };
     if (flags.yes !== true) {
       tell("nothing was changed. If this is what you want, repeat the command with --yes");
@@ -86,17 +89,19 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
       process.exitCode = 1;
       return;
     }
-    const backup = copyDirectory(directory, state);
+    const backup = copyDirectory(directory, state, flags.copyTo);
     tell(`a copy of the folder as it was: ${backup}`);
-    const isReplica = existsSync(join(directory, RECORD_FILE));
-    // A replica's address is that of its transport alone.
-    const members = flags.members.map((member) => memberInfo(isReplica ? { ...member, http: undefined } : member));
+    // A server's directory may have lost its record.
+    const isServer = (record.kind ?? "server") === "server";
+    // Any other address is that of the transport alone.
+    const members = flags.members.map((member) => memberInfo(isServer ? member : { ...member, http: undefined }));
     const written = await node.write(members);
-    await rewriteIdentity(flags, state);
+    if (isServer) await recordRecoveredStart(directory, flags.members, state);
     if (flags.json === true) sayJson({ ...report, done: true, backup, configuration: written });
     else {
       say(`done: the configuration is entry ${written.index}, of term ${written.term}`);
-      const how = isReplica ? "run its program" : `metalraft serve --data ${shellWord(directory)}`;
+      const program = `run its program${flags.cluster === undefined ? "" : ` with cluster: ${flags.cluster}n`}`;
+      const how = isServer ? `metalraft serve --data ${shellWord(directory)}` : program;
       say(`start node ${own} now: ${how}`);
     }
   } finally {
@@ -105,13 +110,9 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
 }
 
 /** The id of the node that owns the directory. */
-function ownId({ data, id, members }: RecoverFlags): number {
-  const said = readNodeRecord(data)?.id;
-  if (said !== undefined && id !== undefined && said !== id) {
-    throw new UsageError(`${data} holds the data of node ${said}, not of node ${id}`);
-  }
+function ownId({ data, id, members }: RecoverFlags, record: StoppedRecord): number {
   const [only, ...others] = members;
-  const own = said ?? id ?? (others.length === 0 ? only?.id : undefined);
+  const own = id ?? record.id ?? (others.length === 0 ? only?.id : undefined);
   if (own === undefined)
     throw new UsageError(`${data} does not say which node it belongs to: give the node's id with --id`);
   return own;
@@ -119,7 +120,7 @@ function ownId({ data, id, members }: RecoverFlags): number {
 
 function checkAddresses({ data, members }: RecoverFlags): void {
   const bare = members.find(({ isBare }) => isBare);
-  if (bare === undefined || readNodeRecord(data) === undefined) return;
+  if (bare === undefined) return;
   throw new UsageError(
     `${data} is the folder of a server, so node ${bare.id} needs an HTTP address: write ${bare.id}=${bare.raft},http=host:port, ` +
       `or ${bare.id}=${bare.raft},board for a board`,
@@ -141,25 +142,6 @@ function checkMembers(members: readonly MemberFlag[], own: number, { configurati
   }
 }
 
-/** Has the directory say what is so from now on: `serve` starts from that. */
-async function rewriteIdentity({ cluster, data, members }: RecoverFlags, before: StoppedState): Promise<void> {
-  const identity = readNodeRecord(data);
-  const own = members.find(({ id }) => id === identity?.id);
-  if (identity === undefined || own?.http === undefined) return;
-  const name = cluster === undefined ? identity.cluster : `0x${cluster.toString(16)}`;
-  const address = before.configuration?.members.find(({ id }) => id === own.id)?.address;
-  const hasMoved = address !== undefined && address !== formatMemberAddress(own);
-  // It may listen elsewhere than where others find it, as on all interfaces.
-  const { start } = identity;
-  const addresses = start === undefined || hasMoved ? { listen: own.raft, http: own.http } : {};
-  const initialMembers = identity.origin === "first" ? members.map(formatMember) : [];
-  const common = { listen: own.raft, http: own.http, join: [], ...start, ...addresses, members: initialMembers };
-  // The lost nodes keep the old identity, and so can never reach this cluster.
-  const drawn = identity.identity && formatCluster(drawIdentity(randomBytes));
-  const boardIdentity = identity.transport === "udp" ? drawFinalIdentity(Math.random) : undefined;
-  await writeNodeRecord(data, { ...identity, cluster: name, identity: drawn, boardIdentity, start: common });
-}
-
 function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, snapshotIndex, term }: StoppedState) {
   return {
     term,
@@ -173,7 +155,12 @@ function describe({ configuration, isLogSuperseded, lastIndex, lastTerm, loss, s
 }
 
 /** The warning before a recovery: its result, the possible loss, and the action that must never follow. */
-function warning(own: number, { cluster, members }: RecoverFlags, state: StoppedState): string[] {
+function warning(
+  own: number,
+  { cluster, members }: RecoverFlags,
+  state: StoppedState,
+  record: StoppedRecord,
+): string[] {
   const { configuration, damagedSnapshots, isLogSuperseded, lastIndex, lastTerm, snapshotIndex, term } = state;
   const wanted = members.map(({ id }) => id);
   const before = configuration?.members.map(({ id }) => id);
@@ -198,10 +185,10 @@ function warning(own: number, { cluster, members }: RecoverFlags, state: Stopped
     ...(others.length === 0
       ? []
       : [
-          `${nodes(others)} must start with an empty folder (metalraft serve --join), because older data contradicts this log. ` +
+          `${nodes(others)} must start with an empty folder (${record.kind === "replica" ? "and these members" : "metalraft serve --join"}), because older data contradicts this log. ` +
             `The cluster serves nothing until a majority of ${nodes(wanted)} is up`,
         ]),
-    ...(leftOut.length === 0 ? [] : [leftOutWarning(nodes(leftOut), cluster !== undefined)]),
+    ...(leftOut.length === 0 ? [] : [leftOutWarning(nodes(leftOut), record.hasIdentity || cluster !== undefined)]),
   ];
 }
 
@@ -232,8 +219,8 @@ function nodes(ids: readonly number[]): string {
   return `${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
 }
 
-function leftOutWarning(left: string, renamed: boolean): string {
-  return renamed
+function leftOutWarning(left: string, areKeptOut: boolean): string {
+  return areKeptOut
     ? `NEVER let clients use ${left} with the old data again: a majority of the old members would serve a second cluster`
     : `NEVER start ${left} with the old data again: that would undo this recovery. Give the cluster a new name with --cluster, so ` +
         "that the old members cannot reach it";

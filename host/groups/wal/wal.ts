@@ -14,6 +14,8 @@
 
 import { directoryOf } from "../../base/directory-option.js";
 import { shortList } from "../../base/short-list.js";
+import { expectKind } from "../../member/directory/kind.js";
+import { TORN_TAIL } from "../../member/notices.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -55,7 +57,7 @@ export interface GroupWalStats extends WalStats {
 
 /** Damage in the files of the shared log, or its repair. */
 export interface GroupWalNotice {
-  readonly kind: "damage-found" | "repaired";
+  readonly kind: "damage-found" | "repaired" | "torn-tail";
   readonly message: string;
 }
 
@@ -159,11 +161,13 @@ export class GroupWal implements GroupOwner {
     const { directory, lock: held } = this.#options;
     await this.fileSystem.makeFolder(directory);
     const lock = held ?? (await this.fileSystem.lockWhenFree(directory));
-    this.#wal = new WalStorage({ ...this.#options, lock });
+    const onTornTail = this.#options.onNotice ?? (() => onNotice(TORN_TAIL));
+    this.#wal = new WalStorage({ ...this.#options, lock, onNotice: onTornTail });
     this.#failure = undefined;
     this.#isClosing = false;
     this.#headsWritten = Promise.resolve();
     try {
+      expectKind("groups", directory, this.fileSystem);
       await this.#start(lock, onNotice);
     } catch (error) {
       await this.#closeFiles();

@@ -15,6 +15,8 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
+import { listIfThere } from "./kind.js";
+import { ROSTER_FILE } from "./record.js";
 
 const FILE = "node.json";
 const LOG = /^wal-\d+\.log$/;
@@ -114,6 +116,13 @@ export function readNodeRecord(directory: string, fileSystem = SYSTEM_FILES): No
   }
 }
 
+/** The ids of the initial members; undefined if the record does not say. */
+export function initialMembersOf({ clusterVersion, id, start }: NodeRecord): number[] | undefined {
+  if (start !== undefined) return start.members.map((member) => Number.parseInt(member, 10));
+  // Releases with cluster versions leave the start out only for a server without peers.
+  return clusterVersion === undefined ? undefined : [id];
+}
+
 /** Reads node.json or its copy. If only the copy is left, the file counts as emptied. */
 export function readCopies(file: string, fileSystem: FileSystem): MirroredText {
   const read = (name: string) => {
@@ -139,7 +148,10 @@ export function isUnmirrored(directory: string, fileSystem: FileSystem): boolean
 
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
 export function isNodeFile(name: string): boolean {
-  return [...mirroredNames(FILE), USERS_NAME, LEGACY_DEFAULTS_NAME].includes(finalName(name)) || isStorageFile(name);
+  return (
+    [...mirroredNames(FILE), ROSTER_FILE, USERS_NAME, LEGACY_DEFAULTS_NAME].includes(finalName(name)) ||
+    isStorageFile(name)
+  );
 }
 
 /** A command was interrupted while it filled the directory. */
@@ -182,15 +194,6 @@ export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
 
 export function hasSnapshot(directory: string, fileSystem = SYSTEM_FILES): boolean {
   return listIfThere(directory, fileSystem).some((name) => snapshotIndex(name) !== undefined);
-}
-
-function listIfThere(directory: string, fileSystem: FileSystem): readonly string[] {
-  try {
-    return fileSystem.list(directory);
-  } catch (error) {
-    if (isMissing(error)) return [];
-    throw error;
-  }
 }
 
 /**

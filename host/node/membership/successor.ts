@@ -4,13 +4,15 @@
  */
 
 import { MemberRole } from "../../core/abi.js";
-import type { NodeReport } from "../raft-node.js";
+import type { NodeReport } from "../status.js";
+
+type LeaderReport = Pick<NodeReport, "commit" | "id" | "members">;
 
 /**
  * @param connected the members with a connection.
  * @returns 0 if the core may choose from all of them
  */
-export function successor(report: NodeReport, connected: readonly number[]): number {
+export function successor(report: LeaderReport, connected: readonly number[]): number {
   const { commit } = report;
   const others = candidatesOf(report);
   const there = others.filter(({ id }) => connected.includes(id));
@@ -24,11 +26,11 @@ export function successor(report: NodeReport, connected: readonly number[]): num
 }
 
 /** Whether a member that could lead is connected. */
-export function hasSuccessor(report: NodeReport, connected: readonly number[]): boolean {
+export function hasSuccessor(report: LeaderReport, connected: readonly number[]): boolean {
   return candidatesOf(report).some(({ id }) => connected.includes(id));
 }
 
-function candidatesOf({ id: own, members }: NodeReport) {
+function candidatesOf({ id: own, members }: LeaderReport) {
   return members.filter(
     ({ id, roles }) => id !== own && (roles & MemberRole.VOTER) !== 0 && (roles & MemberRole.WITNESS) === 0,
   );

@@ -2,11 +2,18 @@
 
 import { expectNodeId } from "../../base/checks.js";
 import { Role, StatusCode } from "../../core/abi.js";
-import type { NodeId } from "../../traits/transport.js";
+import { decodeConfiguration } from "../../core/configuration.js";
+import type { NodeId, Transport } from "../../traits/transport.js";
 import type { NodeContext } from "../context.js";
 import { type RaftError, StoppedError, TransferFailedError } from "../errors.js";
 import type { Runtime } from "../runtime.js";
+import { membersOf } from "../status.js";
 import { errorOf } from "../status-errors.js";
+import { hasSuccessor, successor } from "./successor.js";
+
+/** ms between two checks of a stopping leader whether a successor is still connected. */
+const SUCCESSOR_CHECK_MS = 50;
+const NO_SUCCESSOR = "no member that could lead is connected";
 
 interface Waiting {
   /** The term in which this node led. */
@@ -24,9 +31,11 @@ export class Transfers {
   /** How long to wait for the next leader, in ms. */
   readonly #timeout: number;
   readonly #runtime: Runtime;
+  readonly #transport: Transport;
   readonly #waiting = new Set<Waiting>();
 
-  constructor(context: NodeContext, timeout: number, runtime: Runtime) {
+  constructor(context: NodeContext, timeout: number, runtime: Runtime, transport: Transport) {
+    this.#transport = transport;
     this.#context = context;
     this.#timeout = timeout;
     this.#runtime = runtime;
@@ -37,10 +46,33 @@ export class Transfers {
     return this.#transfer(target, false);
   }
 
-  /** Before a leader closes: transfers leadership if another member can take over. Resolves as soon as the outcome is clear. */
-  async handOver(): Promise<void> {
-    // Even if the transfer failed: the others elect a new leader anyway, only later.
-    await this.#transfer(0, true).catch(() => undefined);
+  /**
+   * Before a leader closes: transfers leadership to a connected member. Resolves as soon as the outcome is clear.
+   * @returns the new leader, or why there is none. The others then elect one, only later
+   */
+  async handOver(): Promise<NodeId | Error> {
+    let cancel: () => void = () => undefined;
+    // When all members stop at once, the others may leave during the transfer.
+    const check = () => {
+      if (this.#successor() === undefined) this.abandon(new TransferFailedError(NO_SUCCESSOR));
+      else cancel = this.#runtime.after(SUCCESSOR_CHECK_MS, check);
+    };
+    const target = this.#successor();
+    if (target === undefined) return new TransferFailedError(NO_SUCCESSOR);
+    if (this.#transport.connectedPeers?.() !== undefined) check();
+    return this.#transfer(target, true)
+      .catch((error: Error) => error)
+      .finally(() => cancel());
+  }
+
+  /** 0 if the core may choose; undefined if no member that could lead is connected. */
+  #successor(): NodeId | undefined {
+    const { core, id } = this.#context;
+    const connected = this.#transport.connectedPeers?.();
+    if (connected === undefined) return 0;
+    const members = membersOf(core, decodeConfiguration(core.configuration), this.#context.now());
+    const report = { id, commit: core.commit, members };
+    return hasSuccessor(report, connected) ? successor(report, connected) : undefined;
   }
 
   async #transfer(target: NodeId, closes: boolean): Promise<NodeId> {

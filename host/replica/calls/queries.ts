@@ -56,6 +56,7 @@ export class QueryRunner {
   readonly #waiting = new Set<Pending>();
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
+  #closeReason = "the replica has stopped";
   /** A leader has confirmed the state during this run. */
   #isConfirmed = false;
 
@@ -74,7 +75,7 @@ export class QueryRunner {
           throw new TypeError(`consistency is ${kindOf(consistency)}: give "linearizable" or "local"`);
         }
         checkData(value, subject, "input");
-        if (this.#isClosed) throw new StoppedError("the replica has stopped");
+        if (this.#isClosed) throw new StoppedError(this.#closeReason);
         const input = encodeData(value);
         const admission = this.#options.limits.admit(options, input.length, (reason, cause) =>
           this.#settle(pending, {
@@ -96,10 +97,11 @@ export class QueryRunner {
   }
 
   /** Rejects all pending queries. */
-  close(): void {
+  close(reason = this.#closeReason): void {
+    this.#closeReason = reason;
     this.#isClosed = true;
     this.#cancelRetry?.();
-    for (const pending of this.#pending) this.#settle(pending, { error: new StoppedError("the replica has stopped") });
+    for (const pending of this.#pending) this.#settle(pending, { error: new StoppedError(this.#closeReason) });
   }
 
   #attempt(pending: Pending): void {

@@ -66,6 +66,7 @@ export class Submitter implements SessionClient {
   #isScheduled = false;
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
+  #closeReason = "the replica has stopped";
   #onIdle: (() => void) | undefined;
 
   constructor(options: SubmitterOptions) {
@@ -80,7 +81,7 @@ export class Submitter implements SessionClient {
       new Promise((resolve, reject) => {
         if (options !== undefined) checkCallOptions(subject, options, OPTIONS);
         checkData(input, subject, "input");
-        if (this.#isClosed) throw new StoppedError("the replica has stopped");
+        if (this.#isClosed) throw new StoppedError(this.#closeReason);
         const { limits, node } = this.#options;
         const entry = encodeEntry(EntryKind.COMMAND, encodeData(input), nameBytes);
         if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
@@ -118,14 +119,15 @@ export class Submitter implements SessionClient {
   }
 
   /** Rejects all pending commands. */
-  close(): void {
+  close(reason = this.#closeReason): void {
+    this.#closeReason = reason;
     this.#isClosed = true;
     this.#cancelRetry?.();
     this.#inFlight = undefined;
     for (const pending of [...this.#queued(), ...this.#parked]) {
       const error = pending.isSent
-        ? new OutcomeUnknownError(`the replica has stopped: command "${pending.name}" may or may not take effect`)
-        : new StoppedError(`the replica has stopped: command "${pending.name}" did not take effect`);
+        ? new OutcomeUnknownError(`${reason}: command "${pending.name}" may or may not take effect`)
+        : new StoppedError(`${reason}: command "${pending.name}" did not take effect`);
       this.#settle(pending, { error });
     }
   }

@@ -11,6 +11,7 @@ import { sleep } from "../../member/runtime.js";
 import {
   BadChangeError,
   BadConfigurationError,
+  NotCaughtUpError,
   NoVoterError,
   OutcomeUnknownError,
   StoppedError,
@@ -27,6 +28,8 @@ export interface Member {
 interface JoinRequest {
   readonly address: string;
   readonly release: Release;
+  /** The member whose place the new one takes. */
+  readonly replaces?: NodeId | undefined;
 }
 
 interface Guard {
@@ -83,11 +86,29 @@ export class MemberChanges {
   ): Promise<void> {
     const { node } = this.#context;
     await this.#pursue("join", contact, limits, async (peer, base) => {
-      if (this.isVoter && !node.status.changePending) return true;
+      if (this.isVoter && !node.status.changePending) {
+        const { replaces = 0 } = request;
+        if (node.roles(replaces) === 0) return true;
+        return {
+          error: `it is a voter now, but has not replaced member ${replaces}: remove that one with node.removeMember(${replaces}) on the leader`,
+        };
+      }
       return (await admit(peer))
         ? ask<Response>(this.#context, peer, RequestKind.JOIN, { ...request, base })
         : undefined;
     });
+  }
+
+  /** A member that has joined knows only its contact's address. If all members have moved, that one leads to the others. */
+  async findCluster(contact: (signal: AbortSignal) => Promise<Member>): Promise<void> {
+    const { electionTimeout, node, runtime, signal, transport } = this.#context;
+    for (;;) {
+      await sleep(runtime, electionTimeout, signal);
+      if (signal.aborted || node.status.leader !== 0) return;
+      const found = await contact(signal).catch(() => undefined);
+      if (found !== undefined && node.roles(found.id) !== 0)
+        return transport.addresses.suggest(found.id, found.address);
+    }
   }
 
   /** Resolves when the removal of this replica is committed. */
@@ -116,7 +137,7 @@ export class MemberChanges {
     let base: Guard["base"];
     for (let deadline = runtime.now() + timeout, round = 0; ; round++) {
       // The node forgets a peer when a change commits, and may never have had this one.
-      transport.addPeer(target.id, target.address);
+      transport.addresses.suggest(target.id, target.address);
       const response = await attempt(target.id, base);
       if (response === true) return;
       base = response?.base ?? base;
@@ -162,20 +183,43 @@ export class MemberChanges {
     return base !== undefined && base >= index ? undefined : { base: index };
   }
 
-  async #add(id: NodeId, { address, release }: JoinRequest): Promise<Response> {
+  async #add(id: NodeId, { address, release, replaces }: JoinRequest): Promise<Response> {
     const { node } = this.#context;
-    if (node.roles(id) !== 0) return { isDone: true };
+    const isReplacing = replaces !== undefined && node.roles(replaces) !== 0;
+    if (node.roles(id) !== 0) {
+      if (replaces !== undefined) await this.#promote(id, replaces);
+      return { isDone: true };
+    }
+    if (replaces !== undefined && !isReplacing && this.#context.record.facts.storages[replaces] === undefined) {
+      const members = node.members().map((member) => member.id);
+      return { error: `there is no member ${replaces} to replace: the members are ${members.join(", ")}` };
+    }
     const error = this.#versions.checkJoin(release);
     if (error !== undefined) return { error };
-    const other = node.members().find((member) => member.address === address && address !== "");
+    const other = node
+      .members()
+      .find((member) => member.address === address && address !== "" && member.id !== replaces);
     if (other !== undefined) {
       return {
-        error: `member ${other.id} has the address ${address}: give another, or call node.removeMember(${other.id}) on the leader first`,
+        error: `member ${other.id} has the address ${address}: give another, or take its place with replaces: ${other.id}`,
       };
     }
     // The promotion may take as long as the snapshot does. Only a rejection comes at once.
-    await Promise.race([node.addMember({ id, address }, { promote: true }), node.read("index")]);
+    await Promise.race([node.addMember({ id, address }, { promote: !isReplacing }), node.read("index")]);
     return {};
+  }
+
+  /** Makes a learner a voter once it has caught up. It takes the place of another member in one step, so that no voter is ever missing. */
+  async #promote(id: NodeId, replaces: NodeId): Promise<void> {
+    const { node } = this.#context;
+    if (node.roles(id) !== MemberRole.LEARNER) return;
+    const { index, members } = node.configuration();
+    const target = members
+      .filter((member) => member.id !== replaces)
+      .map((member) => (member.id === id ? { ...member, roles: MemberRole.VOTER } : member));
+    await node.reconfigure(target, { base: index }).catch((error: unknown) => {
+      if (!(error instanceof NotCaughtUpError)) throw error;
+    });
   }
 
   async #remove(id: NodeId): Promise<Response> {

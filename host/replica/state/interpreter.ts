@@ -89,6 +89,8 @@ export interface InterpreterOptions {
   readonly journal?: OutcomeJournal | undefined;
   /** An activation has been applied. */
   onActivated?(before: Release, index: number): void;
+  /** Gets each entry that changes the version of the machine or of the cluster. */
+  onVersionEntry?(index: number, entry: Uint8Array): void;
   /** The listener for changes, if there is one at present. Without a command, the whole state has changed. */
   onChange(): ((index: number, command?: AppliedCommand) => void) | undefined;
 }
@@ -194,6 +196,8 @@ export class Interpreter {
     const entry = decodeEntry(bytes);
     this.#time = Math.max(this.#time, entry.time);
     if (entry.kind === EntryKind.COMMAND) return this.#command(entry, index);
+    if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
+      this.#options.onVersionEntry?.(index, bytes);
     const body = decodeData(entry.body);
     if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, index);
     if (entry.kind === EntryKind.REGISTER) {

@@ -6,32 +6,28 @@
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { LeaderService } from "../../boards/leader-service.js";
+import { responseOf } from "../../boards/rpc-outcome.js";
 import { MEMBERS_PATH } from "../../client/admin-body.js";
-import { MemberRole, StatusCode } from "../../core/abi.js";
+import { MemberRole } from "../../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../core/configuration.js";
-import { statusName } from "../../core/node.js";
 import type { Capacity } from "../../core/plan.js";
 import type { KvCommand } from "../../kv/command.js";
 import type { KvResult } from "../../kv/machine.js";
 import type { KvStoreResult } from "../../kv/store.js";
 import { sleep } from "../../member/runtime.js";
 import {
-  BadChangeError,
   BadConfigurationError,
-  BusyError,
   NotLeaderError,
   OutcomeUnknownError,
   RaftError,
   StoppedError,
-  TooLargeError,
   TransferFailedError,
 } from "../../node/errors.js";
 import { type ChangePlan, rolesOf } from "../../node/membership/change-plan.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import { plainErrorOf } from "../../node/status-errors.js";
 import { formatCluster } from "../../transport/tcp/hello.js";
 import type { RequestOptions, RpcClient } from "../../transport/udp/rpc-client.js";
-import { RpcKind, type RpcResponse, RpcStatus } from "../../transport/udp/rpc-format.js";
+import { RpcKind, type RpcResponse } from "../../transport/udp/rpc-format.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ClusterError, outcomeUnknown } from "./cluster-error.js";
 
@@ -247,35 +243,11 @@ export class Boards {
     }
     const timeout = Math.max(1, options.timeout - (this.#runtime.now() - begun));
     const outcome = await rpc.request({ ...options, to: leader, term, timeout });
-    if (outcome.kind === "busy" || (outcome.kind === "silent" && outcome.sent === 0)) throw new BusyError();
-    if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${leader}, a board, gave no answer in time`);
-    const { response, sent } = outcome;
-    if (response.status !== StatusCode.OK) throw this.#error(response, sent, options.payload?.length ?? 0);
-    return response;
-  }
-
-  #error({ from, leader, status }: RpcResponse, sent: number, length: number): RaftError {
-    switch (status) {
-      case RpcStatus.UNKNOWN:
-        return new OutcomeUnknownError(`leadership changed before node ${from}, a board, knew what became of it`);
-      case StatusCode.NOT_LEADER:
-        // A board that has lost its memory may have carried out the first attempt.
-        return sent === 1
-          ? new NotLeaderError(leader)
-          : new OutcomeUnknownError(`node ${from}, a board, leads no longer and does not know what became of it`);
-      case StatusCode.TOO_LARGE:
-        return new TooLargeError(length, this.#options.node.maxCommandBytes);
-      case StatusCode.BAD_CHANGE:
-        return new BadChangeError("the configuration cannot follow the one in force");
-      case StatusCode.BAD_CONFIGURATION:
-        return new BadConfigurationError(
-          `the configuration does not fit the plan of node ${from}, a board: too many members, or an address that is too long`,
-        );
-      default:
-        return (
-          plainErrorOf(status) ?? new StoppedError(`node ${from}, a board, takes no request: ${statusName(status)}`)
-        );
-    }
+    return responseOf(outcome, {
+      to: leader,
+      bytes: options.payload?.length ?? 0,
+      maxBytes: this.#options.node.maxCommandBytes,
+    });
   }
 }
 

@@ -68,8 +68,8 @@ export interface PeerNetwork {
   /** Calls the HTTP API of other members. */
   readonly memberClient: MemberClient;
   stats(): TransportStats;
-  /** The members with a connection to this node. Left out where there are no connections. */
-  readonly connected?: () => readonly NodeId[];
+  /** See `RosterOptions.mayBeMute`. */
+  readonly mayBeMute?: (peer: NodeId) => boolean;
   /** The last measured round trip to a member, in ms. */
   readonly roundTrip?: (peer: NodeId) => number | undefined;
   /** Over UDP: sends requests to boards. */

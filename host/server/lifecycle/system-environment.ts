@@ -47,7 +47,7 @@ function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): Pe
     transport,
     memberClient: new HttpMemberClient(credentials, (name) => transport.seenAt(name)),
     stats: () => transport.stats,
-    connected: () => transport.connected,
+    mayBeMute: (peer) => transport.isUnidentified(peer),
     roundTrip: (peer) => transport.roundTripTo(peer),
   };
 }
@@ -67,5 +67,11 @@ function overUdp(options: PeerNetworkOptions, { host, port }: SocketAddress, dat
     send: (to, message) => transport.send(to, message),
   });
   transport.onRpc((message) => rpc.received(message));
-  return { transport, memberClient: new HttpMemberClient(credentials), stats: () => transport.stats, rpc };
+  return {
+    transport,
+    memberClient: new HttpMemberClient(credentials),
+    stats: () => transport.stats,
+    rpc,
+    mayBeMute: () => true,
+  };
 }

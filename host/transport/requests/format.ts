@@ -60,7 +60,7 @@ export const RequestKind = {
   PREPARE_VERSION: 15,
   /** Commands that a replica forwards to its leader. */
   FORWARD: 16,
-  /** A replica's machine and its view of the cluster. */
+  /** A member's release and its view of the cluster. */
   DESCRIBE: 17,
   JOIN: 18,
   LEAVE: 19,
@@ -72,6 +72,8 @@ export const RequestKind = {
   REHEARSE: 25,
   /** A piece of a replica's present state. */
   STATE: 26,
+  /** Whether the sender is a member, and at which address. */
+  STANDING: 28,
   /** Kinds from 32 to 47 are those of boards. */
   BOARD: 32,
   /** Kinds from here on are free for applications. */

@@ -127,6 +127,11 @@ export class Connection implements Ranked {
   }
 
   /** Whether the peer may already know this connection and keep it. */
+  /** Whether the peer's hello had the identity of its cluster. */
+  get isIdentified(): boolean {
+    return this.#peer?.clusterIdentity !== undefined;
+  }
+
   get saidHello(): boolean {
     return this.#ownNumber > 0n;
   }

@@ -12,6 +12,7 @@
 import { randomBytes } from "node:crypto";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
 import { expectObject, kindOf } from "../../base/checks.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../address.js";
 import { checkSocket } from "../check-socket.js";
@@ -50,6 +51,16 @@ export interface TcpTransportOptions extends Partial<TcpLimits> {
 
 const MAX_NODE_ID = 0xffffffff;
 const MAX_PORT = 65535;
+const OPTIONS = [
+  "id",
+  "cluster",
+  "identity",
+  "host",
+  "port",
+  "tls",
+  "onNotice",
+  "random",
+] satisfies (keyof TcpTransportOptions)[];
 
 /**
  * A node's transport over TCP, with or without TLS.
@@ -78,6 +89,7 @@ export class TcpTransport implements Transport {
     checkOptions(options);
     const { id, cluster, host, port, onNotice, random = Math.random, tls } = options;
     const limits = resolveLimits(options);
+    warnOfUnknownOptions("TcpTransport", options, [...OPTIONS, ...Object.keys(limits)]);
     if (tls !== undefined) {
       expectOwnCertificate(optionsIn(tls), id);
       tls.addCheck?.((options) => expectOwnCertificate(options, id));
@@ -143,6 +155,18 @@ export class TcpTransport implements Transport {
   /** The peers that are connected at the moment, as far as is known. */
   get connected(): readonly NodeId[] {
     return this.#links.connected;
+  }
+
+  connectedPeers(): readonly NodeId[] {
+    return this.connected;
+  }
+
+  /**
+   * Whether a peer is connected and its hello had no identity, like those of releases without peer requests.
+   * @internal
+   */
+  isUnidentified(peer: NodeId): boolean {
+    return this.#links.isUnidentified(peer);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The UDP transport's options, with their limits and defaults, and its counters. */
 
 import { kindOf } from "../../base/checks.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { checkSocket } from "../check-socket.js";
@@ -95,6 +96,19 @@ export function resolveUdpOptions({
   machineNames: _machineNames,
   ...given
 }: UdpTransportOptions): UdpLimits {
+  const names = [
+    "id",
+    "cluster",
+    "host",
+    "port",
+    "keys",
+    "unsealedToo",
+    "machine",
+    "machineNames",
+    "identity",
+    "onNotice",
+  ];
+  warnOfUnknownOptions("UdpTransport", given, [...names, ...Object.keys(DEFAULTS)]);
   const options = { ...DEFAULTS, ...given };
   const ranges = [
     ["id", 1, MAX_NODE_ID],

@@ -120,7 +120,7 @@ export class ServerProcess {
       openNetwork: (options) => {
         const transport = new SimRaftTransport(world, host, incarnation, this.resolve, options);
         raft = transport;
-        return { transport, memberClient, stats: emptyStats, connected: () => transport.connected() };
+        return { transport, memberClient, stats: emptyStats };
       },
       createNode: (options) => {
         if (options.machine instanceof KvMachine) this.machine = options.machine;

@@ -32,7 +32,7 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
   }
 
   /** The peers with an open connection. */
-  connected(): NodeId[] {
+  connectedPeers(): NodeId[] {
     return [...this.#connections].flatMap(([peer, { endpoint, host }]) => (host.endpoint === endpoint ? [peer] : []));
   }
 

@@ -6,6 +6,8 @@
 import type { Logger } from "#included/pino";
 import { MemberRole } from "../../../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../../../core/configuration.js";
+import { type MemberNotice, TORN_TAIL } from "../../../member/notices.js";
+import { LostDataError } from "../../../member/roster.js";
 import type { NodeNotice } from "../../../node/raft-node.js";
 import type { SnapshotInfo } from "../../../storage/snapshot/store.js";
 import type { TornTail } from "../../../storage/wal/wal.js";
@@ -148,14 +150,20 @@ export class NodeEvents {
     else this.#say("info", "disk-works", {}, message);
   }
 
+  memberNotice({ kind, message }: MemberNotice): void {
+    this.#say(kind === "moved" ? "info" : "warn", kind, {}, message);
+  }
+
   tornTail(torn: TornTail): void {
-    const text = "cut off a torn tail of the log: writes in progress when the node last stopped";
-    this.#say("warn", "torn-tail", { ...torn }, text);
+    this.#say("warn", TORN_TAIL.kind, { ...torn }, TORN_TAIL.message);
   }
 
   /** The node cannot continue. */
   failed(error: Error): void {
-    const text = "the node cannot continue; remove the cause and start it again on the same data";
+    const text =
+      error instanceof LostDataError
+        ? error.message
+        : "the node cannot continue; remove the cause and start it again on the same data";
     this.#say("fatal", isAboutFullDisk(error) ? "disk-full" : "failed", { err: error }, text);
   }
 

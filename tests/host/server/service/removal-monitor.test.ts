@@ -2,9 +2,12 @@
 
 import { describe, expect, onTestFinished, test } from "vitest";
 import { MemberRole } from "../../../../host/core/abi.js";
+import { RemovalMonitor } from "../../../../host/member/removal-monitor.js";
 import type { NodeStatus } from "../../../../host/node/raft-node.js";
+import type { Forwarder } from "../../../../host/server/cluster/forwarder.js";
 import { formatMemberAddress } from "../../../../host/server/cluster/member-address.js";
-import { RemovalMonitor } from "../../../../host/server/service/removal-monitor.js";
+import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { askListing } from "../../../../host/server/service/listing.js";
 import { eventually } from "../../../support/processes/harness.js";
 import { freeNodePorts, Nodes } from "./nodes.js";
 
@@ -41,18 +44,21 @@ describe("a node without a leader", () => {
   async function judge(...responses: readonly { readonly status?: number; readonly body: object }[]): Promise<boolean> {
     const left = [...responses];
     let count = 0;
+    const node = {
+      status: { id: 1, leader: 0 } as NodeStatus,
+      roles: () => MemberRole.VOTER,
+      configuration: () => ({ index: 5, joint: false, autoLeave: false, pending: false, members }),
+    };
+    const forwarder: Pick<Forwarder, "send"> = {
+      send: async () => {
+        const { body = {}, status = 200 } = left.shift() ?? {};
+        return { kind: "answer", response: { status, headers: {}, body: Buffer.from(JSON.stringify(body)) } };
+      },
+    };
     const watch = new RemovalMonitor({
-      node: {
-        status: { id: 1, leader: 0 } as NodeStatus,
-        roles: () => MemberRole.VOTER,
-        configuration: () => ({ index: 5, joint: false, autoLeave: false, pending: false, members }),
-      },
-      forwarder: {
-        send: async () => {
-          const { body = {}, status = 200 } = left.shift() ?? {};
-          return { kind: "answer", response: { status, headers: {}, body: Buffer.from(JSON.stringify(body)) } };
-        },
-      },
+      node,
+      ask: (peer) => askListing(node, forwarder, peer),
+      runtime: SYSTEM_RUNTIME,
       onRemoved: () => {
         count += 1;
       },

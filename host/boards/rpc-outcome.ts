@@ -1,0 +1,56 @@
+/** The outcome of a request to a leading board, as a response or as one of the node's errors. */
+
+import { StatusCode } from "../core/abi.js";
+import { statusName } from "../core/node.js";
+import {
+  BadChangeError,
+  BadConfigurationError,
+  BusyError,
+  NotLeaderError,
+  OutcomeUnknownError,
+  type RaftError,
+  StoppedError,
+  TooLargeError,
+} from "../node/errors.js";
+import { plainErrorOf } from "../node/status-errors.js";
+import type { NodeId } from "../traits/transport.js";
+import type { RpcClient } from "../transport/udp/rpc-client.js";
+import { type RpcResponse, RpcStatus } from "../transport/udp/rpc-format.js";
+
+interface Request {
+  readonly to: NodeId;
+  /** The length of the payload, and its limit. */
+  readonly bytes: number;
+  readonly maxBytes: number;
+}
+
+/** @throws {RaftError} unless the leader has carried the request out */
+export function responseOf(outcome: Awaited<ReturnType<RpcClient["request"]>>, request: Request): RpcResponse {
+  if (outcome.kind === "busy" || outcome.sent === 0) throw new BusyError();
+  if (outcome.kind === "silent") throw new OutcomeUnknownError(`node ${request.to}, a board, gave no answer in time`);
+  const { response, sent } = outcome;
+  if (response.status !== StatusCode.OK) throw errorOf(response, sent, request);
+  return response;
+}
+
+function errorOf({ from, leader, status }: RpcResponse, sent: number, { bytes, maxBytes }: Request): RaftError {
+  switch (status) {
+    case RpcStatus.UNKNOWN:
+      return new OutcomeUnknownError(`leadership changed before node ${from}, a board, knew what became of it`);
+    case StatusCode.NOT_LEADER:
+      // A board that has lost its memory may have carried out the first attempt.
+      return sent === 1
+        ? new NotLeaderError(leader)
+        : new OutcomeUnknownError(`node ${from}, a board, leads no longer and does not know what became of it`);
+    case StatusCode.TOO_LARGE:
+      return new TooLargeError(bytes, maxBytes);
+    case StatusCode.BAD_CHANGE:
+      return new BadChangeError("the configuration cannot follow the one in force");
+    case StatusCode.BAD_CONFIGURATION:
+      return new BadConfigurationError(
+        `the configuration does not fit the plan of node ${from}, a board: too many members, or an address that is too long`,
+      );
+    default:
+      return plainErrorOf(status) ?? new StoppedError(`node ${from}, a board, takes no request: ${statusName(status)}`);
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
+ * Format 1: JSON, with a checksum of its `facts`.
+ */
+
+import { portableCrc32c } from "../../base/portable-crc32c.js";
+import { type OwnerNote, StorageError } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
+
+export const ROSTER_FILE = "roster.json";
+const FORMAT = 1;
+
+export interface MemberFacts {
+  /** Storage ids by member id (roster.ts). */
+  readonly storages: Readonly<Record<NodeId, number>>;
+  /** The log has had a durable entry. */
+  readonly hasLog: boolean;
+  /** While its log was empty, this member met one with committed entries. */
+  readonly hasMetCluster?: boolean;
+  /** The members before a recovery. A program may still list them. */
+  readonly formerMembers?: readonly NodeId[];
+}
+
+export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
+  /** The name of its file. */
+  readonly name: string = ROSTER_FILE;
+  /** The file exists and cannot be read. Its facts are learned again from the other members. */
+  isDamaged = false;
+  readonly #file: OwnerNote | undefined;
+  #facts: Facts;
+  #writing: Promise<void> = Promise.resolve();
+
+  /** @param file undefined for a member in memory */
+  constructor(file: OwnerNote | undefined, initial: Facts) {
+    this.#file = file;
+    this.#facts = initial;
+  }
+
+  /** They may not be durable yet; see {@link durable}. */
+  get facts(): Facts {
+    return this.#facts;
+  }
+
+  /**
+   * Reads the file, if there is one.
+   * @throws {StorageError} if a later release wrote it in another format
+   */
+  load(): this {
+    const text = this.#file?.read();
+    const found = parseFacts<Facts>(text);
+    this.isDamaged = text !== undefined && found === undefined;
+    this.#facts = found ?? this.#facts;
+    return this;
+  }
+
+  /** Changes facts at once. Resolves when they are durable. */
+  update(change: Partial<Facts>): Promise<void> {
+    this.#facts = { ...this.#facts, ...change };
+    const write = () => this.#file?.write(format(this.#facts));
+    this.#writing = this.#writing.then(write, write);
+    return this.#writing;
+  }
+
+  /** Resolves when all changes so far are durable. A write that has failed is tried again. */
+  durable(): Promise<void> {
+    return this.#writing.catch(() => this.update({}));
+  }
+
+  /** Resolves when no write is in progress. */
+  idle(): Promise<void> {
+    return this.#writing.catch(() => undefined);
+  }
+}
+
+/** The facts of a member that has never run. */
+export const NO_FACTS: MemberFacts = { storages: {}, hasLog: false };
+
+/**
+ * @returns undefined if the file is missing or damaged
+ * @throws {StorageError} if it has a later format
+ */
+export function parseFacts<Facts>(text: string | undefined): Facts | undefined {
+  let file: { readonly format?: unknown; readonly facts?: Facts; readonly checksum?: unknown };
+  try {
+    file = JSON.parse(text ?? "") ?? {};
+  } catch {
+    return undefined;
+  }
+  if (typeof file.format === "number" && file.format > FORMAT) {
+    throw new StorageError(
+      `the member's record has format ${file.format}, and this release reads format ${FORMAT}: upgrade metalraft on this member`,
+    );
+  }
+  return file.format === FORMAT && file.checksum === checksumOf(file.facts) ? file.facts : undefined;
+}
+
+function checksumOf(facts: unknown): number {
+  return portableCrc32c(new TextEncoder().encode(JSON.stringify(facts)));
+}
+
+function format(facts: MemberFacts): string {
+  return `${JSON.stringify({ format: FORMAT, facts, checksum: checksumOf(facts) })}\n`;
+}

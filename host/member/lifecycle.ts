@@ -1,0 +1,186 @@
+/**
+ * The rules that hold from a member's start to its stop, whatever it replicates. Servers, replicas and board members each give their node a
+ * {@link GatedTransport}, and call this class.
+ */
+
+import type { MemberInfo } from "../core/configuration.js";
+import type { NodeNotice } from "../node/options.js";
+import type { NodeId } from "../traits/transport.js";
+import type { ClusterContext } from "./context.js";
+import { removalNotice } from "./notices.js";
+import { RemovalMonitor } from "./removal-monitor.js";
+import { Roster, type RosterOptions } from "./roster.js";
+import { repeat } from "./runtime.js";
+import { Standing } from "./standing.js";
+
+export interface LifecycleOptions<Release> extends RosterOptions<Release> {
+  /** The initial members in the operator's present settings; none with `joins`. */
+  readonly listed: readonly MemberInfo[];
+  /** This member's address in those settings, if the cluster is to record it. */
+  readonly address: string | undefined;
+  /** Whether the member has a {@link RemovalMonitor} of its own. */
+  readonly monitorsRemoval?: boolean;
+  readonly onRemoved?: () => void;
+  /** The member must stop. */
+  onFailure(error: Error): void;
+}
+
+export class MemberLifecycle<Release = undefined> {
+  readonly roster: Roster<Release>;
+  readonly #context: ClusterContext;
+  readonly #options: LifecycleOptions<Release>;
+  readonly #standing: Standing;
+  #removal: RemovalMonitor | undefined;
+  #advertising: Promise<void> | undefined;
+
+  constructor(context: ClusterContext, options: LifecycleOptions<Release>) {
+    this.#context = context;
+    this.#options = options;
+    this.roster = new Roster(context, options);
+    this.#standing = new Standing(context);
+    context.signal.addEventListener("abort", () => this.#removal?.stop());
+  }
+
+  get isRemoved(): boolean {
+    return this.#removal?.isRemoved === true;
+  }
+
+  /** Whether the node has nothing on its disk. */
+  get isEmpty(): boolean {
+    const { durable, snapshotIndex } = this.#context.node.status;
+    return durable === 0 && snapshotIndex === 0;
+  }
+
+  /** Whether the node's start has left it waiting for peers that can repair its disk. */
+  get awaitsRepair(): boolean {
+    const { health, status } = this.#context.node;
+    return health.isDamaged && !status.running;
+  }
+
+  /** Call this with each notice of the node. */
+  noticed({ kind }: NodeNotice): void {
+    const { node, transport } = this.#context;
+    // A damaged member may know its peers only by their messages. Its core gets none of them.
+    if (kind === "damage-found" && !node.status.running) transport.isOpen = true;
+  }
+
+  /** Call this when the leader changes. */
+  leaderChanged(): void {
+    this.#removal?.look();
+  }
+
+  /**
+   * Call this after the node's start: {@link begin}, an empty member's first questions, and {@link run}. It does not wait for a repair.
+   * @param accepted runs once the settings are accepted, or cannot be checked yet
+   */
+  async start(initial: readonly NodeId[] | undefined, accepted?: () => Promise<void>): Promise<void> {
+    const { node, transport } = this.#context;
+    if (this.awaitsRepair) {
+      node
+        .repaired()
+        .then((isRunning) => (isRunning ? this.start(initial) : undefined))
+        .catch(this.#options.onFailure);
+      return accepted?.();
+    }
+    await this.begin(initial);
+    await accepted?.();
+    // Without connections, each peer that is down would delay the start.
+    if (!transport.isOpen && transport.connectedPeers() !== undefined) await this.roster.round();
+    this.run();
+  }
+
+  /**
+   * Call this when the node runs, and has written nothing yet.
+   * @param initial the members that the directory names as the initial ones; undefined if it does not say
+   * @throws {LostDataError}
+   * @throws {RangeError} if the list of members was edited to change the cluster
+   */
+  async begin(initial: readonly NodeId[] | undefined, isNew = this.isEmpty): Promise<void> {
+    const { node, notice, record } = this.#context;
+    // An empty member may still change its list, unless bootstrapMembers has left it alone.
+    if (initial !== undefined && (!isNew || initial.length === 1) && !this.#options.joins)
+      await this.#checkList(initial);
+    if (record.isDamaged) {
+      notice({ kind: "record-damaged", message: `${record.name} is damaged, and is written anew` });
+      node.countRepair();
+    }
+    await this.roster.begin(isNew);
+  }
+
+  /** Starts the work that goes on until the member stops. */
+  run(): void {
+    if (this.#context.signal.aborted) return;
+    this.roster.run().catch(this.#options.onFailure);
+    void this.advertise();
+    if (this.#options.monitorsRemoval !== true) this.#monitorRemoval();
+  }
+
+  /** Runs this member's own request to be removed, which needs no notice. */
+  async leave(request: () => Promise<void>): Promise<void> {
+    this.#removal?.stop();
+    try {
+      await request();
+    } catch (error) {
+      this.#monitorRemoval();
+      throw error;
+    }
+  }
+
+  #monitorRemoval(): void {
+    const { id, node, notice, runtime, signal } = this.#context;
+    if (signal.aborted) return;
+    this.#removal?.stop();
+    this.#removal = new RemovalMonitor({
+      node,
+      ask: (peer) => this.#standing.listingAt(peer),
+      runtime: { every: (ms, task) => repeat(runtime, ms, task) },
+      onRemoved: () => {
+        notice(removalNotice(id));
+        this.#options.onRemoved?.();
+      },
+    });
+    this.#removal.look();
+  }
+
+  /** Resolves when the cluster has this member's present address. */
+  advertise(): Promise<void> {
+    this.#advertising ??= this.#standing.advertise(this.#options.address ?? "");
+    return this.#advertising;
+  }
+
+  /** Members that are only listed would found a second cluster. The outcome must not depend on whether there is a snapshot. */
+  async #checkList(initial: readonly NodeId[]): Promise<void> {
+    const { id, node, notice, record, transport } = this.#context;
+    const { listed } = this.#options;
+    const { index, members } = node.configuration();
+    const actual = index === 0 ? initial : members.map((member) => member.id);
+    const known = [...actual, ...initial, ...(record.facts.formerMembers ?? [])];
+    const strangers = listed.filter((member) => !known.includes(member.id));
+    // Without a stored configuration, the core would count a majority of the shorter list.
+    if (strangers.length === 0 && (index > 0 || listed.length === initial.length)) return;
+    const message =
+      `member ${id} has the data of a cluster whose members are ${actual.join(", ")}, and is started with the members ` +
+      `${listed.map((member) => member.id).join(", ")}. The list changes no cluster: give the former one, and start each new member ` +
+      "with join and an empty directory";
+    const isUnchanged = actual.length === initial.length && actual.every((member) => initial.includes(member));
+    // The list may be newer than this member's log.
+    if (!isUnchanged && actual.length > 1) return notice({ kind: "members-ignored", message });
+    if (2 * strangers.length > listed.length) {
+      for (const stranger of strangers) transport.addresses.suggest(stranger.id, stranger.address ?? "");
+      await this.roster.announce(
+        actual,
+        strangers.map((member) => member.id),
+      );
+    }
+    throw new RangeError(message);
+  }
+}
+
+/** The members for a node's options. A node that began alone must start, so that it can warn the others before it refuses their list. */
+export function bootstrapMembers<Member extends MemberInfo>(
+  listed: readonly Member[],
+  initial: readonly NodeId[] | undefined,
+): readonly Member[] {
+  const alone = initial?.length === 1 ? listed.filter(({ id }) => id === initial[0]) : [];
+  return alone.length > 0 ? alone : listed;
+}

@@ -1,0 +1,58 @@
+/** The notices that every kind of member gives, besides those of its node and its transport. */
+
+import { warn } from "../base/warning.js";
+import type { NodeNotice } from "../node/options.js";
+import type { NodeId } from "../traits/transport.js";
+
+export interface MemberNotice {
+  readonly kind: /** The member's record is damaged. Its facts are learned again. */
+    | "record-damaged"
+    /** The cluster goes on without this member. */
+    | "removed"
+    /** This empty member has reached a cluster that does not list it. It waits, and founds none. */
+    | "cluster-exists"
+    /** The list of initial members names some that the cluster does not have. */
+    | "members-ignored"
+    /** The cluster has recorded this member's new address. */
+    | "moved"
+    /** The cluster cannot record it. */
+    | "wrong-address"
+    /** The member listens beyond loopback, without TLS or a key. */
+    | "exposed";
+  readonly message: string;
+}
+
+/** Notices that a healthy cluster gives whenever a member restarts. */
+const ROUTINE: readonly string[] = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced"];
+
+/** For a member without a listener: a problem becomes a process warning. */
+export function warnUnlessRoutine({ kind, message }: { readonly kind: string; readonly message: string }): void {
+  if (!ROUTINE.includes(kind)) warn(kind, message);
+}
+
+export const TORN_TAIL = {
+  kind: "torn-tail",
+  message: "cut off a torn tail of the log: writes in progress when the node last stopped",
+} as const satisfies NodeNotice;
+
+export function removalNotice(id: NodeId): MemberNotice {
+  return {
+    kind: "removed",
+    message: `member ${id} was removed from its cluster, and can return only under a new id with an empty directory`,
+  };
+}
+
+/** Whether other machines may reach a socket that listens on this host. */
+export function isExposed(host: string): boolean {
+  return !/^((::ffff:)?127\.[\d.]+|::1|localhost)$/i.test(host);
+}
+
+/** @param option the one that protects the address */
+export function exposureNotice(address: string, option: string): MemberNotice {
+  return {
+    kind: "exposed",
+    message:
+      `anyone who can reach ${address} can read and change everything: make certificates and keys (metalraft certs) and give ${option}, ` +
+      "or keep strangers out of this network",
+  };
+}

@@ -1,0 +1,97 @@
+/**
+ * A member's standing in the leader's configuration: whether it is listed, and at which address.
+ *
+ * Each member has only its own address recorded. If leaders recorded their lists, one with an outdated list would undo a move.
+ */
+
+import { BadConfigurationError } from "../node/errors.js";
+import type { NodeId } from "../traits/transport.js";
+import { RequestKind } from "../transport/requests/peer-requests.js";
+import { ask, type ClusterContext, serve } from "./context.js";
+import type { Listing } from "./removal-monitor.js";
+import { sleep } from "./runtime.js";
+
+/** An address that only says where to listen. */
+const WILDCARD = /(^|=)(0\.0\.0\.0|\[::\]):/;
+
+interface Request {
+  /** The address that the leader is to record for the sender. */
+  readonly address?: string;
+  /** The index of the configuration to change. So a late copy of the request undoes no later move. */
+  readonly base?: number | undefined;
+}
+
+/** From a member that has a leader and a committed configuration. Any other fails the request. */
+interface Response {
+  readonly index: number;
+  /** The sender's address; undefined if the sender is no member. */
+  readonly address: string | undefined;
+  readonly leader: NodeId;
+  readonly leaderAddress: string | undefined;
+  /** Why the address cannot be recorded. */
+  readonly error: string | undefined;
+}
+
+export class Standing {
+  constructor(private readonly context: ClusterContext) {
+    serve<Request, Response>(context, RequestKind.STANDING, (request, from) => this.#respond(request, from));
+  }
+
+  /** Asks a peer whether this member is listed. The response also leads to a leader that has moved. */
+  async listingAt(peer: NodeId): Promise<Listing | undefined> {
+    const { id, node, signal, transport } = this.context;
+    // An empty member has not been added yet.
+    if (!node.status.running || node.status.lastIndex === 0) return undefined;
+    const response = await ask<Response>(this.context, peer, RequestKind.STANDING, {});
+    if (response === undefined || signal.aborted) return undefined;
+    const { address, index, leader, leaderAddress } = response;
+    const lacksLeader = leader !== id && transport.connectedPeers()?.includes(leader) === false;
+    if (lacksLeader && leaderAddress !== undefined) transport.addresses.suggest(leader, leaderAddress);
+    // A member that catches up passes through configurations without it, and a follower may be as far behind.
+    return node.roles() === 0 && leader !== peer ? undefined : { member: address !== undefined, index };
+  }
+
+  /** Resolves when the leader has recorded this address, or never will. */
+  async advertise(address: string): Promise<void> {
+    const { electionTimeout, heartbeat, id, node, notice, runtime, signal } = this.context;
+    if (address === "" || WILDCARD.test(address)) return;
+    let base: number | undefined;
+    for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
+      const { leader } = node.status;
+      const response = await this.#askLeader(leader, { address, base });
+      if (response?.error !== undefined) return notice({ kind: "wrong-address", message: response.error });
+      // Boards and earlier releases do not respond.
+      if (leader !== 0 && (response === undefined ? this.#addressOf(id) : response.address) === address) {
+        if (base !== undefined)
+          notice({ kind: "moved", message: `member ${id} has the address ${address} from now on` });
+        return;
+      }
+      if (response?.address !== undefined && response.index !== base) base = response.index;
+      else await sleep(runtime, ms, signal);
+    }
+  }
+
+  async #askLeader(leader: NodeId, request: Request): Promise<Response | undefined> {
+    if (leader === this.context.id) return this.#respond(request, leader).catch(() => undefined);
+    return leader === 0 ? undefined : ask<Response>(this.context, leader, RequestKind.STANDING, request);
+  }
+
+  async #respond({ address, base }: Request, from: NodeId): Promise<Response> {
+    const { node } = this.context;
+    let error: string | undefined;
+    if (address !== undefined && address !== this.#addressOf(from) && base === node.configuration().index) {
+      await node.updateMember(from, { address }).catch((cause: unknown) => {
+        if (!(cause instanceof BadConfigurationError)) throw cause;
+        error = cause.message;
+      });
+    }
+    const { leader } = node.status;
+    const { index, members, pending } = node.configuration();
+    if (leader === 0 || pending || members.length === 0) throw new Error("the members are not settled");
+    return { index, address: this.#addressOf(from), leader, leaderAddress: this.#addressOf(leader), error };
+  }
+
+  #addressOf(member: NodeId): string | undefined {
+    return this.context.node.members().find(({ id }) => id === member)?.address;
+  }
+}

@@ -1,0 +1,159 @@
+/** The records in the directory of a stopped member. Each kind has its own files; a recovery reads and renews them through one interface. */
+
+import type { MemberInfo } from "../core/configuration.js";
+import { BoardIdentityFile } from "../member/directory/identity-file.js";
+import { kindsIn, type MemberKind } from "../member/directory/kind.js";
+import { type MemberFacts, MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
+import { initialFacts, RECORD_FILE } from "../member/directory/replica-record.js";
+import { formatOwner, ownerIn } from "../node/owner.js";
+import type { StandIns } from "../node/stand-ins.js";
+import type { StoppedState } from "../node/stopped-node.js";
+import { OUTCOMES_FILE } from "../replica/state/outcome-journal.js";
+import { sessionStandIns } from "../session/stand-ins.js";
+import type { FileSystem } from "../storage/fs/file-system.js";
+import { OwnerFile } from "../storage/fs/owner-file.js";
+import type { NodeId } from "../traits/transport.js";
+import { drawIdentity, formatCluster } from "../transport/cluster-identity.js";
+import { drawFinalIdentity } from "../transport/udp/identity.js";
+import { replicaStandIns } from "./replica-stand-ins.js";
+
+export interface Renewal {
+  readonly own: MemberInfo;
+  readonly before: StoppedState;
+  /** The cluster's new name, if it gets one. */
+  readonly cluster: bigint | undefined;
+  readonly random: () => number;
+}
+
+export interface StoppedRecord {
+  /** Undefined, like the id, if the directory does not say. */
+  readonly kind: MemberKind | undefined;
+  readonly id: NodeId | undefined;
+  /** Whether {@link renew} draws an identity, which keeps the old members out. */
+  readonly hasIdentity: boolean;
+  /** Why the cluster's name cannot change; undefined if it can. */
+  readonly fixedName?: string;
+  readonly standIns?: StandIns;
+  /** Makes the directory that of a new cluster. Durable when it resolves. */
+  renew(renewal: Renewal): Promise<void>;
+}
+
+const NO_RECORD: StoppedRecord = {
+  kind: undefined,
+  id: undefined,
+  hasIdentity: false,
+  fixedName: "the directory has no record that holds the name, so give the new one at the next start",
+  standIns: sessionStandIns,
+  renew: async () => undefined,
+};
+
+export async function readRecord(directory: string, fileSystem: FileSystem): Promise<StoppedRecord> {
+  const [kind] = kindsIn(directory, fileSystem);
+  if (kind === "replica") return replicaRecord(directory, fileSystem);
+  if (kind === "server") return serverRecord(directory, fileSystem);
+  if (kind === "board member") return boardMemberRecord(directory, fileSystem);
+  return nodeRecord(directory, fileSystem);
+}
+
+function nodeRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
+  const file = new OwnerFile(directory, fileSystem);
+  const owner = kindsIn(directory, fileSystem).includes("node") ? ownerIn(file) : undefined;
+  if (owner === undefined) return NO_RECORD;
+  const renew = async ({ cluster }: Renewal) => {
+    if (cluster !== undefined) await file.write(formatOwner({ ...owner, cluster }));
+  };
+  return { kind: "node", id: owner.id, hasIdentity: false, standIns: sessionStandIns, renew };
+}
+
+function boardMemberRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
+  const node = nodeRecord(directory, fileSystem);
+  const renew = async (renewal: Renewal) => {
+    const file = new BoardIdentityFile(directory);
+    await file.keepBoardIdentity(otherBoardIdentity(file.boardIdentity, renewal));
+    await node.renew(renewal);
+    await renewRoster(directory, fileSystem, renewal, []);
+  };
+  return { kind: "board member", id: node.id, hasIdentity: true, renew };
+}
+
+async function serverRecord(directory: string, fileSystem: FileSystem): Promise<StoppedRecord> {
+  // Only here, so that a program without a server does not load the schema's library.
+  const { initialMembersOf, readNodeRecord, writeNodeRecord } = await import("../member/directory/node-record.js");
+  const found = readNodeRecord(directory, fileSystem);
+  if (found === undefined) return NO_RECORD;
+  const renew = async (renewal: Renewal) => {
+    const cluster = renewal.cluster === undefined ? found.cluster : `0x${renewal.cluster.toString(16)}`;
+    const identity =
+      found.transport === "udp"
+        ? { boardIdentity: otherBoardIdentity(found.boardIdentity, renewal) }
+        : { identity: formatCluster(newIdentity(renewal)) };
+    await writeNodeRecord(directory, { ...found, ...identity, cluster }, fileSystem);
+    await renewRoster(directory, fileSystem, renewal, initialMembersOf(found) ?? []);
+  };
+  return { kind: "server", id: found.id, hasIdentity: true, standIns: sessionStandIns, renew };
+}
+
+function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
+  const record = new MemberRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), initialFacts("", 0)).load();
+  const { facts } = record;
+  const renew = async (renewal: Renewal) => {
+    const { before, own } = renewal;
+    const firstChanged = before.loss?.dropped[0]?.first ?? before.lastIndex + 1;
+    const kept = Object.entries(facts.versionEntries ?? {}).filter(([index]) => Number(index) <= before.lastIndex);
+    // Commands have other outcomes after a gap.
+    if (firstChanged <= before.lastIndex && fileSystem.list(directory).includes(OUTCOMES_FILE))
+      await fileSystem.remove(`${directory}/${OUTCOMES_FILE}`);
+    await record.update({
+      ...renewedFacts(facts, renewal, []),
+      id: own.id,
+      identity: String(newIdentity(renewal)),
+      hasLeft: false,
+      address: facts.address && own.address,
+      versionEntries: Object.fromEntries(kept),
+      intactIndex: Math.min(firstChanged - 1, facts.intactIndex ?? firstChanged),
+    });
+  };
+  return {
+    kind: "replica",
+    id: record.isDamaged ? nodeRecord(directory, fileSystem).id : facts.id,
+    hasIdentity: true,
+    fixedName: "a cluster of replicas has the name of its machine, and its new identity keeps the old members out",
+    standIns: (log) => replicaStandIns(log, facts),
+    renew,
+  };
+}
+
+function renewRoster(
+  directory: string,
+  fileSystem: FileSystem,
+  renewal: Renewal,
+  initial: readonly NodeId[],
+): Promise<void> {
+  const record = new MemberRecord(new OwnerFile(directory, fileSystem, ROSTER_FILE), NO_FACTS).load();
+  return record.update(renewedFacts(record.facts, renewal, initial));
+}
+
+/** The other members start with empty directories, so their storage ids are forgotten. */
+function renewedFacts(
+  { formerMembers = [], storages }: MemberFacts,
+  { before, own }: Renewal,
+  initial: readonly NodeId[],
+): MemberFacts {
+  const storage = storages[own.id];
+  const latest = before.configuration?.members.map(({ id }) => id) ?? [];
+  return {
+    storages: storage === undefined ? {} : { [own.id]: storage },
+    hasLog: true,
+    formerMembers: [...new Set([...formerMembers, ...initial, ...latest])],
+  };
+}
+
+function newIdentity({ random }: Renewal): bigint {
+  return drawIdentity((length) => Uint8Array.from({ length }, () => random() * 256));
+}
+
+/** It has only 15 random bits. */
+function otherBoardIdentity(old: number | undefined, renewal: Renewal): number {
+  const drawn = drawFinalIdentity(renewal.random);
+  return drawn === old ? otherBoardIdentity(old, renewal) : drawn;
+}

@@ -1,0 +1,29 @@
+/**
+ * A durable store skips the entries up to its index. That is right only while the log has the entries that the store has applied. A
+ * follower's store may be ahead of its log for a moment, because the leader sends the same entries again.
+ */
+
+import type { ReplicaRecord } from "../../member/directory/replica-record.js";
+
+/** The store of a durable machine holds commands that the cluster's log has lost for good. */
+export class StoreAheadError extends Error {
+  override readonly name = "StoreAheadError";
+  constructor(storedIndex: number, logIndex: number) {
+    super(
+      `the machine's store is at index ${storedIndex}, and the log is intact only up to ${logIndex}: the store has commands that other ` +
+        "members would never get. Move the store's files away (usually machine/ in the data directory), and start again: it is rebuilt " +
+        "from the snapshot and the log",
+    );
+  }
+}
+
+/**
+ * Checks the store at the first start after a recovery.
+ * @throws {StoreAheadError}
+ */
+export async function checkRecoveredStore(record: ReplicaRecord, storedIndex: number): Promise<void> {
+  const { intactIndex } = record.facts;
+  if (intactIndex === undefined) return;
+  if (storedIndex > intactIndex) throw new StoreAheadError(storedIndex, intactIndex);
+  await record.update({ intactIndex: undefined });
+}
