@@ -54,7 +54,7 @@ export function checksumOf(outcome: Outcome): number {
 export class OutcomeJournal {
   /** The highest index that has been recorded, in any run. */
   last = 0;
-  /** Called when the first record after {@link takeChanges} is added. */
+  /** Called when the file is no longer up to date. */
   onChange: (() => void) | undefined;
   #view: DataView;
   /** By slot, for the commands of this run. */
@@ -78,8 +78,11 @@ export class OutcomeJournal {
     return tagAt(this.#view, at) === tagOf(entry, index) ? this.#view.getInt32(at, true) : undefined;
   }
 
-  /** @throws {ChangedOutcomeError} */
-  record(entry: Entry, index: number, checksum: number): void {
+  /**
+   * @param isStored false for code that stands in for the active version: its outcomes must not keep that version's own code from starting
+   * @throws {ChangedOutcomeError}
+   */
+  record(entry: Entry, index: number, checksum: number, isStored = true): void {
     const recorded = this.find(entry, index);
     if (recorded !== undefined && recorded !== checksum) throw new ChangedOutcomeError(entry.name, index);
     // The replay of a long log must not overwrite the records that it has yet to reach.
@@ -90,8 +93,8 @@ export class OutcomeJournal {
     this.#view.setInt32(at, checksum, true);
     this.#view.setInt32(at + 4, tagOf(entry, index) ^ scramble(checksum), true);
     this.last = Math.max(this.last, index);
-    if (this.#firstChanged !== undefined) return;
-    this.#firstChanged = index;
+    if (this.#firstChanged !== undefined && isStored) return;
+    this.#firstChanged = isStored ? index : index + 1;
     this.onChange?.();
   }
 

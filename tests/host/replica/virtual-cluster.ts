@@ -38,12 +38,12 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
   /** Drops the messages for which it returns true. */
   drops: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   readonly #stations = new Map<number, TransportEvents>();
-  readonly #runtime: MemberRuntime;
+  readonly runtime: MemberRuntime;
 
   constructor(size: number, seed = 1) {
     super(size, new VirtualClock(5));
     this.random = new Random(seed);
-    this.#runtime = {
+    this.runtime = {
       ...this.clock.runtime,
       random: () => this.random.below(2 ** 30) / 2 ** 30,
       now: () => performance.now(),
@@ -78,8 +78,8 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
       snapshots: disk.snapshots,
       record: new ReplicaRecord(file, fullNameOf(machine as Machine), id),
       transport: this.#transport(id),
-      timers: new RealTimers({ random: this.#runtime.random }),
-      runtime: this.#runtime,
+      timers: new RealTimers({ random: this.runtime.random }),
+      runtime: this.runtime,
       events,
       ...rest,
       capacity: { ...CAPACITY, ...more.capacity },

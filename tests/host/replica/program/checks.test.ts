@@ -1,0 +1,77 @@
+/** Clocks, the comparison of states, and the length of batches. */
+
+import { expect, it } from "vitest";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import { durableJournal, journal, ledgers } from "../machines.js";
+import { VirtualCluster } from "../virtual-cluster.js";
+
+const YEAR = 365 * 86_400_000;
+
+it.each([
+  { size: 3, ahead: 0, notice: "s ahead of the others" },
+  { size: 1, ahead: 1, notice: "context.now stands still" },
+])(
+  "a leader of $size whose clock jumps a year ahead stamps $ahead years, with a notice",
+  async ({ ahead, notice, size }) => {
+    const cluster = new VirtualCluster(size);
+    let wrong = 0;
+    const runtimeOf = (id: number) => ({ ...cluster.runtime, timeOfDay: () => Date.now() + (id === wrong ? YEAR : 0) });
+    const [leader] = await cluster.startAll(journal, (id) => ({ runtime: runtimeOf(id) }));
+    wrong = leader.id;
+    const { now } = await cluster.settle(leader.commands.draw());
+    expect(Math.abs(now - Date.now() - ahead * YEAR)).toBeLessThan(1000);
+    await cluster.sleep(500);
+    wrong = 0;
+    await cluster.sleep(1000);
+    expect(cluster.notices).toEqual([expect.stringContaining(notice)]);
+  },
+);
+
+it.each([
+  { compare: undefined, bytes: 1, found: [true, true] },
+  { compare: undefined, bytes: 2 << 20, found: [false, true] },
+  { compare: "periodic", bytes: 2 << 20, found: [true, true] },
+  { compare: "never", bytes: 1, found: [false, false] },
+] as const)(
+  "compare: $compare, $bytes bytes: a shared object that differs is found by time or snapshot",
+  async ({ bytes, compare, found }) => {
+    const seats = (price: number) =>
+      defineMachine({
+        name: "seats",
+        initial: () => ({ byId: new Map(), bySeat: new Map(), text: "x".repeat(bytes) }),
+        commands: { book: ({ byId, bySeat }) => void bySeat.set("A1", byId.set(1, { price }).get(1)) },
+      });
+    const cluster = new VirtualCluster(3);
+    const parts = { compare, capacity: { electionTimeout: 2000, heartbeat: 500 } };
+    const replicas = await cluster.settle(
+      Promise.all([10, 10, 12].map((price, at) => cluster.open(seats(price), at + 1, parts))),
+    );
+    await cluster.sleep(10_000);
+    await cluster.settle(Promise.all(replicas.map(({ commands }) => commands.book())));
+    await cluster.sleep(35_000);
+    const byTime = cluster.member(3).node.isCorrupt;
+    await cluster.settle(Promise.all(replicas.map(({ node }) => node.snapshot())));
+    await cluster.sleep(3000);
+    expect([byTime, cluster.member(3).node.isCorrupt]).toEqual(found);
+  },
+);
+
+it.each([
+  ["in memory", journal],
+  ["durable", durableJournal(ledgers())],
+])("a burst of slow commands leaves the event loop free: %s", async (_, kind) => {
+  const cluster = new VirtualCluster(1);
+  let [spent, blocked, longest] = [0, 0, 0];
+  const slow = () => {
+    spent += 5;
+    blocked += 5;
+    longest = Math.max(longest, blocked);
+    cluster.runtime.nextTurn(() => {
+      blocked = 0;
+    });
+  };
+  const runtime = { ...cluster.runtime, now: () => performance.now() + spent };
+  const replica = await cluster.start({ ...(kind as Machine), commands: { slow } }, 1, { runtime });
+  await cluster.settle(Promise.all(Array.from({ length: 300 }, () => replica.commands.slow())));
+  expect(longest).toBeLessThanOrEqual(40);
+});

@@ -1,0 +1,62 @@
+/** A virtual cluster whose members keep their outcomes, and are restarted with other programs. */
+
+import type { Machine } from "../../../../host/index.js";
+import { OutcomeFile } from "../../../../host/replica/state/outcome-file.js";
+import { OUTCOMES_FILE } from "../../../../host/replica/state/outcome-journal.js";
+import type { FileSystem, WalFile } from "../../../../host/storage/fs/file-system.js";
+import { VirtualCluster } from "../virtual-cluster.js";
+
+export class Deployment extends VirtualCluster {
+  /** By member, the contents of its file of outcomes. */
+  readonly outcomes = new Map<number, Buffer>();
+
+  override open<State, C, Q>(
+    machine: Machine<State, C, Q>,
+    id: number,
+    more: Parameters<VirtualCluster["open"]>[2] = {},
+  ) {
+    const contents = this.outcomes.get(id) ?? Buffer.alloc(1 << 16);
+    this.outcomes.set(id, contents);
+    const file: Partial<WalFile> = {
+      size: () => contents.length,
+      read: (into) => contents.copy(into),
+      write: async (bytes, at) => contents.set(bytes, at),
+      close: () => undefined,
+    };
+    const fileSystem: Partial<FileSystem> = { list: () => [OUTCOMES_FILE], open: () => file as WalFile };
+    return super.open(machine, id, { outcomes: new OutcomeFile("", fileSystem as FileSystem), ...more });
+  }
+
+  /** Ends members without the snapshot of a clean stop. */
+  async crash(...ids: number[]): Promise<void> {
+    await this.settle(Promise.all(ids.map((id) => this.member(id).node.stop())));
+    await this.stop(...ids);
+  }
+
+  /** Restarts members one after the other. */
+  async roll<State, C, Q>(machine: Machine<State, C, Q>, ...ids: number[]): Promise<void> {
+    for (const id of ids) {
+      await this.stop(id);
+      await this.start(machine, id);
+      await this.sleep(800);
+    }
+  }
+
+  command(id: number, name: string, input?: unknown): Promise<unknown> {
+    return this.settle(Promise.resolve(this.member(id).commands[name]?.(input, { timeout: 3000 })));
+  }
+
+  /** The result of a query on each running member. */
+  queryAll(name: string): Promise<unknown[]> {
+    return this.settle(Promise.all([...this.running.values()].map(({ queries }) => queries[name]?.())));
+  }
+
+  get versions(): number[] {
+    return [...this.running.values()].map(({ version }) => version);
+  }
+
+  /** All notices so far, one on each line. */
+  get told(): string {
+    return this.notices.join("\n");
+  }
+}
