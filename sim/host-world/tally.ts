@@ -65,7 +65,14 @@ const SERVER_PROBES: readonly string[] = [
 ];
 
 /** The same for worlds of replicas. */
-const REPLICA_PROBES: readonly string[] = ["emptied replicas refused"];
+const REPLICA_PROBES: readonly string[] = [
+  "emptied replicas refused",
+  "edited replays stopped",
+  "migrations corrected",
+  "canaries rolled back",
+  "notice: commands-withdrawn",
+  "notice: clock-ahead",
+];
 
 /** Sums over runs. */
 export interface HostTally {

@@ -82,6 +82,8 @@ export interface ChaosOperator {
   loseLog?(): void;
   /** Left out in a world whose addresses are fixed. */
   move?(): void;
+  /** Left out in a world whose program is fixed. */
+  deploy?(): void;
 }
 
 export interface ChaosWorld {
@@ -225,6 +227,9 @@ export class Chaos {
         return;
       case "log-loss":
         operator.loseLog?.();
+        return;
+      case "deploy":
+        operator.deploy?.();
         return;
       case "move":
         operator.move?.();

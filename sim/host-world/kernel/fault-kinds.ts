@@ -61,7 +61,8 @@ export const SERVER_FAULTS = [
   /** One member, or all, restart at new addresses. */
   "move",
 ] as const;
-export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS] as const;
+/** `deploy`: the program of replicas is edited, upgraded or rolled back. */
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy"] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
@@ -83,6 +84,7 @@ export const CHAOS = [
   "clock",
   "log-loss",
   "move",
+  "deploy",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

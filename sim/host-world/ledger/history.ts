@@ -2,11 +2,15 @@
 
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
 
+/** A run is much shorter. */
+const DAY_MS = 86_400_000;
+
 export class History {
   /** The greatest length of the ledger that a client has seen. */
   length = 0;
   /** The items that must be in the ledger. */
   readonly promised: Set<number>;
+  #firstTime: number | undefined;
   readonly #commands = new Map<number, { readonly item: number; readonly text: string }>();
 
   /** @param inherited the items that the cluster must begin with */
@@ -18,7 +22,11 @@ export class History {
   }
 
   /** Every member and every replay must have the same command and outcome at an index. */
-  applied(member: number, { index, input, name, outcome }: AppliedCommand): void {
+  applied(member: number, { context, index, input, name, outcome }: AppliedCommand): void {
+    const { now } = context();
+    this.#firstTime ??= now;
+    if (now > this.#firstTime + DAY_MS)
+      this.violate("time", `index ${index} has the time of a clock that is far ahead`);
     const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;
     const first = this.#commands.get(index)?.text ?? text;
     if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);

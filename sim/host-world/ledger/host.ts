@@ -4,12 +4,13 @@ import type { CoreModule } from "../../../host/core/module.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
 import type { ReplicaParts } from "../../../host/replica/parts.js";
+import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program, ReplicaContext } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import type { History } from "./history.js";
-import { durableLedger, type LedgerFile, PLAIN_LEDGER } from "./machine.js";
+import { durableLedger, type LedgerCode, type LedgerFile, plainLedger } from "./machine.js";
 import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
@@ -20,6 +21,8 @@ export interface LedgerContext extends ReplicaContext, DialContext {
   readonly members: readonly LedgerHost[];
   /** That of the present cluster. */
   history: History;
+  /** The program that was last deployed on all members. */
+  code: LedgerCode;
 }
 
 export class LedgerHost extends ReplicaHost {
@@ -31,6 +34,12 @@ export class LedgerHost extends ReplicaHost {
   formerHistory: History | undefined;
   /** It has lost its volume, and must stay out. */
   isEmptied = false;
+  /** Its program, while that is not the world's. */
+  code: LedgerCode | undefined;
+  /** Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands to replay. */
+  edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
+  /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
+  #editedIndex = 0;
   #file: LedgerFile = { index: 0, items: [] };
 
   get history(): History {
@@ -39,8 +48,9 @@ export class LedgerHost extends ReplicaHost {
 
   program({ isAlive }: MemberProcess): Program {
     const { history, id, world } = this;
+    const code = { ...(this.code ?? world.code), isEdited: (index: number) => index === this.#editedIndex };
     return {
-      machine: world.settings.replicas.isDurable ? durableLedger(this.#file, isAlive) : PLAIN_LEDGER,
+      machine: world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code),
       observer: {
         applied: (command) => {
           if (!isAlive()) return;
@@ -64,6 +74,9 @@ export class LedgerHost extends ReplicaHost {
     incarnation: Incarnation,
   ): ReplicaParts {
     const { address, id, listed, world } = this;
+    const journal = parts.outcomes?.journal;
+    const index = Math.min(this.edit?.upTo ?? 0, journal?.last ?? 0);
+    this.#editedIndex = journal?.slots(index, index).some(Boolean) ? index : 0;
     const contact = async () => {
       const others = world.members.filter((host) => host !== this);
       return memberOf(others.find(({ up }) => up !== undefined) ?? others[0] ?? this);
@@ -78,6 +91,10 @@ export class LedgerHost extends ReplicaHost {
   }
 
   protected override isExpected(error: unknown): boolean {
+    if (this.edit?.mayReplay === true && (error as Error).cause instanceof ChangedOutcomeError) {
+      this.world.probe("edited replays stopped");
+      return true;
+    }
     if (!this.isEmptied || !(error instanceof LostDataError)) return super.isExpected(error);
     this.world.probe("emptied replicas refused");
     return true;

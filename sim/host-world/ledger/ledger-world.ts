@@ -22,6 +22,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   override readonly operator: LedgerOperator = new LedgerOperator(this);
   readonly listeners = new Map<string, DiallingTransport>();
   history = new History((rule, detail) => this.violate(rule, detail));
+  code: LedgerContext["code"] = { version: 1 };
   #operations = 0;
   #answered = 0;
 
@@ -95,7 +96,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   readonly #append = async ({ commands, id }: RunningReplica, history: History) => {
     const [item, least] = [++this.#operations, history.length + 1];
-    history.saw(id, (await commands["append"]?.(item)) as number, least);
+    history.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
     history.promised.add(item);
   };
 

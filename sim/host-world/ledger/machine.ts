@@ -3,7 +3,7 @@
 import { concat } from "../../../host/machine/byte-stream.js";
 import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import { defineDurableMachine } from "../../../host/machine/durable.js";
-import type { Machine } from "../../../host/machine/machine.js";
+import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
 
 export interface Ledger {
@@ -15,19 +15,48 @@ export interface LedgerFile extends Ledger {
   index: number;
 }
 
-const DEFINITION = {
-  name: "ledger",
-  commands: { append: ({ items }: Ledger, item: number) => items.push(item) },
-  queries: { items: ({ items }: Ledger) => items },
-};
+/** One release of the ledger's program. */
+export interface LedgerCode {
+  readonly version: number;
+  /** Its migration destroys the state, and then throws. */
+  readonly isMigrationBroken?: boolean;
+  readonly lacksPrevious?: boolean;
+  /** It has the command `added`, which does what `append` does. */
+  readonly hasAdded?: boolean;
+  /** Whether the command at an index has another result than with other releases. */
+  isEdited?(index: number): boolean;
+}
 
-export const PLAIN_LEDGER = defineMachine({ ...DEFINITION, initial: (): Ledger => ({ items: [] }) }) as Machine;
+/** @param define makes the machine of an earlier version */
+function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
+  const { hasAdded, isEdited, isMigrationBroken, lacksPrevious, version } = code;
+  const append = ({ items }: Ledger, item: number, { index }: CommandContext) =>
+    items.push(item) * (isEdited?.(index) ? -1 : 1);
+  const migrate = (old: unknown) => {
+    if (!isMigrationBroken) return old as Ledger;
+    (old as Ledger).items.length = 0;
+    throw new Error("the migration is broken");
+  };
+  return {
+    name: "ledger",
+    version,
+    ...(version > 1 && { migrate }),
+    ...(version > 1 &&
+      !lacksPrevious && { previous: define({ ...code, version: version - 1, isMigrationBroken: false }) }),
+    commands: { append, ...(hasAdded && { added: append }) },
+    queries: { items: ({ items }: Ledger) => items },
+  };
+}
+
+export function plainLedger(code: LedgerCode): Machine {
+  return defineMachine({ ...definitionOf(code, plainLedger), initial: (): Ledger => ({ items: [] }) }) as Machine;
+}
 
 /** @param isAlive whether the process can still write the file */
-export function durableLedger(file: LedgerFile, isAlive: () => boolean): Machine {
+export function durableLedger(code: LedgerCode, file: LedgerFile, isAlive: () => boolean): Machine {
   const save = ({ index, items }: LedgerFile) => isAlive() && Object.assign(file, { index, items: [...items] });
   return defineDurableMachine({
-    ...DEFINITION,
+    ...definitionOf(code, (earlier) => durableLedger(earlier, file, isAlive)),
     open: (): LedgerFile => structuredClone(file),
     appliedIndex: ({ index }: LedgerFile) => index,
     async transaction(store: LedgerFile, index, apply) {

@@ -3,12 +3,14 @@
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
+import { Deployments } from "./deployments.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
 /** ms for which a member runs that does not belong to the cluster. */
 const VISIT_MS = 2000;
+const YEAR_MS = 365 * 86_400_000;
 
 export class LedgerOperator extends ReplicaOperator {
   /** The task in progress. */
@@ -36,6 +38,24 @@ export class LedgerOperator extends ReplicaOperator {
       host.retire();
       host.isLost = true;
       this.replace(host);
+    });
+  }
+
+  deploy(): void {
+    this.#run("a deployment", (random) => new Deployments(this.world, random).runAny(this.#pick(random)));
+  }
+
+  /** The clock of one member is a year ahead for a while. */
+  stepClock(): void {
+    const { world } = this;
+    this.#run("a wrong clock", async (random) => {
+      const host = this.#pick(random);
+      if (world.members.length < 2) return;
+      world.faults.count("clock", () => `the clock of member ${host.id} is a year ahead`);
+      host.skew = YEAR_MS;
+      await world.sleep(VISIT_MS);
+      host.skew = 0;
+      await world.sleep(VISIT_MS);
     });
   }
 

@@ -24,7 +24,7 @@ export interface LedgerSettings extends WorldSettings {
 const FAULTS: readonly HostFault[] = [
   ...(["lost", "torn-sector", "reorder", "names", "fsync-fail", "eio", "enospc", "short", "slow"] as const),
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition"] as const),
-  ...(["snapshot", "transfer", "membership", "log-loss", "move"] as const),
+  ...(["snapshot", "transfer", "membership", "log-loss", "move", "clock"] as const),
 ];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x1ed6e745;
@@ -34,6 +34,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   const pick = <Value>(values: readonly Value[]) => values[random.below(values.length)] as Value;
   const faults = new Map(FAULTS.filter(() => random.oneIn(2)).map((fault) => [fault, pick([0.3, 1, 1, 3])]));
   if (!random.oneIn(3)) faults.set("disaster", pick([10, 30]));
+  if (random.oneIn(2)) faults.set("deploy", pick([3, 10]));
   return {
     seed,
     faults,

@@ -28,19 +28,25 @@ export class SimulatedStore implements StateStore {
     private readonly process: StoreContext,
   ) {
     const { crashPoint } = process;
+    const { isolation } = durability;
     const comparedState = inner.comparedState?.bind(inner);
     if (comparedState !== undefined) this.comparedState = (resume) => this.#read(comparedState(resume));
     this.durability = {
       appliedIndex: () => this.#call(() => durability.appliedIndex()),
-      transaction: (index, apply) =>
+      transaction: (index, apply, kind) =>
         this.#call(() =>
-          durability.transaction(index, () => {
-            const applying = apply();
-            // The commands have run, and the transaction has not ended.
-            return isPromise(applying) ? applying.then(crashPoint) : crashPoint();
-          }),
+          durability.transaction(
+            index,
+            () => {
+              const applying = apply();
+              // The commands have run, and the transaction has not ended.
+              return isPromise(applying) ? applying.then(crashPoint) : crashPoint();
+            },
+            kind,
+          ),
         ),
       isFatal: (error) => durability.isFatal(error),
+      isolation: isolation && { ...isolation, read: (query) => this.#call(() => isolation.read(query)) },
     };
   }
 
@@ -54,6 +60,10 @@ export class SimulatedStore implements StateStore {
 
   snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
     return this.#read(this.inner.snapshot(resume));
+  }
+
+  async rehearse(migrate: (state: unknown) => unknown): Promise<void> {
+    await this.#call(() => this.inner.rehearse?.(migrate));
   }
 
   async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

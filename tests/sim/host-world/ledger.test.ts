@@ -9,23 +9,27 @@ import {
 } from "../../../sim/host-world/index.js";
 
 describe("a world of replicas", () => {
-  it.each([["log-loss", ["emptied replicas refused", "members replaced"]]])(
-    "survives the fault %s",
-    async (fault, probes) => {
-      const missed = new Set(probes);
-      for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
-        const result = await runHostWorld({
-          ...drawReplicaSwarm(seed),
-          nodes: 3,
-          steps: 3000,
-          faults: parseHostFaults(fault),
-        });
-        expect(result.detail, `seed ${seed}`).toBeNull();
-        for (const probe of Object.keys(result.probes)) missed.delete(probe);
-      }
-      expect([...missed]).toEqual([]);
-    },
-  );
+  it.each([
+    ["log-loss", ["emptied replicas refused", "members replaced"]],
+    [
+      "deploy:10",
+      ["edited replays stopped", "migrations corrected", "canaries rolled back", "notice: commands-withdrawn"],
+    ],
+    ["clock:10", ["notice: clock-ahead"]],
+  ])("survives the fault %s", async (fault, probes) => {
+    const missed = new Set(probes);
+    for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
+      const result = await runHostWorld({
+        ...drawReplicaSwarm(seed),
+        nodes: 3,
+        steps: 3000,
+        faults: parseHostFaults(fault),
+      });
+      expect(result.detail, `seed ${seed}`).toBeNull();
+      for (const probe of Object.keys(result.probes)) missed.delete(probe);
+    }
+    expect([...missed]).toEqual([]);
+  });
 
   it("gives the same run for the settings of its trace", async () => {
     const { trace } = await recordHostRun({ ...drawReplicaSwarm(2), steps: 2000 });
