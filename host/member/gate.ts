@@ -62,9 +62,9 @@ export class GatedTransport implements Transport {
     this.addresses.remove(peer);
   }
 
-  send(to: NodeId, bytes: Uint8Array): void {
+  send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
     if (bytes[Header.kind] === MessageKind.VOTE_REQUEST && this.listener?.mayCampaign() === false) return;
-    if (this.isOpen || isPacket(bytes)) this.#inner.send(to, bytes);
+    if (this.isOpen || isPacket(bytes)) this.#inner.send(to, bytes, mayWait);
   }
 
   stop(): Promise<void> {

@@ -49,6 +49,8 @@ export interface EffectTargets<Result> extends NodeTicks {
   readonly configurationChanged: () => void;
   /** Leader: a follower lost what it had acknowledged, up to this index. */
   readonly followerRegressed: (follower: NodeId, index: number) => void;
+  /** See `Transport.send`. */
+  readonly mayWait: (message: Uint8Array) => boolean;
   /** The entry that the core applies next. */
   readonly next: () => number;
   /** See `QueuesWork.backlog`. */
@@ -109,16 +111,21 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
       if (disk.isSilent) return;
       const bytes = slice(message, length);
       if (held && storage.durable < storage.written) barrier.hold(storage.written, to, bytes);
-      else transport.send(to, bytes);
+      else transport.send(to, bytes, targets.mayWait(bytes));
     },
     arm: (kind, delay, jitter) => timers.arm(kind, delay, jitter),
     cancel: (kind) => timers.cancel(kind),
-    apply: (index, term, command, length) =>
-      attempt(() => {
+    // Without `attempt`, which would cost each entry a closure.
+    apply: (index, term, command, length) => {
+      try {
         applier.apply(slice(command, length), { index, term });
         targets.applied();
         return 0;
-      }, StatusCode.MACHINE_FAILED),
+      } catch (error) {
+        failed(error);
+        return StatusCode.MACHINE_FAILED;
+      }
+    },
     readSnapshot: (index, offset, into, capacity, witness) =>
       attempt(() => {
         const snapshots = targets.snapshots();

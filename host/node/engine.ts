@@ -620,6 +620,7 @@ export class Engine<Result> implements NodeContext {
             `node ${id} no longer holds what it had acknowledged, up to entry ${index}: its disk lost it, or its folder was ` +
             "replaced with an older copy. The entries are sent again",
         }),
+      mayWait: (message) => this.#batching.isCommitNotice(message) && !this.core.awaitsRound,
       next: () => this.core.applied + 1,
       backlog: () => this.#backlog,
       applied: () => {

@@ -42,8 +42,9 @@ export interface Transport {
   removePeer(peer: NodeId): void;
   /** Sends a whole message. `bytes` is valid only during the call. For a peer that was never added, the transport
    * replies the way that the peer's own messages came, if it can. Otherwise it drops the message. Whom a message is from
-   * is a u32 in it, little-endian, at `abi.Header.from`. */
-  send(to: NodeId, bytes: Uint8Array): void;
+   * is a u32 in it, little-endian, at `abi.Header.from`.
+   * @param mayWait a hint: another message is likely in the next tick, and this one may share its write */
+  send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void;
   /** Stops receiving and sending; resolves when everything is released. */
   stop(): Promise<void>;
 }

@@ -5,12 +5,14 @@
  * write, a sync and a message to each follower. A client that is alone never waits, and followers far away add no more than that.
  */
 
-import { Role } from "../../core/abi.js";
+import { Header, MessageFormat, MessageKind, Role } from "../../core/abi.js";
 import type { CoreNode } from "../../core/node.js";
 import type { Runtime } from "../runtime.js";
 
 /** A few times as long as a sync takes on a good disk. */
 export const MAX_BATCH_DELAY_MS = 2;
+/** Followers hear of a larger commit at once, so that they apply it while the leader collects the next batch. */
+const MAX_DEFERRED_COMMIT = 128;
 
 export class ProposalBatching {
   readonly #core: Pick<CoreNode, "role" | "commit" | "durable" | "applied" | "last">;
@@ -18,6 +20,8 @@ export class ProposalBatching {
   readonly #scheduleTick: () => void;
   /** Index of the last entry that has gone to the disk and to the followers. */
   #gone = 0;
+  /** The commit index at the end of the last tick. */
+  #announced = 0;
   /** Cancels the tick that ends the wait. */
   #cancel: (() => void) | undefined;
 
@@ -45,9 +49,17 @@ export class ProposalBatching {
     });
   }
 
+  /** Whether a message only announces a small commit. Its callers may propose again at once, and one write can then carry both. */
+  isCommitNotice(message: Uint8Array): boolean {
+    const committed = this.#core.commit - this.#announced;
+    const isEmptyAppend = message[Header.kind] === MessageKind.APPEND && message.length === MessageFormat.APPEND;
+    return isEmptyAppend && committed > 0 && committed <= MAX_DEFERRED_COMMIT;
+  }
+
   /** A tick has sent all pending proposals. */
   endTick(): void {
     this.#gone = this.#core.last;
+    this.#announced = this.#core.commit;
     this.#cancel?.();
     this.#cancel = undefined;
   }

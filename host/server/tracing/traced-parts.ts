@@ -156,8 +156,8 @@ export class TracedTransport implements Transport {
     this.inner.removePeer(peer);
   }
 
-  send(to: NodeId, bytes: Uint8Array): void {
-    this.inner.send(to, bytes);
+  send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
+    this.inner.send(to, bytes, mayWait);
     if (this.trail.isIdle || bytes[Header.kind] !== MessageKind.APPEND) return;
     const view = viewOf(bytes);
     const before = Number(view.getBigUint64(Header.size + Append.prevIndex, true));

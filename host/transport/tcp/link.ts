@@ -44,6 +44,8 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
   #closed = false;
   #everConnected = false;
   #flushScheduled = false;
+  /** A message waits for those of the next tick. */
+  #isWaiting = false;
   /** Messages have been dropped, and the queue has not been empty since. */
   #overflowing = false;
   /** Something to tell the core outside `send`. */
@@ -110,6 +112,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
 
   /** Ends everything at once: nothing is sent or reported any more. */
   close(): void {
+    if (this.#isWaiting) this.#flush();
     this.#closed = true;
     this.#stopDialling();
     this.#active?.close();
@@ -117,8 +120,8 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
     this.#discard();
   }
 
-  /** Queues a message. All messages of a tick are written together at its end. */
-  send(bytes: Uint8Array): void {
+  /** Queues a message. All messages of a tick are written together at its end, or after the next tick if all of them may wait. */
+  send(bytes: Uint8Array, mayWait = false): void {
     const { maxMessageBytes } = this.#context.limits;
     if (bytes.length > maxMessageBytes) {
       const text = `a message of ${bytes.length} bytes is longer than maxMessageBytes (${maxMessageBytes})`;
@@ -129,6 +132,12 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
       if (dropped > 0) this.#overflow(dropped);
     }
     if (this.#flushScheduled) return;
+    if (mayWait) {
+      this.#isWaiting = true;
+      // The node schedules its next tick after this call, so one round would end too early.
+      setImmediate(() => setImmediate(this.#endOfTick));
+      return;
+    }
     this.#flushScheduled = true;
     queueMicrotask(this.#endOfTick);
   }
@@ -230,6 +239,7 @@ export class Link implements ConnectionGreeter, ConnectionOwner {
 
   readonly #endOfTick = (): void => {
     this.#flushScheduled = false;
+    this.#isWaiting = false;
     if (this.#closed) return;
     const hint = this.#hint;
     this.#hint = undefined;

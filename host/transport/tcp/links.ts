@@ -65,8 +65,8 @@ export class Links implements ConnectionGreeter {
     this.#links.get(peer)?.forget();
   }
 
-  send(to: NodeId, bytes: Uint8Array): void {
-    this.#links.get(to)?.send(bytes);
+  send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
+    this.#links.get(to)?.send(bytes, mayWait);
   }
 
   /** A peer has connected to this node. */

@@ -220,8 +220,8 @@ export class TcpTransport implements Transport {
     this.#links.remove(peer);
   }
 
-  send(to: NodeId, bytes: Uint8Array): void {
-    if (!this.#stopped) this.#links.send(to, splitToFit(bytes, this.maxMessageBytes));
+  send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
+    if (!this.#stopped) this.#links.send(to, splitToFit(bytes, this.maxMessageBytes), mayWait);
   }
 
   /** Closes everything at once, without waiting for messages to be sent. May be called again, and at any time. */

@@ -147,6 +147,7 @@ describe("entries that were removed", () => {
       configurationChanged: () => {},
       followerRegressed: () => undefined,
       next: () => 1,
+      mayWait: () => false,
       backlog: () => undefined,
       applied: () => undefined,
       tick: () => 0,

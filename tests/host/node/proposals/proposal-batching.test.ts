@@ -1,7 +1,7 @@
 /** Proposal batching on a leader. */
 
 import { expect, test } from "vitest";
-import { Role } from "../../../../host/core/abi.js";
+import { Header, MessageFormat, MessageKind, Role } from "../../../../host/core/abi.js";
 import { MAX_BATCH_DELAY_MS, ProposalBatching } from "../../../../host/node/proposals/proposal-batching.js";
 
 function setUp(role: number = Role.LEADER) {
@@ -87,4 +87,16 @@ test("a follower waits for nothing", () => {
   batching.endTick();
   batching.noteEntries();
   expect(runTicks()).toBe(1);
+});
+
+test("only an append without entries after a small commit may wait for the next one", () => {
+  const { batching, core } = setUp();
+  const append = (bytes: number) =>
+    new Uint8Array(MessageFormat.APPEND + bytes).fill(MessageKind.APPEND, Header.kind, Header.kind + 1);
+  core.commit = 1;
+  expect([0, 16].map((bytes) => batching.isCommitNotice(append(bytes)))).toEqual([true, false]);
+  batching.endTick();
+  expect(batching.isCommitNotice(append(0))).toBe(false);
+  core.commit = 1000;
+  expect(batching.isCommitNotice(append(0))).toBe(false);
 });

@@ -63,6 +63,22 @@ describe("delivery", () => {
     expect(writes).toBe(Math.ceil(bytesOut / (64 << 10)));
   });
 
+  it("lets a message that may wait share the next tick's write, and sends it without one too", async () => {
+    const [a, b] = [await startNode(1), await startNode(2)];
+    await link(a, 2, b.transport.address);
+    a.transport.send(2, bytesOf("commit"), true);
+    await tick();
+    a.transport.send(2, bytesOf("append"));
+    await b.recorder.received(2);
+    expect(a.transport.stats.writes).toBe(1);
+    a.transport.send(2, bytesOf("alone"), true);
+    await b.recorder.received(3);
+    a.transport.send(2, bytesOf("last"), true);
+    await a.transport.stop();
+    await b.recorder.received(4);
+    expect(b.recorder.messages).toEqual(["commit", "append", "alone", "last"]);
+  });
+
   it("keeps the order over many ticks", async () => {
     const [a, b] = [await startNode(1), await startNode(2)];
     await link(a, 2, b.transport.address);
