@@ -29,6 +29,9 @@ const HEADER_BYTES = 44;
 const WORD = 2 ** 32;
 const NO_NAME = new Uint8Array(0);
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+/** Fields pass through this header, because a view of each entry costs more than the copy. */
+const header = new Uint8Array(HEADER_BYTES);
+const view = new DataView(header.buffer);
 
 export const EntryKind = {
   /** Body: the input. */
@@ -80,18 +83,18 @@ export function encodeEntry(kind: number, body: Uint8Array, name: Uint8Array = N
 }
 
 export function setSession(entry: Uint8Array, session: number, sequence: number, lowest: number): void {
-  const view = viewOf(entry);
   view.setFloat64(SESSION, session, true);
   view.setFloat64(SEQUENCE, sequence, true);
   view.setFloat64(LOWEST, lowest, true);
+  copyFields(header, entry, SESSION, HEADER_BYTES);
 }
 
 /** The leader sets the time and the seed. */
 export function stamp(entry: Uint8Array, time: number, random: () => number): void {
-  const view = viewOf(entry);
   view.setUint32(SEED, random() * WORD, true);
   view.setUint32(SEED + 4, random() * WORD, true);
   view.setFloat64(TIME, time, true);
+  copyFields(header, entry, SEED, SESSION);
 }
 
 export function isEntry(bytes: Uint8Array): boolean {
@@ -102,7 +105,7 @@ export function isEntry(bytes: Uint8Array): boolean {
 export function decodeEntry(bytes: Uint8Array): Entry {
   if (bytes[1] !== FORMAT)
     throw new Error(`the log has an entry of format ${bytes[1]}: upgrade metalraft on this member`);
-  const view = viewOf(bytes);
+  copyFields(bytes, header, KIND, HEADER_BYTES);
   const bodyOffset = HEADER_BYTES + view.getUint8(NAME_LENGTH);
   return {
     kind: view.getUint8(KIND),
@@ -144,6 +147,6 @@ export function scramble(value: number): number {
   return second ^ (second >>> 16);
 }
 
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
+function copyFields(source: Uint8Array, target: Uint8Array, from: number, to: number): void {
+  for (let at = from; at < to; at++) target[at] = source[at] ?? 0;
 }
