@@ -12,7 +12,7 @@ endif()
 if(NOT EXISTS ${MBEDTLS_ROOT}/library/chachapoly.c)
   message(FATAL_ERROR "MBEDTLS_ROOT is \"${MBEDTLS_ROOT}\", and there is no mbedTLS: see firmware/README.md")
 endif()
-set(MBEDTLS_SOURCES chacha20 chachapoly constant_time platform_util poly1305 sha256)
+set(MBEDTLS_SOURCES chacha20 chachapoly constant_time platform_util poly1305)
 list(TRANSFORM MBEDTLS_SOURCES PREPEND ${MBEDTLS_ROOT}/library/)
 list(TRANSFORM MBEDTLS_SOURCES APPEND .c)
 add_library(mr_mbedtls STATIC ${MBEDTLS_SOURCES})
@@ -22,7 +22,7 @@ target_compile_definitions(mr_mbedtls PUBLIC MBEDTLS_CONFIG_FILE="${CMAKE_CURREN
 set_source_files_properties(${MBEDTLS_ROOT}/library/chacha20.c ${MBEDTLS_ROOT}/library/poly1305.c PROPERTIES
   COMPILE_OPTIONS -O2)
 
-add_library(mr_aead STATIC aead.c aead_keys.c aead_random.c)
+add_library(mr_aead STATIC aead.c aead_keys.c aead_random.c cipher.c)
 target_include_directories(mr_aead PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(mr_aead PUBLIC mr_base PRIVATE mr_mbedtls)
 target_compile_options(mr_aead PRIVATE -Wall -Wextra -Werror -pedantic)
@@ -34,5 +34,17 @@ if(METALRAFT_TESTS)
   target_compile_options(aead_test PRIVATE -Wall -Wextra -Werror -pedantic)
   target_link_libraries(aead_test mr_aead)
   # The vectors are those of the TypeScript hosts, too.
-  add_test(NAME aead COMMAND aead_test ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/udp/sealed-datagrams.json)
+  set(vectors ${CMAKE_CURRENT_SOURCE_DIR}/../../tests/host/transport/udp/sealed-datagrams.json)
+  add_test(NAME aead COMMAND aead_test ${vectors})
+
+  # The same by the PSA API, as on ESP-IDF 6. A checkout of mbedTLS has this header only after its own build.
+  if(EXISTS ${MBEDTLS_ROOT}/library/psa_crypto_driver_wrappers.h)
+    file(GLOB psa ${MBEDTLS_ROOT}/library/psa_*.c ${MBEDTLS_ROOT}/library/cipher*.c ${MBEDTLS_ROOT}/library/entropy*.c
+      ${MBEDTLS_ROOT}/library/hmac_drbg.c ${MBEDTLS_ROOT}/library/md.c ${MBEDTLS_ROOT}/library/sha256.c)
+    add_executable(aead_psa_test aead_test.c aead.c aead_keys.c cipher.c ${psa})
+    target_compile_definitions(aead_psa_test PRIVATE MR_CIPHER_PSA
+      MBEDTLS_PSA_CRYPTO_C= MBEDTLS_CIPHER_C= MBEDTLS_ENTROPY_C= MBEDTLS_HMAC_DRBG_C= MBEDTLS_MD_C= MBEDTLS_SHA256_C=)
+    target_link_libraries(aead_psa_test mr_base mr_mbedtls)
+    add_test(NAME aead_psa COMMAND aead_psa_test ${vectors})
+  endif()
 endif()

@@ -1,11 +1,11 @@
 #include "aead.h"
 
-#include <mbedtls/chachapoly.h>
 #include <mbedtls/constant_time.h>
 #include <string.h>
 
 #include "bytes.h"
 #include "aead_keys.h"
+#include "cipher.h"
 
 /* "MRS" and 1, read as a little-endian u32. */
 #define MAGIC UINT32_C(0x0153524d)
@@ -16,7 +16,6 @@ enum { AT_KIND = 4, AT_KEY = 8, AT_SENDER = 12, AT_RECEIVER = 16, AT_CHALLENGE =
 /* Of a message. */
 enum { AT_SESSION = 8, AT_NUMBER = 12, AT_MESSAGE = 20 };
 #define TAG 16u
-#define NONCE 12u
 
 /* ms from one question for a session to the next. */
 #define REQUEST_INTERVAL 100u
@@ -159,21 +158,13 @@ static void begin(mr_aead *aead, mr_aead_peer *peer, mr_aead_session *session) {
 }
 
 static uint32_t wrap(mr_aead_session *session, const uint8_t *message, uint32_t length, uint8_t *into) {
-  uint8_t nonce[NONCE] = {0};
-  mbedtls_chachapoly_context cipher;
+  uint8_t nonce[MR_CIPHER_NONCE] = {0};
   mr_put_u32(into, MAGIC);
   mr_put_u32(into + AT_KIND, MESSAGE);
   mr_put_u32(into + AT_SESSION, session->id);
   mr_put_u64(into + AT_NUMBER, ++session->sent);
   memcpy(nonce + 4, into + AT_NUMBER, 8);
-  mbedtls_chachapoly_init(&cipher);
-  int failed = mbedtls_chachapoly_setkey(&cipher, session->sends_with);
-  if (failed == 0) {
-    failed = mbedtls_chachapoly_encrypt_and_tag(&cipher, length, nonce, into, AT_MESSAGE, message, into + AT_MESSAGE,
-                                                into + AT_MESSAGE + length);
-  }
-  mbedtls_chachapoly_free(&cipher);
-  return failed == 0 ? length + MR_AEAD_BYTES : 0;
+  return mr_cipher_encrypt(session->sends_with, nonce, into, AT_MESSAGE, message, length) ? length + MR_AEAD_BYTES : 0;
 }
 
 uint32_t mr_aead_wrap(mr_aead *aead, uint32_t to, const uint8_t *message, uint32_t length, uint8_t *into,
@@ -269,8 +260,7 @@ static void note(mr_aead_session *session, uint64_t number) {
 
 static mr_aead_result open_message(mr_aead *aead, uint8_t *datagram, uint32_t length, mr_aead_opened *opened) {
   mr_aead_peer *peer;
-  uint8_t nonce[NONCE] = {0};
-  mbedtls_chachapoly_context cipher;
+  uint8_t nonce[MR_CIPHER_NONCE] = {0};
   uint8_t *message = datagram + AT_MESSAGE;
   const uint64_t number = mr_get_u64(datagram + AT_NUMBER);
   mr_aead_session *session = find_session(aead, mr_get_u32(datagram + AT_SESSION), &peer);
@@ -278,14 +268,7 @@ static mr_aead_result open_message(mr_aead *aead, uint8_t *datagram, uint32_t le
   if (!may_be_new(session, number)) return MR_AEAD_REFUSED;
   opened->length = length - MR_AEAD_BYTES;
   memcpy(nonce + 4, datagram + AT_NUMBER, 8);
-  mbedtls_chachapoly_init(&cipher);
-  int failed = mbedtls_chachapoly_setkey(&cipher, session->receives_with);
-  if (failed == 0) {
-    failed = mbedtls_chachapoly_auth_decrypt(&cipher, opened->length, nonce, datagram, AT_MESSAGE,
-                                             message + opened->length, message, message);
-  }
-  mbedtls_chachapoly_free(&cipher);
-  if (failed != 0) return MR_AEAD_REFUSED;
+  if (!mr_cipher_decrypt(session->receives_with, nonce, datagram, AT_MESSAGE, opened->length)) return MR_AEAD_REFUSED;
   note(session, number);
   /* The first message proves that the other side is there now: what was recorded earlier fits no session. */
   if (session->state == MR_AEAD_AGREED) begin(aead, peer, session);

@@ -1,5 +1,4 @@
-/* Keys of sealed datagrams, and their derivation by HMAC-SHA-256. Functions of type int return whether they succeeded:
- * a chip's hash unit may fail. */
+/* Keys of sealed datagrams, and their derivation by HMAC-SHA-256. Functions of type int return whether they succeeded. */
 #ifndef MR_AEAD_KEYS_H
 #define MR_AEAD_KEYS_H
 

@@ -15,7 +15,7 @@ metalraft_paths(METALRAFT_PART_SOURCES
   flash/flash_format.c flash/flash_log.c flash/flash_recovery.c flash/flash_ring.c flash/flash_state.c flash/flash_walk.c
   frame/frame.c
   kv/kv.c kv/kv_machine.c kv/kv_reader.c
-  aead/aead.c aead/aead_keys.c aead/aead_random.c)
+  aead/aead.c aead/aead_keys.c aead/aead_random.c aead/cipher.c)
 
 metalraft_paths(METALRAFT_CORE_SOURCES core/core.c core/fault.c core/natives.c core/node.c)
 
