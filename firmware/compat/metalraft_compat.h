@@ -15,6 +15,9 @@
 #include "node.h"
 #include "seal.h"
 
+/* mr_flash_device has got a last field since, which may stay 0. */
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+
 typedef struct mr_compat_platform {
   void *context;
   uint64_t (*now)(void *context);

@@ -64,8 +64,8 @@ static void note_other_members(mr_node *node) {
   if (mr_bootstrap_is_apart(node)) {
     mr_node_log(node, "%s. Until then it does not lead", mr_status_text(MR_STATUS_FOUNDED_APART));
   } else if (node->log.state.snapshot_index == 0 && !is_same_group(given, mr_node_configuration(node))) {
-    mr_node_log(node, "the members to begin with are others than at the first start, which changes nothing but addresses: use add "
-                      "and remove on the leader");
+    mr_node_log(node, "the members to begin with are others than at the first start, which changes nothing: use add and remove "
+                      "on the leader. Only the addresses of known members count");
   }
 }
 

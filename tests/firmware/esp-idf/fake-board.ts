@@ -89,7 +89,12 @@ export class FakeBoard {
  * Builds a target of firmware/ports/esp-idf/test/CMakeLists.txt in a new directory.
  * @param chosen settings of menuconfig
  */
-export function buildOnFakes(directory: string, chosen: Readonly<Record<string, string>>, target = "all"): void {
+export function buildOnFakes(
+  directory: string,
+  chosen: Readonly<Record<string, string>>,
+  target = "all",
+  component = join(PROJECT, "components/metalraft"),
+): void {
   mkdirSync(directory);
   writeSdkconfig(directory, "esp32c3", { ...ON_A_PC, ...chosen });
   const settings = {
@@ -97,6 +102,7 @@ export function buildOnFakes(directory: string, chosen: Readonly<Record<string, 
     WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
     MBEDTLS_ROOT: rootOf("MBEDTLS"),
     MBEDTLS_LIBRARY: join(BUILT, "parts/aead/libmr_mbedtls.a"),
+    COMPONENT: component,
     SDKCONFIG: directory,
     PARTITION: partition("raftlog").size,
   };

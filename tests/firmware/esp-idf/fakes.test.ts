@@ -15,6 +15,9 @@ const WAMR = rootOf("WAMR");
 const CHOSEN = {
   METALRAFT_WIFI_SSID: '"a network"',
   METALRAFT_ELECTION_TIMEOUT: "200",
+  METALRAFT_TASK_PRIORITY: "12",
+  METALRAFT_TASK_CORE: "0",
+  METALRAFT_TASK_WATCHDOG: "y",
   METALRAFT_LED_PIN: "5",
   METALRAFT_DATAGRAM_KEY: `"${"5e".repeat(32)}"`,
 };
@@ -153,6 +156,21 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(await board.type("join 127.0.0.1:9")).toBe("refused: the member runs already");
     expect(await board.type("propose up")).toMatch(/^ok \d+ set 22.0/);
   }, 300_000);
+
+  it("the member's task has its own priority and core, and feeds the watchdog until it stops", async () => {
+    const { board } = await loneBoard();
+    expect(await board.type("erase log")).toMatch(/^ok/);
+    await board.powerOff();
+    expect(board.log.match(/(?<=new threads: ).*/g)).toEqual(["priority 12, core 0", "priority 5, core -1"]);
+    expect(board.log).toContain("a task leaves the watchdog, which it has fed");
+  });
+
+  it("a lack of RAM names the machine and the other engine", async () => {
+    const { board } = await loneBoard(newHardware(), "example_crowded");
+    expect(await board.type("status")).toMatch(
+      /too little RAM for the machine large.wasm, which takes \d+ KiB.*WASM2C=y$/,
+    );
+  });
 
   it("erase log also takes the id away", async () => {
     const { board } = await loneBoard();

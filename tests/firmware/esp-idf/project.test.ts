@@ -52,8 +52,8 @@ describe("the partitions", () => {
   it("follow the partition table, on their boundaries, one after the other, within 4 MiB", () => {
     let end = 0x9000;
     for (const { name, offset, size, type } of partitions()) {
-      expect([name, offset % (type === "app" ? 0x10000 : SECTOR), size % SECTOR]).toEqual([name, 0, 0]);
-      expect([name, offset]).toEqual([name, end]);
+      const boundary = type === "app" ? 0x10000 : SECTOR;
+      expect([name, offset, size % SECTOR]).toEqual([name, Math.ceil(end / boundary) * boundary, 0]);
       end = offset + size;
     }
     expect(end).toBeLessThanOrEqual(4 * MIB);
@@ -64,6 +64,12 @@ describe("the partitions", () => {
     const header = readFileSync(join(PROJECT, "main/member.h"), "utf8");
     const name = /MEMBER_PARTITION "(\w+)"/.exec(header)?.[1] ?? "";
     expect(partition(name)).toMatchObject({ type: "data", subtype: "undefined" });
+  });
+
+  it("have two slots for updates, and keep the settings where boards have them", () => {
+    expect(partitions().flatMap(({ subtype, type }) => (type === "app" ? [subtype] : []))).toEqual(["ota_0", "ota_1"]);
+    expect(partition("otadata")).toMatchObject({ subtype: "ota", size: 2 * SECTOR });
+    expect(partition("nvs")).toMatchObject({ offset: 0x9000, size: 0x6000 });
   });
 
   it("keep the log where boards have it, and have what flash encryption needs", () => {
@@ -101,7 +107,7 @@ describe.each(TARGETS)("the settings for %s", (target) => {
     const known = new Set([...symbolsOf(OWN_KCONFIG), ...others]);
     const asked = [...text.matchAll(/\bCONFIG_(\w+)/g)].map(([, name]) => name as string);
     expect(asked.filter((name) => !known.has(name))).toEqual([]);
-    // That one only selects settings of mbedTLS.
+    // That one only selects settings of mbedTLS and lwIP.
     expect([...symbolsOf(OWN_KCONFIG)].filter((name) => !asked.includes(name))).toEqual(["METALRAFT_CIPHER"]);
   });
 
@@ -112,6 +118,6 @@ describe.each(TARGETS)("the settings for %s", (target) => {
 
   it.skipIf(WAMR === undefined)("compile against the headers of ESP-IDF that a crate carries", async () => {
     const real = await realHeaders(target);
-    expect(compile({ target, settings: UART, directory, ...real })).toBe("");
+    expect(compile({ target, settings: { ...UART, METALRAFT_TASK_WATCHDOG: "y" }, directory, ...real })).toBe("");
   });
 });

@@ -3,6 +3,7 @@
 #   WAMR_INCLUDE     folder of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
 #   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the folder of its include/
 #   SDKCONFIG        folder of sdkconfig.h and sdkconfig.cmake
+#   COMPONENT        folder of the component
 #   PARTITION        bytes of the log's partition
 cmake_minimum_required(VERSION 3.16)
 project(metalraft_esp_idf_test C)
@@ -29,14 +30,14 @@ endfunction()
 function(idf_component_optional_requires)
 endfunction()
 
-include(../components/metalraft/project_include.cmake)
+include(${COMPONENT}/project_include.cmake)
 include_directories(stubs ${SDKCONFIG} ${WAMR_INCLUDE} ${MBEDTLS_ROOT}/include)
 add_compile_options(-Wall -Wextra -Werror)
 # Pointers are twice as long as on a board, and so are the stacks.
-add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 RESTART_DELAY=0 METALRAFT_MACHINE_STACK_BYTES=16384
+add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 RESTART_DELAY=0 MAX_SLEEP=3600000 METALRAFT_MACHINE_STACK_BYTES=16384
   FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../aead/mbedtls_parts.h")
 
-add_subdirectory(../components/metalraft metalraft)
+add_subdirectory(${COMPONENT} metalraft)
 add_subdirectory(../main main)
 target_compile_definitions(metalraft PRIVATE METALRAFT_STACK_BYTES=65536)
 target_link_libraries(metalraft PUBLIC ${WAMR_LIBRARY} ${MBEDTLS_LIBRARY} pthread m)
@@ -50,6 +51,13 @@ add_executable(example_trap fakes.c ../components/metalraft/replica.c)
 target_include_directories(example_trap PRIVATE $<TARGET_PROPERTY:metalraft,INCLUDE_DIRECTORIES>)
 target_compile_definitions(example_trap PRIVATE METALRAFT_STACK_BYTES=1024)
 target_link_libraries(example_trap PRIVATE main)
+
+# The example with a large machine, and too little RAM for the core beside it.
+add_executable(example_crowded fakes.c ../components/metalraft/replica.c)
+target_include_directories(example_crowded PRIVATE $<TARGET_PROPERTY:metalraft,INCLUDE_DIRECTORIES>)
+target_compile_definitions(example_crowded PRIVATE METALRAFT_STACK_BYTES=4194304 MACHINE_NAME="large.wasm" MACHINE_CODE_BYTES=17000
+  MACHINE_MEMORY_BYTES=2048 metalraft_machine_file=metalraft_module metalraft_machine_file_bytes=metalraft_module_bytes)
+target_link_libraries(example_crowded PRIVATE main)
 
 # Another project, with an app_main and a machine of its own.
 add_executable(own_project fakes.c own_project.c ../../../examples/counter.c)

@@ -24,8 +24,10 @@
 #include "esp_log.h"
 #include "esp_netif.h"
 #include "esp_partition.h"
+#include "esp_pthread.h"
 #include "esp_random.h"
 #include "esp_system.h"
+#include "esp_task_wdt.h"
 #include "esp_timer.h"
 #include "esp_wifi.h"
 #include "nvs_flash.h"
@@ -118,6 +120,37 @@ esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t offset, si
   if (offset % SECTOR != 0 || size % SECTOR != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
   memset(cells + offset, 0xff, size);
+  return ESP_OK;
+}
+
+static __thread esp_pthread_cfg_t thread_settings;
+static __thread int is_watched, was_fed;
+
+esp_pthread_cfg_t esp_pthread_get_default_config(void) { return (esp_pthread_cfg_t){.stack_size = 3072, .prio = 5, .pin_to_core = -1}; }
+
+esp_err_t esp_pthread_get_cfg(esp_pthread_cfg_t *settings) {
+  *settings = thread_settings;
+  return settings->stack_size == 0 ? ESP_ERR_NOT_FOUND : ESP_OK;
+}
+
+esp_err_t esp_pthread_set_cfg(const esp_pthread_cfg_t *settings) {
+  if (settings->stack_size < 768) return ESP_ERR_INVALID_ARG;
+  fprintf(stderr, "new threads: priority %u, core %d\n", (unsigned)settings->prio, settings->pin_to_core);
+  thread_settings = *settings;
+  return ESP_OK;
+}
+
+esp_err_t esp_task_wdt_add(void *task) { return task == NULL && is_watched++ == 0 ? ESP_OK : ESP_ERR_INVALID_ARG; }
+
+esp_err_t esp_task_wdt_reset(void) {
+  was_fed = is_watched;
+  return is_watched ? ESP_OK : ESP_ERR_NOT_FOUND;
+}
+
+esp_err_t esp_task_wdt_delete(void *task) {
+  if (task != NULL || !is_watched) return ESP_ERR_NOT_FOUND;
+  fprintf(stderr, "a task leaves the watchdog, %s\n", was_fed ? "which it has fed" : "unfed");
+  is_watched = 0;
   return ESP_OK;
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "metalraft.h"
 
@@ -49,6 +50,18 @@ static void *count_up(void *unused) {
   return unused;
 }
 
+/* Without members, no timer ends the member's sleep, which lasts an hour in this build. */
+static void wake_a_sleeping_member(metalraft_replica_config config) {
+  config.members = NULL;
+  config.election_timeout = 3600000;
+  EXPECT(metalraft_replica_start(&config) == NULL);
+  for (int i = 0; i < COMMANDS; i++) {
+    EXPECT(count(METALRAFT_LOCAL) == 0);
+    usleep(1000);
+  }
+  metalraft_replica_stop();
+}
+
 void app_main(void) {
   pthread_t tasks[TASKS];
   metalraft_reply reply = {.result = NULL};
@@ -61,6 +74,7 @@ void app_main(void) {
   config.members = "1=127.0.0.1:7400";
   EXPECT(strstr(metalraft_replica_start(&config), "a machine needs") != NULL);
   config.machine = metalraft_app_machine();
+  wake_a_sleeping_member(config);
   config.on_change = on_change;
   config.on_leader = on_leader;
   EXPECT(metalraft_replica_start(&config) == NULL);

@@ -1,9 +1,22 @@
-# The component: the portable firmware, and its thread and partition. It works from its directory in a built clone of MetalRaft.
+# The component: the portable firmware, and its task and partition. `metalraft machine build --component` writes it with all that it
+# needs. Otherwise it works from its directory in a built clone of MetalRaft.
 
-include(${CMAKE_CURRENT_LIST_DIR}/../../../../cmake/sources.cmake)
+set(machine "")
+if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/modules)
+  include(${CMAKE_CURRENT_LIST_DIR}/firmware/cmake/sources.cmake)
+  set(module ${CMAKE_CURRENT_LIST_DIR}/modules/metalraft.wasm)
+  file(GLOB machine ${CMAKE_CURRENT_LIST_DIR}/modules/machine/*.wasm)
+  set(METALRAFT_TRANSLATED ${CMAKE_CURRENT_LIST_DIR}/modules)
+elseif(EXISTS ${CMAKE_CURRENT_LIST_DIR}/../../../../cmake/sources.cmake)
+  include(${CMAKE_CURRENT_LIST_DIR}/../../../../cmake/sources.cmake)
+  set(module ${METALRAFT_FIRMWARE}/../build/metalraft.wasm)
+else()
+  message(FATAL_ERROR "This copy of MetalRaft's component lacks the firmware. "
+    "Write a whole one: npx metalraft machine build MACHINE.ts --component components/metalraft")
+endif()
 
 idf_component_register(
-  SRCS calls.c flash_partition.c replica.c
+  SRCS calls.c flash_partition.c member_task.c replica.c
     ${METALRAFT_PART_SOURCES} ${METALRAFT_CORE_SOURCES} ${METALRAFT_NODE_SOURCES} ${METALRAFT_SOCKET_SOURCES}
   INCLUDE_DIRS include ${METALRAFT_FIRMWARE}/include
   PRIV_INCLUDE_DIRS ${METALRAFT_INCLUDE_DIRS}
@@ -17,7 +30,6 @@ if(CONFIG_NEWLIB_NANO_FORMAT OR CONFIG_LIBC_NEWLIB_NANO_FORMAT)
     "remove the lines with NEWLIB_NANO_FORMAT=y from ${sdkconfig} and from sdkconfig.defaults")
 endif()
 
-set(module ${METALRAFT_FIRMWARE}/../build/metalraft.wasm)
 if(NOT EXISTS ${module})
   message(FATAL_ERROR "${module} is not there: make it with npm run build, in MetalRaft's folder")
 endif()
@@ -31,6 +43,9 @@ else()
 endif()
 
 if(NOT engine STREQUAL "wasm2c")
+  if(IDF_VERSION_MAJOR GREATER_EQUAL 6)
+    message(FATAL_ERROR "With ESP-IDF 6, MetalRaft needs the engine wasm2c: set CONFIG_METALRAFT_ENGINE_WASM2C=y in ${sdkconfig}")
+  endif()
   if(NOT CONFIG_WAMR_ENABLE_INTERP)
     message(FATAL_ERROR "MetalRaft needs WAMR's interpreter. Without the component manager, add a checkout of WAMR 2.4 to "
       "EXTRA_COMPONENT_DIRS. Or do without WAMR: set CONFIG_METALRAFT_ENGINE_WASM2C=y in ${sdkconfig}")
@@ -42,24 +57,28 @@ if(NOT engine STREQUAL "wasm2c")
 endif()
 
 include(${METALRAFT_FIRMWARE}/cmake/engine.cmake)
-set(machine "")
+include(${CMAKE_CURRENT_LIST_DIR}/machine_sizes.cmake)
 if(NOT "${CONFIG_METALRAFT_MACHINE_FILE}" STREQUAL "")
+  if(METALRAFT_TRANSLATED)
+    message(FATAL_ERROR "This component has its own machine, ${machine}: remove CONFIG_METALRAFT_MACHINE_FILE from ${sdkconfig}")
+  endif()
   idf_build_get_property(project_dir PROJECT_DIR)
   get_filename_component(machine "${CONFIG_METALRAFT_MACHINE_FILE}" ABSOLUTE BASE_DIR ${project_dir})
+endif()
+if(machine)
   set(hint "make it with metalraft machine build, or change CONFIG_METALRAFT_MACHINE_FILE in ${sdkconfig}")
   if(NOT EXISTS ${machine} OR IS_DIRECTORY ${machine})
     message(FATAL_ERROR "${machine} is not there: ${hint}")
   endif()
   metalraft_embed(${COMPONENT_LIB} metalraft_machine_file ${machine})
-  # The file ends with the size of its memory, a u32 below 65536. The pool is sized by both.
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${machine})
-  file(SIZE ${machine} file_bytes)
-  file(READ ${machine} content HEX)
-  if(NOT content MATCHES "(..)(..)0000$")
+  metalraft_machine_sizes(${machine} code_bytes memory_bytes)
+  if(memory_bytes EQUAL 0)
     message(FATAL_ERROR "${machine} is not a machine: ${hint}")
   endif()
+  get_filename_component(name ${machine} NAME)
   target_compile_definitions(${COMPONENT_LIB} PRIVATE
-    MACHINE_FILE_BYTES=${file_bytes} MACHINE_MEMORY_BYTES=0x${CMAKE_MATCH_2}${CMAKE_MATCH_1})
+    "MACHINE_NAME=\"${name}\"" MACHINE_CODE_BYTES=${code_bytes} MACHINE_MEMORY_BYTES=${memory_bytes})
 endif()
 metalraft_engine(${COMPONENT_LIB} ${engine} ${module} ${machine})
 

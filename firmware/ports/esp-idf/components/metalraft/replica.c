@@ -1,46 +1,35 @@
-/* The member's thread: its start, its loop and its end. It is a POSIX thread, because WAMR needs one. All memory is static, but for
- * WAMR's linear memory. */
+/* The member's thread: its start, its loop and its end. All memory is static, but for WAMR's linear memory. */
 #include "replica.h"
 
 #include <pthread.h>
 #include <stdio.h>
-#include <sys/select.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include "esp_log.h"
 #include "esp_random.h"
 #include "esp_timer.h"
 #include "flash_partition.h"
+#include "member_task.h"
 #include "metalraft/module.h"
+#include "pool.h"
 #include "report.h"
 #include "sdkconfig.h"
 #include "settings.h"
 #include "udp.h"
 
-/* The longest that a call waits for the thread, in ms. */
-#define MAX_WAIT 10
+/* The start of 2020, in seconds since 1970. A clock that shows less was never set. */
+#define EARLIEST_DATE 1577836800
 /* A pause for tasks of lower priority after so many ticks without one: a whole tick of FreeRTOS, in us. */
 #define BUSY_TICKS 8
 #define PAUSE (1000000 / CONFIG_FREERTOS_HZ)
 
-/* The engine's pool: what the emulated board needs (`memory` on its console), and a few KiB. */
-#if defined(CONFIG_METALRAFT_ENGINE_WASM2C)
-#define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2048)
-#define MACHINE_POOL_BYTES (1024 + 2 * MACHINE_MEMORY_BYTES)
-#elif defined(CONFIG_WAMR_INTERP_FAST)
-#define CORE_POOL_BYTES (96 * 1024)
-#define MACHINE_POOL_BYTES (6 * 1024 + 4 * MACHINE_FILE_BYTES + MACHINE_MEMORY_BYTES)
-#else
-#define CORE_POOL_BYTES (56 * 1024)
-#define MACHINE_POOL_BYTES (19 * 1024 + 2 * MACHINE_FILE_BYTES + MACHINE_MEMORY_BYTES)
-#endif
-
 #if CONFIG_METALRAFT_POOL_KIB > 0
-#define POOL_BYTES (CONFIG_METALRAFT_POOL_KIB * 1024)
-#elif defined(MACHINE_FILE_BYTES)
-#define POOL_BYTES (CORE_POOL_BYTES + MACHINE_POOL_BYTES)
+#define RAM_HINT "set CONFIG_METALRAFT_POOL_KIB=0, or CONFIG_METALRAFT_ENGINE_WASM2C=y"
+#elif defined(CONFIG_METALRAFT_ENGINE_WASM2C)
+#define RAM_HINT "start the member before other users of the heap, or give the machine less state"
 #else
-#define POOL_BYTES CORE_POOL_BYTES
+#define RAM_HINT "set CONFIG_METALRAFT_ENGINE_WASM2C=y, which keeps code in flash"
 #endif
 
 static const char tag[] = "metalraft";
@@ -50,6 +39,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
 static enum { STOPPED, STARTING, RUNNING, STOPPING } state;
 static replica_call *calls;
+static bool is_asleep;
 static uint32_t leader;
 static char problem[MR_NODE_PROBLEM];
 
@@ -69,6 +59,13 @@ static uint64_t now(void *context) {
   return (uint64_t)esp_timer_get_time() / 1000;
 }
 
+static uint64_t date(void *context) {
+  struct timeval time;
+  (void)context;
+  if (gettimeofday(&time, NULL) != 0 || time.tv_sec < EARLIEST_DATE) return 0;
+  return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_usec / 1000;
+}
+
 static uint32_t random_bits(void *context) {
   (void)context;
   return esp_random();
@@ -80,10 +77,22 @@ static void log_line(void *context, const char *line) {
 }
 
 static const mr_platform platform = {
-    MR_UDP_PLATFORM(&udp), .now = now, .random = random_bits, .log = log_line, .flash = &flash,
+    MR_UDP_PLATFORM(&udp), .now = now, .date = date, .random = random_bits, .log = log_line, .flash = &flash,
 };
 
 static bool is_set(const char *text) { return text != NULL && text[0] != '\0'; }
+
+/* A machine's share of the static pool is missing from the heap, so a part that starts before the machine is the first to fail. */
+static const char *lacks_ram(const char *detail) {
+#ifdef MACHINE_CODE_BYTES
+  snprintf(node.problem, sizeof node.problem,
+           "there is too little RAM for the machine %.40s, which takes %u KiB with this engine (%.127s): " RAM_HINT, MACHINE_NAME,
+           (unsigned)((MACHINE_POOL_BYTES + 1023) / 1024), detail);
+#else
+  snprintf(node.problem, sizeof node.problem, "there is too little RAM (%.127s): " RAM_HINT, detail);
+#endif
+  return node.problem;
+}
 
 static const char *open_core(void) {
   char report[MR_REPORT_LINE];
@@ -100,6 +109,8 @@ static const char *open_core(void) {
   mr_report_core(&core, config.id, report);
   ESP_LOGI(tag, "%s", report);
   if (status == METALRAFT_STATUS_OK) return NULL;
+  /* The module has the right digest, so only memory can keep the engine from loading it. */
+  if (core.fault.kind == METALRAFT_FAULT_MODULE) return lacks_ram(core.fault.detail);
   metalraft_fault_text(&core, node.problem, sizeof node.problem);
   return node.problem;
 }
@@ -144,15 +155,11 @@ __attribute__((noinline)) static const char *start(void) {
   if (failure == NULL) failure = mr_flash_partition_open(&flash, config.partition);
   if (failure == NULL) failure = open_core();
   if (failure == NULL) failure = mr_udp_open(&udp, text, log_line);
-  return failure == NULL ? start_node(&members) : failure;
-}
-
-static void wait_for_datagram(int32_t ms) {
-  fd_set sockets;
-  struct timeval timeout = {0, (ms < MAX_WAIT ? ms : MAX_WAIT) * 1000};
-  FD_ZERO(&sockets);
-  FD_SET(udp.socket, &sockets);
-  (void)select(udp.socket + 1, &sockets, NULL, NULL, &timeout);
+  if (failure == NULL) failure = start_node(&members);
+  if (failure != NULL) return failure;
+  failure = mr_task_begin();
+  if (failure != NULL) mr_node_stop(&node);
+  return failure;
 }
 
 static void notify(uint64_t *changes) {
@@ -173,16 +180,17 @@ static const char *run(void) {
     const int32_t wait = mr_node_tick(&node);
     if (wait < 0) return node.problem;
     notify(&changes);
+    mr_task_feed_watchdog();
     pthread_mutex_lock(&lock);
     const bool is_stopping = state == STOPPING;
     replica_call *call = is_stopping ? NULL : calls;
     if (call != NULL) calls = call->next;
+    const bool is_idle = is_asleep = call == NULL && wait > 0;
     pthread_mutex_unlock(&lock);
     if (is_stopping) return NULL;
-    const bool is_idle = call == NULL && wait > 0;
     if (call != NULL) call->run(call, &console);
     busy = is_idle ? 0 : busy + 1;
-    if (is_idle) wait_for_datagram(wait);
+    if (is_idle) mr_task_sleep(udp.socket, wait);
     else if (busy % BUSY_TICKS == 0) usleep(PAUSE);
   }
 }
@@ -200,6 +208,7 @@ static void *live(void *unused) {
     pthread_cond_broadcast(&changed);
     pthread_mutex_unlock(&lock);
     failure = run();
+    mr_task_end();
     mr_node_stop(&node);
   }
   const bool is_transient = core.fault.kind == METALRAFT_FAULT_TRAP || core.fault.kind == METALRAFT_FAULT_INVARIANT;
@@ -221,15 +230,13 @@ static void *live(void *unused) {
   return unused;
 }
 
-static bool start_thread(void) {
-  pthread_t thread;
-  pthread_attr_t attributes;
-  pthread_attr_init(&attributes);
-  pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-  const bool is_started = pthread_attr_setstacksize(&attributes, CONFIG_METALRAFT_THREAD_STACK) == 0 &&
-                          pthread_create(&thread, &attributes, live, NULL) == 0;
-  pthread_attr_destroy(&attributes);
-  return is_started;
+/* Called with the lock, which it releases meanwhile. */
+static void wake(void) {
+  if (!is_asleep) return;
+  is_asleep = false;
+  pthread_mutex_unlock(&lock);
+  mr_task_wake();
+  pthread_mutex_lock(&lock);
 }
 
 const char *metalraft_check_members(const char *text) {
@@ -246,8 +253,8 @@ const char *metalraft_replica_start(const metalraft_replica_config *wanted) {
   pthread_mutex_lock(&lock);
   if (state == STOPPED) {
     config = *wanted;
-    state = start_thread() ? STARTING : STOPPED;
-    snprintf(problem, sizeof problem, "%s", state == STOPPED ? "there is no memory for the member's thread" : "");
+    state = mr_task_start(live) ? STARTING : STOPPED;
+    snprintf(problem, sizeof problem, "%s", state == STOPPED ? lacks_ram("no stack for the member's thread") : "");
     while (state == STARTING) pthread_cond_wait(&changed, &lock);
     failure = problem[0] == '\0' ? NULL : problem;
   }
@@ -259,6 +266,7 @@ void metalraft_replica_stop(void) {
   pthread_mutex_lock(&lock);
   while (state == STARTING) pthread_cond_wait(&changed, &lock);
   if (state == RUNNING) state = STOPPING;
+  wake();
   while (state == STOPPING && !is_own_thread) pthread_cond_wait(&changed, &lock);
   pthread_mutex_unlock(&lock);
 }
@@ -287,6 +295,7 @@ const char *mr_replica_run(replica_call *call) {
     replica_call **last = &calls;
     while (*last != NULL) last = &(*last)->next;
     *last = call;
+    wake();
     while (!call->is_complete) pthread_cond_wait(&changed, &lock);
   }
   pthread_mutex_unlock(&lock);
@@ -303,7 +312,7 @@ void mr_replica_complete(replica_call *call) {
 mr_console *mr_replica_own_console(void) { return is_own_thread ? &console : NULL; }
 
 const metalraft_machine *metalraft_configured_machine(void) {
-#ifdef MACHINE_FILE_BYTES
+#ifdef MACHINE_CODE_BYTES
   return metalraft_wasm_machine(metalraft_machine_file, metalraft_machine_file_bytes);
 #else
   return metalraft_store_machine();

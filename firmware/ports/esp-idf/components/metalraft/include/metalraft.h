@@ -35,7 +35,8 @@ typedef struct metalraft_replica_config {
   uint32_t id;
   /* Not 0, and the same on all members. */
   uint64_t cluster;
-  /* The initial members, "ID=HOST:PORT,...", the same text on all of them. NULL or empty for a member that joins later. */
+  /* The initial members, "ID=HOST:PORT,...", the same text on all of them. NULL or empty for a member that joins later.
+   * At later starts, the addresses override those of the log. */
   const char *members;
   /* The cluster's key for datagrams, 64 hexadecimal digits; or two keys with a space between. NULL or empty for none. */
   const char *key;
@@ -77,13 +78,13 @@ typedef struct metalraft_reply {
 } metalraft_reply;
 
 typedef enum metalraft_consistency {
-  /* The state has every command that was done before the call. This needs a leader. */
+  /* The state has every command that was done before the call. It waits for a leader. */
   METALRAFT_LINEARIZABLE,
   /* The state as this member has it. */
   METALRAFT_LOCAL
 } metalraft_consistency;
 
-/* The .wasm machine that menuconfig names, or the key-value store if it names none. */
+/* The .wasm machine that the component was written with or that menuconfig names; otherwise the key-value store. */
 const metalraft_machine *metalraft_configured_machine(void);
 
 /*

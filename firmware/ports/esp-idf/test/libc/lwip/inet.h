@@ -10,3 +10,4 @@ uint16_t lwip_htons(uint16_t number);
 uint32_t lwip_htonl(uint32_t number);
 #define ntohl(number) lwip_htonl(number)
 #define htonl(number) lwip_htonl(number)
+#define INADDR_LOOPBACK ((uint32_t)0x7f000001UL)

@@ -20,6 +20,7 @@ struct sockaddr {
 };
 #define AF_INET 2
 #define SOCK_DGRAM 2
+#define MSG_DONTWAIT 0x08
 #define SOL_SOCKET 0xfff
 #define SO_REUSEADDR 0x0004
 #define SO_BROADCAST 0x0020

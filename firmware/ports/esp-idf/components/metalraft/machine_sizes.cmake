@@ -1,0 +1,27 @@
+# Reads the sizes of a machine's file that pool.h needs: the bytes of code and of memory. A file that takes over holds two modules,
+# of which one is open at a time, so the larger counts. MEMORY is 0 if the file is no machine.
+function(metalraft_machine_sizes FILE CODE MEMORY)
+  # The names of the sections after a module, in hexadecimal: "metalraft.", "metalraft.previous" and "metalraft.machine".
+  set(prefix 6d6574616c726166742e)
+  file(READ ${FILE} content HEX)
+  string(FIND "${content}" ${prefix} digits)
+  if(content MATCHES "${prefix}70726576696f7573(.*)")
+    string(FIND "${CMAKE_MATCH_1}" ${prefix} previous)
+    if(previous GREATER digits)
+      set(digits ${previous})
+    endif()
+  endif()
+  math(EXPR code "${digits} / 2")
+
+  set(memory 0)
+  string(REGEX MATCHALL "${prefix}6d616368696e65............0000" trailers "${content}")
+  foreach(trailer ${trailers})
+    string(REGEX REPLACE ".*(..)(..)0000$" "0x\\2\\1" bytes ${trailer})
+    math(EXPR bytes ${bytes})
+    if(bytes GREATER memory)
+      set(memory ${bytes})
+    endif()
+  endforeach()
+  set(${CODE} ${code} PARENT_SCOPE)
+  set(${MEMORY} ${memory} PARENT_SCOPE)
+endfunction()

@@ -1,0 +1,2 @@
+/* prelude.h has TaskHandle_t. */
+#pragma once
