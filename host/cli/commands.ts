@@ -209,7 +209,7 @@ export const COMMANDS: readonly Listing[] = [
     group: LOOK,
     name: "inspect",
     summary: "show what a compiled core contains, and how much memory its plans take",
-    load: async () => (await import("./inspect.js")).inspectCommand(),
+    load: async () => (await import("./inspect/inspect.js")).inspectCommand(),
   },
   {
     group: LOOK,

@@ -1,16 +1,16 @@
 /** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. */
 
 import { Command } from "#included/commander";
-import { reasonOf } from "../base/fs-errors.js";
-import { readFile } from "../base/text-file.js";
-import { checkGate } from "../core/gate.js";
-import { inspectModule, type ModuleInspection } from "../core/inspect.js";
-import { CoreInstance } from "../core/instance.js";
-import { compileCore } from "../core/module.js";
-import { planBytes } from "../core/node.js";
-import { type Capacity, MICRO_CAPACITY, SERVER_CAPACITY } from "../core/plan.js";
-import { wasmFile } from "../core/wasm-file.js";
-import { say, sayJson, tell, UsageError } from "./process/output.js";
+import { reasonOf } from "../../base/fs-errors.js";
+import { readFile } from "../../base/text-file.js";
+import { checkGate } from "../../core/gate.js";
+import { inspectModule, type ModuleInspection } from "../../core/inspect.js";
+import { CoreInstance } from "../../core/instance.js";
+import { compileCore } from "../../core/module.js";
+import { planBytes } from "../../core/node.js";
+import { type Capacity, MICRO_CAPACITY, SERVER_CAPACITY } from "../../core/plan.js";
+import { wasmFile } from "../../core/wasm-file.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
 
 const EXAMPLES = `
 Examples:
