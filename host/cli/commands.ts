@@ -208,7 +208,7 @@ export const COMMANDS: readonly Listing[] = [
   {
     group: LOOK,
     name: "inspect",
-    summary: "show what a compiled core contains, and how much memory its plans take",
+    summary: "show a stopped replica's commands and state, or what a compiled core contains",
     load: async () => (await import("./inspect/inspect.js")).inspectCommand(),
   },
   {

@@ -45,10 +45,10 @@ export class MemberLifecycle<Release = undefined> {
     return this.#removal?.isRemoved === true;
   }
 
-  /** Whether the node has nothing on its disk. */
+  /** Whether the node has nothing on its disk, or only a backup. */
   get isEmpty(): boolean {
     const { durable, snapshotIndex } = this.#context.node.status;
-    return durable === 0 && snapshotIndex === 0;
+    return Math.max(durable, snapshotIndex) <= (this.#context.record.facts.restoredIndex ?? 0);
   }
 
   /** Whether the node's start has left it waiting for peers that can repair its disk. */

@@ -183,7 +183,7 @@ export class Roster<Release> {
 
   async #noteLog(): Promise<void> {
     const { node, record } = this.#context;
-    if (this.#hasBegun && !record.facts.hasLog && node.status.durable > 0)
+    if (this.#hasBegun && !record.facts.hasLog && node.status.durable > (record.facts.restoredIndex ?? 0))
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 

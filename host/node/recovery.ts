@@ -14,6 +14,9 @@ import { COPY_HINT, DAMAGE_HINT } from "../storage/wal/errors.js";
 import { DamageError, type EntryRun, type Recovered, type Storage, StorageError } from "../traits/storage.js";
 import type { NodeNotice } from "./options.js";
 
+/** By how much the term rises in a recovered or restored cluster: more than any majority can have gone through since this node last heard of it. With one
+ * election per second, that takes eleven days without a pause. */
+export const TERM_LEAP = 1_000_000;
 /** Bytes of a snapshot that are read at a time: more than a configuration has. */
 const PIECE_BYTES = 1 << 20;
 /** Bytes of the log that are restored before other work continues. */

@@ -32,14 +32,11 @@ import { DamageError, type EntryRun, type Storage, StorageError } from "../trait
 import type { NodeId } from "../traits/transport.js";
 import { BadConfigurationError } from "./errors.js";
 import type { NodeNotice } from "./options.js";
-import { chooseSnapshot, continuesFrom, examine } from "./recovery.js";
+import { chooseSnapshot, continuesFrom, examine, TERM_LEAP } from "./recovery.js";
 import { LossyLog } from "./repair/lossy-log.js";
 import { Salvaged } from "./repair/salvaged.js";
 import { encodeEntry, type StandIns, withStandIns } from "./stand-ins.js";
 
-/** By how much the term rises: more than any majority can have gone through since this node last heard of it. With one
- * election per second, that takes eleven days without a pause. */
-export const TERM_LEAP = 1_000_000;
 /** The hint for when a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
   "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";

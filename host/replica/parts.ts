@@ -7,6 +7,7 @@ import type { Machine } from "../machine/machine.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
+import type { SnapshotFile } from "../storage/snapshot/file.js";
 import type { SnapshotInfo, SnapshotStore } from "../storage/snapshot/store.js";
 import type { EntryPosition } from "../traits/machine.js";
 import type { Observer } from "../traits/observer.js";
@@ -40,6 +41,8 @@ export interface ReplicaData {
   /** Called last when the replica stops. */
   release?(): void;
 }
+
+export type BackupContents = Pick<SnapshotFile, "close" | "info" | "name" | "pieces">;
 
 export type BackupWriter = (
   file: string,
@@ -88,6 +91,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly transport: Transport;
   /** See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
+  /** Opens the backup that a new member begins with. */
+  readonly restore?: (() => BackupContents) | undefined;
   /** Undefined where there are no files. */
   readonly writeBackup?: BackupWriter | undefined;
   readonly timers: Timers;

@@ -31,6 +31,7 @@ import { checkRecoveredStore, StoreAheadError } from "./cluster/store-position.j
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
+import { restoreIfNew } from "./operations/restore.js";
 import { addressBytesFor, clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { ProgramGuards } from "./program/guards.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
@@ -51,6 +52,7 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
   const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
   let store: StateStore | undefined;
   try {
+    await restoreIfNew(parts);
     store = await machine.openStore({
       id,
       slicer,
@@ -408,13 +410,16 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   /** The node has recovered, and has written nothing yet. */
   async #enter(): Promise<void> {
     const { id, join, record, stateObserver } = this.#parts;
-    const { durable, snapshotIndex } = this.node.status;
-    const isNew = durable === 0 && snapshotIndex === 0;
+    const isNew = this.#lifecycle.isEmpty;
     const { storedIndex } = this.#interpreter;
     const isAlone = join === undefined && this.#lifecycle.roster.peers().length === 0;
     this.#queue.abandonRestoration();
     // In a cluster, a store may be ahead of a log whose first write was lost in a crash. The roster tells that from a lost directory.
-    if (isNew && storedIndex > 0 && (isAlone || record.facts.storages[id] === undefined)) {
+    if (
+      isNew &&
+      storedIndex > (record.facts.restoredIndex ?? 0) &&
+      (isAlone || record.facts.storages[id] === undefined)
+    ) {
       throw new LostDataError(id, `the machine's store is at index ${storedIndex}, and there is no log`);
     }
     if (storedIndex > 0)

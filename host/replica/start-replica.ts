@@ -1,9 +1,12 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
 import type { Machine } from "../machine/machine.js";
-import { writeBackup } from "../member/backup-file.js";
+import { openBackup, writeBackup } from "../member/backup-file.js";
+import { kindsIn } from "../member/directory/kind.js";
+import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import type { Replica } from "./api.js";
 import { openDataDirectory } from "./data-directory.js";
+import { type BackupContents, fullNameOf } from "./parts.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
 
@@ -21,6 +24,12 @@ export function startReplica<State, C, Q>(
   machine: Machine<State, C, Q>,
   options: ReplicaOptions = {},
 ): Promise<Replica<Machine<State, C, Q>>> {
-  const platform = { openData: openDataDirectory, connect: connectOverTcp, writeBackup };
+  const platform = { openData: openDataDirectory, connect: connectOverTcp, writeBackup, prepareRestore };
   return startOn(platform, machine as Machine, options) as Promise<never>;
+}
+
+function prepareRestore(file: string, machine: Machine, directory: string | undefined): () => BackupContents {
+  const open = () => openBackup(file, fullNameOf(machine));
+  if (directory !== undefined && kindsIn(directory, new NodeFileSystem()).length === 0) open().close();
+  return open;
 }

@@ -34,6 +34,8 @@ export interface ReplicaOptions extends ReplicaSettings {
   readonly members?: Readonly<Record<NodeId, string>> | undefined;
   /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
   readonly join?: string | Member | undefined;
+  /** The file of a backup, with which a new cluster begins. Give the same one to all of `members`. At later starts it is not read. */
+  readonly restore?: string | undefined;
   /** Without `members`: the address at which other members reach this one. With `join`, the default is a free port, which the replica keeps. */
   readonly address?: string | undefined;
   /** The address to listen on, such as "0.0.0.0:7001". Default: this member's address. */
@@ -63,6 +65,8 @@ export interface ConnectionRequest {
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   openData(directory: string, machine: Machine, id: NodeId): Promise<ReplicaData>;
+  /** Checks a backup that the directory will need, before anything is written. */
+  prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   connect(request: ConnectionRequest): Promise<Connection>;
 }
 
@@ -71,6 +75,7 @@ const OPTIONS = Object.keys({
   data: 0,
   members: 0,
   join: 0,
+  restore: 0,
   replaces: 0,
   address: 0,
   listen: 0,
@@ -95,6 +100,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
   const members = membersOf(id, options);
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
+  const restore = restoreOf(platform, machine, options);
   const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id);
   let connection: Connection;
   try {
@@ -112,10 +118,22 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     replaces: options.replaces,
     id,
     events,
+    restore,
     writeBackup: platform.writeBackup,
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });
+}
+
+function restoreOf(
+  { prepareRestore }: Platform,
+  machine: Machine,
+  { data, join, restore }: ReplicaOptions,
+): ReplicaParts["restore"] {
+  if (restore === undefined) return undefined;
+  if (join !== undefined) throw new TypeError("restore founds a cluster, and join enters one: give only one of them");
+  if (prepareRestore === undefined) throw new TypeError("restore needs files: use it in Node, Bun or Deno");
+  return prepareRestore(restore, machine, data);
 }
 
 export function dataInMemory(machine: Machine, id: NodeId): ReplicaData {
@@ -150,7 +168,7 @@ function checkOptions(options: ReplicaOptions): void {
   if (id !== undefined) expectNodeId("id", id);
   else if (members !== undefined || join !== undefined)
     throw new TypeError("id is missing: a member of a cluster needs one");
-  for (const name of ["data", "address", "listen"] as const)
+  for (const name of ["data", "address", "listen", "restore"] as const)
     if (options[name] !== undefined) expectText(name, options[name]);
   if (typeof join === "object" && join !== null) expectNodeId("join.id", join.id);
   else if (join !== undefined) expectText("join", join);

@@ -1,5 +1,6 @@
-/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. */
+/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. replica.ts inspects a data directory. */
 
+import { existsSync, statSync } from "node:fs";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
 import { readFile } from "../../base/text-file.js";
@@ -10,14 +11,20 @@ import { compileCore } from "../../core/module.js";
 import { planBytes } from "../../core/node.js";
 import { type Capacity, MICRO_CAPACITY, SERVER_CAPACITY } from "../../core/plan.js";
 import { wasmFile } from "../../core/wasm-file.js";
+import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
+import type { ReplicaFlags } from "./replica.js";
 
 const EXAMPLES = `
 Examples:
   metalraft inspect                  the core of this package
   metalraft inspect other.wasm --json
+  metalraft inspect data/1           the record and commands of a stopped replica
+  metalraft inspect data/1 --machine bank.mjs                      also outcomes and state; a new version is migrated
+  metalraft inspect data/1 --machine bank.mjs --until 41 --backup before.backup
 
-Exit status 1: the module contains something that a core must not; standard error says what.`;
+A directory is never changed. Exit status 1: an outcome differs from the recorded one, the replay or the migration fails,
+or the module contains something that a core must not.`;
 
 /** The size of an arena for a plan's capacities. */
 interface PlanReport extends Capacity {
@@ -26,17 +33,35 @@ interface PlanReport extends Capacity {
   readonly arenaBytes: number;
 }
 
+const logIndex = wholeNumber(1, Number.MAX_SAFE_INTEGER);
+
 const PLANS = { server: SERVER_CAPACITY, micro: MICRO_CAPACITY } as const;
 
 export function inspectCommand(): Command {
   return new Command("inspect")
-    .argument("[file]", "a .wasm file (default: the core of this package)")
+    .argument("[file]", "a replica's data directory, or a .wasm file (default: the core of this package)")
+    .option("--machine <file>", "replay the log with the machine that this module exports, or with a .wasm machine")
+    .option("--from <index>", "list the commands from this index on (default: the last ones)", logIndex)
+    .option("--until <index>", "stop after this index (default: the end of the log)", logIndex)
+    .option("--query <name[=json]>", "show the result of this query in place of the state")
+    .option("--backup <file>", "write the state as a backup, for the option restore")
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
     .action(runInspect);
 }
 
-function runInspect(file: string | undefined, { json }: { readonly json?: boolean }): void {
+async function runInspect(file: string | undefined, flags: ReplicaFlags): Promise<void> {
+  if (file !== undefined && existsSync(file) && statSync(file).isDirectory())
+    return (await import("./replica.js")).inspectReplica(file, flags);
+  const flag = Object.keys(flags).find((name) => name !== "json");
+  if (flag !== undefined)
+    throw new UsageError(
+      `--${flag} needs the data directory of a replica${file === undefined ? "" : `, and ${file} is none`}`,
+    );
+  inspectCore(file, flags);
+}
+
+function inspectCore(file: string | undefined, { json }: { readonly json?: boolean }): void {
   const path = file ?? wasmFile();
   const bytes = readFile(path);
   const inspection = inspect(bytes, path);

@@ -17,6 +17,8 @@ export interface MemberFacts {
   readonly hasLog: boolean;
   /** While its log was empty, this member met one with committed entries. */
   readonly hasMetCluster?: boolean;
+  /** The index of the backup that this member began with. Up to there, its log counts as empty. */
+  readonly restoredIndex?: number;
   /** The members before a recovery. A program may still list them. */
   readonly formerMembers?: readonly NodeId[];
 }

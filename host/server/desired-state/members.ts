@@ -28,11 +28,18 @@ export function absent(ids: readonly number[], force = false): DesiredState {
     }
     const list = leaving.map(({ id }) => id).join(", ");
     const query = force ? "?force=true" : "";
-    if (leaving.length === 1) {
-      return ask(`removing node ${list}`, { method: "DELETE", path: `${memberPath(only.id)}${query}` });
-    }
-    const request = target(found, (member) => !ids.includes(member.id));
-    return ask(`removing nodes ${list}`, { ...request, path: `${request.path}${query}` });
+    const isOne = leaving.length === 1;
+    const request: AdminRequest = isOne
+      ? { method: "DELETE", path: memberPath(only.id) }
+      : target(found, (member) => !ids.includes(member.id));
+    // Replicas list no HTTP addresses, so the only known node may be one that leaves.
+    const hasAddresses = found.members.some(({ http }) => http !== null);
+    return {
+      kind: "ask",
+      what: `removing ${isOne ? "node" : "nodes"} ${list}`,
+      request: { ...request, path: `${request.path}${query}` },
+      result: hasAddresses ? undefined : found.members.filter(({ id }) => !ids.includes(id)),
+    };
   };
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { sentence, UsageError } from "../../base/usage-error.js";
-import type { MembersBody } from "../../client/admin-body.js";
+import type { ChangedBody, MembersBody } from "../../client/admin-body.js";
 import {
   type AdminClient,
   type AdminReply,
@@ -34,7 +34,13 @@ export type Step =
   | { readonly kind: "done" }
   /** There is nothing to request at the moment. */
   | { readonly kind: "wait"; readonly why: string; readonly isUsualAtFirst?: boolean }
-  | { readonly kind: "ask"; readonly what: string; readonly request: AdminRequest };
+  | {
+      readonly kind: "ask";
+      readonly what: string;
+      readonly request: AdminRequest;
+      /** The members after this last step, if the node that is asked may be unable to list them then. */
+      readonly result?: MembersBody["members"] | undefined;
+    };
 
 /**
  * The next step, given the current members.
@@ -78,9 +84,10 @@ export async function reconcile(client: AdminClient, desired: DesiredState, atte
       const left = attempts.remaining(MIN_WRITE_MS);
       attempts.begins(step.what);
       // Without its base, a delayed request could undo a later change.
-      const obstacle = await ask(client, { ...step.request, base: found.index }, left);
-      if (obstacle === undefined) changes += 1;
-      else await attempts.failed(obstacle);
+      const reply = await client.send({ ...step.request, base: found.index }, Math.max(1, left));
+      if (reply.kind !== "done") await attempts.failed(obstacleOf(reply));
+      else if (step.result === undefined) changes += 1;
+      else return { members: after(found, step.result, reply.body), changes: changes + 1 };
     } else if (found.committed && !found.joint) return { members: found, changes };
     else await attempts.wait("waiting for a majority to accept the change");
   }
@@ -177,13 +184,9 @@ async function look(client: AdminClient, timeoutMs: number): Promise<MembersBody
     : obstacleOf(found);
 }
 
-/**
- * Requests a change.
- * @returns undefined once it is accepted, otherwise why it was not.
- */
-async function ask(client: AdminClient, request: AdminRequest, timeoutMs: number): Promise<string | undefined> {
-  const reply = await client.send(request, Math.max(1, timeoutMs));
-  return reply.kind === "done" ? undefined : obstacleOf(reply);
+function after(before: MembersBody, members: MembersBody["members"], response: unknown): MembersBody {
+  const leader = members.some(({ id }) => id === before.leader) ? before.leader : 0;
+  return { ...before, index: (response as ChangedBody).index, leader, members };
 }
 
 /**

@@ -37,7 +37,7 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
     ...adminRoutes({
       node,
       kind: SERVER_CLUSTER,
-      router: new LeaderRouter({ node, forwarder: new Forwarder(id, 0) }),
+      router: new LeaderRouter({ node, forwarder: new Forwarder(id, 0), isRemoved: () => replica.isRemoved }),
       remoteLeader: remoteLeaderOf(replica),
       identity: () => operations.parts.record.identity,
       now: () => SYSTEM_RUNTIME.now(),
@@ -55,7 +55,9 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
   ];
 }
 
-function remoteLeaderOf({ node, operations: { admin } }: RunningReplica): RemoteLeader {
+function remoteLeaderOf(replica: RunningReplica): RemoteLeader {
+  const { id, node } = replica;
+  const { admin } = replica.operations;
   return {
     async members(timeout) {
       const view = await admin.send(node.status.leader, { kind: "view" }, Math.min(timeout, STATUS_TIMEOUT_MS));
@@ -63,8 +65,14 @@ function remoteLeaderOf({ node, operations: { admin } }: RunningReplica): Remote
       return membersOf(view);
     },
     async reconfigure(target, options) {
-      const view = await admin.send(node.status.leader, { kind: "reconfigure", target, options }, options.timeout);
-      return view.configurationIndex;
+      try {
+        const order = { kind: "reconfigure", target, options } as const;
+        return (await admin.send(node.status.leader, order, options.timeout)).configurationIndex;
+      } catch (error) {
+        // The leader drops its connection to a removed member, and the response with it.
+        if (replica.isRemoved && target.every((member) => member.id !== id)) return node.configuration().index;
+        throw error;
+      }
     },
     async transfer(to, timeout) {
       const { leader, term } = await admin.send(node.status.leader, { kind: "transfer", to, term: node.term }, timeout);

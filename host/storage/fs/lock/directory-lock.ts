@@ -70,6 +70,20 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
   }
 }
 
+/**
+ * For a reader, which takes no lock. It does not see an owner in another container or on another host.
+ * @throws {StorageError} if an owner runs here
+ */
+export function expectNoOwner(directory: string): void {
+  const self = identify(process.pid);
+  const rival = findLocks(directory).find(({ owner }) => livenessOf(owner, self) === "running");
+  if (rival === undefined) return;
+  throw new StorageError(
+    `${describe(directory, rival, true)}: stop it, or give a copy without the file lock.*`,
+    directory,
+  );
+}
+
 /** The steps of locking a directory. Others may act between them. Yields the ms to wait before the next. */
 export function* take(
   directory: string,

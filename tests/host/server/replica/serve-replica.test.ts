@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { type ServeReplicaOptions, serveReplica } from "../../../../host/server/index.js";
+import { longTest } from "../../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePorts } from "../../../support/processes/ports.js";
 import { journal } from "../../replica/machines.js";
@@ -59,6 +60,14 @@ describe("serveReplica", () => {
     expect((await cli("status")).stdout).toContain("it does not answer");
     expect((await json("remove", `${leader.id}`)).members).toHaveLength(2);
     expect(await follower.commands.add("two")).toBe(2);
+  });
+
+  longTest.each([0, 1] as const)("removes a member through its own port (%i: 0 is the leader)", async (at) => {
+    const replicas = await startThree();
+    const { json } = await serve(replicas[at]);
+    expect((await json("remove", `${replicas[at].id}`)).members).toHaveLength(2);
+    await replicas[at].stopped;
+    expect(await replicas[2].commands.add("one")).toBe(1);
   });
 
   it("has every metric of the panels and alerts but the store's, and counts calls", async () => {

@@ -1,0 +1,155 @@
+/** `metalraft inspect DIR`: the record, commands and state of a stopped replica. */
+
+import { inspect } from "node:util";
+import { reasonOf } from "../../base/fs-errors.js";
+import { checkBackupName } from "../../member/backup-file.js";
+import {
+  LISTED_COMMANDS,
+  type ListedCommand,
+  listCommands,
+  type Rehearsal,
+  rehearse,
+} from "../../replica/inspection/inspection.js";
+import { StoredReplica } from "../../replica/inspection/stored-replica.js";
+import { formatCluster } from "../../transport/cluster-identity.js";
+import { columns } from "../admin/member-text.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
+import { loadMachineFile } from "./machine-file.js";
+
+export interface ReplicaFlags {
+  readonly machine?: string;
+  readonly from?: number;
+  readonly until?: number;
+  readonly backup?: string;
+  readonly query?: string;
+  readonly json?: boolean;
+}
+
+export async function inspectReplica(directory: string, flags: ReplicaFlags): Promise<void> {
+  for (const flag of ["backup", "query"] as const) {
+    if (flags[flag] !== undefined && flags.machine === undefined)
+      throw new UsageError(`--${flag} needs the state, which only the machine can compute: give --machine FILE`);
+  }
+  const obstacle = flags.backup === undefined ? undefined : checkBackupName(flags.backup);
+  if (obstacle !== undefined) throw new UsageError(obstacle);
+  const stored = await StoredReplica.open(directory);
+  try {
+    await report(stored, flags);
+  } finally {
+    await stored.close();
+  }
+}
+
+async function report(stored: StoredReplica, flags: ReplicaFlags): Promise<void> {
+  const { from, until = stored.lastIndex } = flags;
+  if (until > stored.lastIndex)
+    throw new UsageError(`--until is ${until}, and the log ends at index ${stored.lastIndex}`);
+  const record = recordOf(stored);
+  const commands = listCommands(stored, from, until);
+  const found = await replay(stored, flags, until, commands);
+  if (flags.json === true) sayJson(JSON.parse(JSON.stringify({ ...record, until, commands, ...found }, toJson)));
+  else {
+    const isCut = from === undefined && commands.length === LISTED_COMMANDS;
+    for (const line of recordLines(record)) say(line);
+    say(
+      `\n${isCut ? "the last " : ""}${commands.length} commands up to index ${until}${isCut ? " (--from lists more)" : ""}`,
+    );
+    for (const command of commands)
+      say(`  ${command.index}  ${new Date(command.time).toISOString()}  ${callText(command)}`);
+    say("");
+    for (const line of found === undefined
+      ? ["--machine FILE shows outcomes and the state"]
+      : rehearsalLines(found, until))
+      say(line);
+  }
+  for (const problem of [...stored.damage, ...(found?.skipped ?? [])]) tell(problem);
+  if (found?.failure !== undefined) tell(found.failure);
+  if ((found?.failure ?? found?.difference) !== undefined) process.exitCode = 1;
+}
+
+async function replay(stored: StoredReplica, flags: ReplicaFlags, until: number, commands: readonly ListedCommand[]) {
+  if (flags.machine === undefined) return undefined;
+  const query = flags.query === undefined ? undefined : parseQuery(flags.query);
+  const machine = await loadMachineFile(flags.machine, stored.record.machine);
+  let scratch: string | undefined;
+  const clear = () => scratch && removeTemporary(scratch);
+  const directory = async () => {
+    clear();
+    scratch = makeTemporaryDirectory("inspect");
+    return scratch;
+  };
+  return rehearse(stored, { machine, until, backup: flags.backup, query, directory }, commands).finally(clear);
+}
+
+function parseQuery(text: string): { name: string; input: unknown } {
+  const [name = "", json] = text.split(/=(.*)/s);
+  try {
+    return { name, input: json === undefined ? undefined : JSON.parse(json) };
+  } catch (error) {
+    throw new UsageError(`the input of --query is not JSON (${reasonOf(error)}): write a text as '${name}="text"'`);
+  }
+}
+
+function recordOf(stored: StoredReplica) {
+  const { firstIndex, lastIndex, record, term } = stored;
+  const { hasLeft, id, machine } = record;
+  const identity = formatCluster(BigInt(record.identity));
+  const members = stored.members()?.map(({ address, id }) => ({ id, address }));
+  const snapshots = stored.snapshots.map(({ bytes, index }) => ({ index, bytes }));
+  return { machine, id, hasLeft, identity, members, term, firstIndex, lastIndex, snapshots };
+}
+
+function recordLines(record: ReturnType<typeof recordOf>): string[] {
+  const { firstIndex, hasLeft, id, identity, lastIndex, machine, members, snapshots, term } = record;
+  return columns([
+    ["machine", machine],
+    ["member", `${id}${hasLeft ? ", which has left its cluster" : ""}`],
+    ["identity", identity],
+    [
+      "members",
+      members?.map(({ address, id }) => (address ? `${id}=${address}` : id)).join(", ") ?? "the initial ones",
+    ],
+    ["term", `${term}`],
+    ["log", firstIndex > lastIndex ? "empty" : `${firstIndex} to ${lastIndex}`],
+    ["snapshots", snapshots.map(({ bytes, index }) => `${index} (${bytes} bytes)`).join(", ") || "none"],
+  ]);
+}
+
+function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
+  const { backup, compared, difference, replayed, upgrade } = found;
+  for (const view of ["state", "tables", "queries"] as const) {
+    if (found[view] === undefined) continue;
+    yield `${view} at index ${until}${upgrade === undefined ? "" : `, in version ${upgrade.to}`}`;
+    yield `${inspect(found[view], { depth: 6 })}\n`;
+  }
+  if (upgrade !== undefined)
+    yield `the migration from version ${upgrade.from} to ${upgrade.to} succeeds (${upgrade.ms} ms)`;
+  if (difference !== undefined)
+    yield `the first outcome that differs is at index ${difference.index}, now ${callText(difference)}`;
+  else
+    yield `${replayed} commands replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
+  if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
+}
+
+function callText(command: ListedCommand): string {
+  const brief = (value: unknown) =>
+    inspect(value, {
+      compact: true,
+      breakLength: Number.POSITIVE_INFINITY,
+      depth: 4,
+      maxArrayLength: 20,
+      maxStringLength: 200,
+    });
+  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})`;
+  if ("error" in command)
+    return `${call} throws ${brief(command.error instanceof Error ? `${command.error}` : command.error)}`;
+  return "result" in command ? `${call} -> ${brief(command.result)}` : call;
+}
+
+function toJson(_: string, value: unknown): unknown {
+  if (typeof value === "bigint") return `${value}`;
+  if (value instanceof Map || value instanceof Set) return [...value];
+  if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
+  return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
+}

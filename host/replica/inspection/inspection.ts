@@ -1,0 +1,144 @@
+/**
+ * The findings of `metalraft inspect` about a stopped replica.
+ *
+ * The state comes from the newest snapshot and the log after it, as at a start. The log before that snapshot is replayed apart, only to
+ * compare outcomes: an earlier program may have written it.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { UsageError } from "../../base/usage-error.js";
+import { decodeData } from "../../machine/codec.js";
+import type { Machine } from "../../machine/machine.js";
+import { writeBackup } from "../../member/backup-file.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { fullNameOf } from "../parts.js";
+import { decodeEntry, isEntry } from "../state/entry.js";
+import { OutcomeFile } from "../state/outcome-file.js";
+import { Replay, type ReplayOptions } from "./replay.js";
+import { type StateView, viewOf } from "./state-view.js";
+import type { StoredReplica } from "./stored-replica.js";
+
+/** The commands that are listed by default. */
+export const LISTED_COMMANDS = 50;
+
+export interface ListedCommand {
+  readonly index: number;
+  /** In ms since 1970. */
+  readonly time: number;
+  readonly name: string;
+  readonly input: unknown;
+  /** After a replay, one of these is set, unless the entry repeats an earlier one. */
+  readonly result?: unknown;
+  readonly error?: unknown;
+}
+
+export interface RehearsalOptions extends Pick<ReplayOptions, "directory"> {
+  readonly machine: Machine;
+  readonly until: number;
+  /** A file for the state at `until`. */
+  readonly backup: string | undefined;
+  readonly query: { readonly name: string; readonly input: unknown } | undefined;
+}
+
+export interface Rehearsal extends StateView {
+  /** Commands that ran, and those among them with a recorded outcome. */
+  replayed: number;
+  compared: number;
+  /** The first command with another outcome than it had. */
+  difference?: ListedCommand;
+  /** One sentence for each older part of the log that this machine cannot replay. */
+  readonly skipped: string[];
+  upgrade?: { readonly from: number; readonly to: number; readonly ms: number };
+  backup?: { readonly file: string; readonly index: number; readonly bytes: number };
+  /** Why the rehearsal has ended early. */
+  failure?: string;
+}
+
+/** @param from undefined for the last ones */
+export function listCommands(stored: StoredReplica, from: number | undefined, until: number): ListedCommand[] {
+  const found = [];
+  for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
+    const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
+    if (entry === undefined || entry.name === "") continue;
+    if (found.push({ index, entry }) > LISTED_COMMANDS && from === undefined) found.shift();
+  }
+  return found.map(({ entry, index }) => ({
+    index,
+    time: entry.time,
+    name: entry.name,
+    input: decodeData(entry.body),
+  }));
+}
+
+/**
+ * @param listed these commands get their outcomes
+ * @throws {UsageError} if it is another machine, or the directory does not reach back to the index
+ */
+export async function rehearse(
+  stored: StoredReplica,
+  options: RehearsalOptions,
+  listed: readonly ListedCommand[],
+): Promise<Rehearsal> {
+  const { directory, machine, until } = options;
+  const name = fullNameOf(machine);
+  if ((stored.record.machine || name) !== name)
+    throw new UsageError(`${stored.directory} holds machine "${stored.record.machine}", and --machine is "${name}"`);
+  const older = stored.bases.filter((index) => index <= until);
+  const base = older.pop();
+  if (base === undefined) {
+    const oldest = stored.bases.length === 0 ? "no intact snapshot" : `no state before index ${stored.bases[0]}`;
+    throw new UsageError(`${stored.directory} has ${oldest}: try another member's directory, or restore a backup`);
+  }
+  const found: Rehearsal = { replayed: 0, compared: 0, skipped: [] };
+  const byIndex = new Map(listed.map((command) => [command.index, command]));
+  let isStateChanged = false;
+  const onCommand: ReplayOptions["onCommand"] = ({ context, index, input, name, outcome }, isSame) => {
+    Object.assign(byIndex.get(index) ?? {}, outcome);
+    found.replayed++;
+    if (isSame !== undefined) found.compared++;
+    if (isSame !== false) return;
+    found.difference ??= { index, time: context().now, name, input, ...outcome };
+    isStateChanged ||= index > base;
+  };
+  const { journal } = new OutcomeFile(stored.directory, new NodeFileSystem());
+  const replaying = { stored, machine, journal, directory, onCommand };
+  for (const [at, start] of older.entries()) {
+    const end = older[at + 1] ?? base;
+    await Replay.run(replaying, start, end).catch((error: unknown) => {
+      found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reasonOf(error)}`);
+    });
+  }
+  await Replay.run(replaying, base, until, async (replay) => {
+    if (isStateChanged && options.backup !== undefined)
+      throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
+    await conclude(replay, stored.term, options, found);
+  }).catch((error: unknown) => {
+    found.failure = reasonOf(error);
+  });
+  return found;
+}
+
+/** @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew */
+async function conclude(
+  replay: Replay,
+  term: number,
+  { backup, machine, query, until }: RehearsalOptions,
+  found: Rehearsal,
+): Promise<void> {
+  const from = replay.version;
+  if (from === 0) throw new Error(`the cluster had no state yet at index ${until}`);
+  if (backup !== undefined) {
+    const { bytes, index } = await writeBackup(backup, { index: until, term }, replay.backup());
+    found.backup = { file: backup, index, bytes };
+  }
+  if (machine.version > from) {
+    const begun = performance.now();
+    await replay.upgrade();
+    found.upgrade = { from, to: machine.version, ms: Math.round(performance.now() - begun) };
+  }
+  const view =
+    query === undefined
+      ? await viewOf(replay, machine)
+      : { queries: { [query.name]: await replay.query(query.name, query.input) } };
+  Object.assign(found, view);
+}

@@ -1,0 +1,143 @@
+/** Runs a machine over the snapshot and log of a stopped replica, with the interpreter of a running one, in a store of its own. */
+
+import { FieldWriter } from "../../base/bytes.js";
+import { TimeSlicer } from "../../base/time-slicer.js";
+import { encodeConfiguration } from "../../core/configuration.js";
+import { ByteReader } from "../../machine/byte-stream.js";
+import { encodeData } from "../../machine/codec.js";
+import { handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
+import { encodeLabel } from "../../member/backup-label.js";
+import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { fullNameOf } from "../parts.js";
+import { Batches, type QueuedEntry } from "../state/batches.js";
+import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
+import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
+import { OutcomeJournal } from "../state/outcome-journal.js";
+import { releaseOf } from "../state/versions.js";
+import type { StoredReplica } from "./stored-replica.js";
+
+const BATCH_ENTRIES = 256;
+
+export interface ReplayOptions {
+  readonly stored: StoredReplica;
+  readonly machine: Machine;
+  /** The outcomes that the member has recorded. */
+  readonly journal: OutcomeJournal;
+  /** Makes an empty directory for a durable store. */
+  directory(): Promise<string>;
+  /** @param isSame whether the outcome is the recorded one; undefined without a record */
+  onCommand(command: AppliedCommand, isSame: boolean | undefined): void;
+}
+
+/** Notes a changed outcome, where a replica would stop. */
+class ComparingJournal extends OutcomeJournal {
+  isLastSame: boolean | undefined;
+
+  constructor(private readonly recorded: OutcomeJournal) {
+    super();
+  }
+
+  override record(entry: Entry, index: number, checksum: number): void {
+    const recorded = this.recorded.find(entry, index);
+    this.isLastSame = recorded === undefined ? undefined : recorded === checksum;
+  }
+}
+
+export class Replay {
+  readonly #interpreter: Interpreter;
+  readonly #batches: Batches;
+
+  private constructor(
+    private readonly options: ReplayOptions,
+    readonly store: StateStore,
+  ) {
+    const { machine, onCommand } = options;
+    const journal = new ComparingJournal(options.journal);
+    const observer = { applied: (command: AppliedCommand) => onCommand(command, journal.isLastSame) };
+    this.#interpreter = new Interpreter({
+      machine,
+      store,
+      storedIndex: 0,
+      observer,
+      journal,
+      onChange: () => undefined,
+    });
+    this.#batches = new Batches(this.#interpreter, store, PROCESS_RUNTIME.now);
+  }
+
+  /**
+   * Replays the log from one of its bases up to an index.
+   * @param use gets the replay before its store is closed
+   */
+  static async run(
+    options: ReplayOptions,
+    base: number,
+    until: number,
+    use?: (replay: Replay) => Promise<void>,
+  ): Promise<void> {
+    const { directory, machine, stored } = options;
+    const store = await machine.openStore({
+      id: stored.record.id,
+      directory,
+      slicer: new TimeSlicer(PROCESS_RUNTIME.nextTurn),
+    });
+    try {
+      if (((await store.durability?.appliedIndex()) ?? 0) > 0) {
+        throw new Error(
+          `open() of machine "${machine.name}" has returned a store with data, which a replay would change: open it in the given directory`,
+        );
+      }
+      const replay = new Replay(options, store);
+      await replay.#play(base, until);
+      await use?.(replay);
+    } finally {
+      await store.close?.();
+    }
+  }
+
+  /** The version that the log has activated; 0 before the first. */
+  get version(): number {
+    return this.#interpreter.versions.version;
+  }
+
+  /** Activates the machine's version as a leader would, which runs its migrations. */
+  upgrade(): Promise<void> {
+    const { index, versions } = this.#interpreter;
+    const activation = versions.activationOf(releaseOf(this.options.machine));
+    return this.#apply([{ index: index + 1, bytes: encodeEntry(EntryKind.ACTIVATE, encodeData(activation)) }]);
+  }
+
+  async query(name: string, input: unknown): Promise<unknown> {
+    const { queries } = this.#interpreter.versions.machine;
+    const handler = handlerOf(queries, name);
+    if (handler === undefined)
+      throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
+    return handler.call(queries, this.store.state, input);
+  }
+
+  /** The contents of a backup of the present state. A restore replaces its members. */
+  async *backup(): AsyncGenerator<Uint8Array> {
+    const { machine, stored } = this.options;
+    const head = new FieldWriter();
+    head.value(this.#interpreter.snapshotHead());
+    yield* [encodeLabel(fullNameOf(machine)), encodeConfiguration([{ id: stored.record.id }]), head.finish()];
+    yield* this.store.snapshot(() => undefined);
+  }
+
+  async #play(base: number, until: number): Promise<void> {
+    const { stored } = this.options;
+    const snapshot = stored.snapshots.find(({ index }) => index === base);
+    if (snapshot !== undefined) {
+      const reader = new ByteReader(stored.read(snapshot));
+      await this.#interpreter.restore(await reader.value(), reader.rest());
+    }
+    const batch: QueuedEntry[] = [];
+    for (const entry of stored.entries(base, until)) if (batch.push(entry) === BATCH_ENTRIES) await this.#apply(batch);
+    await this.#apply(batch);
+  }
+
+  /** Empties the list. */
+  async #apply(entries: QueuedEntry[]): Promise<void> {
+    while (entries.length > 0) entries.splice(0, await this.#batches.apply(entries));
+  }
+}

@@ -1,0 +1,102 @@
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it } from "vitest";
+import { defineMachine, startReplica } from "../../../../host/index.js";
+import { makeProject } from "../../../support/processes/example.js";
+import { runCli } from "../../../support/processes/harness.js";
+
+const counter = defineMachine({
+  name: "counter",
+  initial: () => ({ count: 0 }),
+  commands: { add: (state, amount: number) => (state.count += amount) },
+  queries: { count: (state) => state.count },
+});
+const CAPPED = "commands: { add: (state, amount) => (state.count += Math.min(amount, 10)) }";
+
+let root = "";
+/** Of the commands that add 1, 20 and 300. */
+let indexes: number[] = [];
+const path = (name: string) => join(root, name);
+const inspect = (...flags: string[]) => runCli(["inspect", path("data"), ...flags]);
+
+/** @returns the flags for the counter with some other fields */
+function machine(fields = ""): string[] {
+  const file = path(`machine-${readdirSync(root).length}.mjs`);
+  const source = `import { defineMachine } from "metalraft";
+    const first = {
+      name: "counter",
+      initial: () => ({ count: 0 }),
+      commands: { add: (state, amount) => (state.count += amount) },
+      queries: { times: (state, factor) => state.count * factor },
+    };
+    export const counter = defineMachine({ ...first, ${fields} });`;
+  writeFileSync(file, source);
+  return ["--machine", file];
+}
+
+beforeEach(async () => {
+  root = makeProject();
+  indexes = [];
+  const replica = await startReplica(counter, { data: path("data") });
+  replica.on("change", ({ command, index }) => command !== undefined && indexes.push(index));
+  for (const amount of [1, 20, 300]) await replica.commands.add(amount);
+  await replica.stop();
+});
+
+describe("metalraft inspect of a replica", () => {
+  it("shows its record, commands and state, and changes nothing", async () => {
+    const files = () => [
+      statSync(path("data")).mtimeMs,
+      readdirSync(path("data")).map((name) => readFileSync(path(`data/${name}`), "hex")),
+    ];
+    const before = files();
+    expect((await inspect()).stdout).toMatch(/machine +counter\nmember +1\n.*add\(20\)\n/s);
+    const { code, stdout } = await inspect(...machine());
+    expect([code, stdout]).toEqual([
+      0,
+      expect.stringMatching(/add\(20\) -> 21.*count: 321.*3 have their recorded outcome/s),
+    ]);
+    const json = JSON.parse(
+      (await inspect(...machine(), "--query", "times=2", "--from", `${indexes[2]}`, "--json")).stdout,
+    );
+    expect(json).toMatchObject({ queries: { times: 642 }, commands: [{ name: "add", input: 300, result: 321 }] });
+    expect(files()).toEqual(before);
+  });
+
+  it("undoes a command with a backup from before it", async () => {
+    await inspect(...machine(), "--until", `${indexes[1]}`, "--backup", path("backup"));
+    const replica = await startReplica(counter, { data: path("new"), restore: path("backup") });
+    expect(await replica.commands.add(1).finally(() => replica.stop())).toBe(22);
+  });
+
+  it("names the first outcome that an edit changes, and writes no backup of that state", async () => {
+    const { code, stdout } = await inspect(...machine(CAPPED));
+    expect([code, stdout]).toEqual([
+      1,
+      expect.stringContaining(`differs is at index ${indexes[1]}, now add(20) -> 11`),
+    ]);
+    await inspect(...machine(CAPPED), "--until", `${indexes[1]}`, "--backup", path("backup"));
+    expect(existsSync(path("backup"))).toBe(false);
+  });
+
+  it.each(["previous: defineMachine(first),", ""])("runs the migration of a new version (%j)", async (previous) => {
+    const migrating = (body: string) => inspect(...machine(`version: 2, ${previous} migrate(state) { ${body} }`));
+    expect(await migrating("state.unit = 'm'")).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/count: 321, unit: 'm'.*1 to 2 succeeds/s),
+    });
+    expect(await migrating("if (state.count > 300) throw new Error('too many')")).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("too many"),
+    });
+  });
+
+  it("refuses another machine, an index that it lacks, and a running member", async () => {
+    expect((await inspect(...machine('name: "other"'))).stderr).toContain('holds machine "counter"');
+    expect((await inspect("--until", "999")).stderr).toContain("the log ends at");
+    expect((await inspect("--backup", path("backup"))).stderr).toContain("give --machine");
+    expect((await runCli(["inspect", root])).stderr).toContain("no intact replica.json");
+    const replica = await startReplica(counter, { data: path("data") });
+    expect((await inspect().finally(() => replica.stop())).stderr).toContain("stop it");
+  });
+});

@@ -1,0 +1,144 @@
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import {
+  defineMachine,
+  type Machine,
+  MemoryNetwork,
+  type ReplicaOptions,
+  startReplica,
+} from "../../../../host/index.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { startServer } from "../../../../host/server/index.js";
+import { compileMachine } from "../../../../host/wasm-machine/compile.js";
+import { wasmMachine } from "../../../../host/wasm-machine/wasm-machine.js";
+import { longTest } from "../../../support/extent.js";
+import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
+import { freePort } from "../../../support/processes/ports.js";
+import { durableJournal, journal, ledgers } from "../machines.js";
+
+const capacity = { electionTimeout: 200, electionJitter: 200, heartbeat: 40 };
+let root = "";
+const path = (name: string) => join(root, name);
+beforeEach(() => {
+  root = temporaryDirectory();
+});
+
+async function start<State, C, Q>(machine: Machine<State, C, Q>, options: ReplicaOptions = {}) {
+  const replica = await startReplica(machine, { capacity, ...options });
+  onTestFinished(() => replica.stop());
+  return replica;
+}
+
+async function backUp(machine = journal) {
+  const replica = await start(machine, { data: path("old") });
+  await replica.commands.add("saved");
+  await replica.backup(path("backup"));
+  await replica.commands.add("later");
+  return replica;
+}
+
+describe("a replica's backup", () => {
+  it.each([
+    ["plain", () => journal],
+    ["durable", () => durableJournal(ledgers()) as unknown as typeof journal],
+  ])("of a %s machine founds a cluster, and is not read at later starts", async (_, create) => {
+    const old = await backUp(create());
+    const [machine, options] = [create(), { id: 7, data: path("new"), restore: path("backup") }];
+    const restored = await start(machine, options);
+    await restored.commands.add("new");
+    expect(restored.node.term).toBeGreaterThan(old.node.term + 1000);
+    await restored.stop();
+    rmSync(path("backup"));
+    expect(await (await start(machine, options)).queries.lines()).toEqual(["saved", "new"]);
+  });
+
+  longTest("of a .wasm machine is restored and inspected", { timeout: 120_000 }, async () => {
+    const source =
+      "let n: u32 = 0;\nexport function add(by: u32): u32 { return (n += by); }\n/** @query */\nexport function total(): u32 { return n; }";
+    writeFileSync(path("counter.ts"), source);
+    writeFileSync(path("counter.wasm"), await compileMachine(path("counter.ts")));
+    const machine = wasmMachine(readFileSync(path("counter.wasm"))) as unknown as Machine;
+    const old = await start(machine, { data: path("old") });
+    await old.commands["add"]?.({ by: 5 });
+    await old.backup(path("backup"));
+    await old.stop();
+    expect(await (await start(machine, { restore: path("backup") })).commands["add"]?.({ by: 1 })).toBe(6);
+    expect((await runCli(["inspect", path("old"), "--machine", path("counter.wasm")])).stdout).toContain("total: 5");
+  });
+
+  it("is restored by three members, none of which can restore it a second time", async () => {
+    await backUp();
+    const shared = { network: new MemoryNetwork(), members: { 1: "a", 2: "b", 3: "c" }, restore: path("backup") };
+    const member = (id: number) => start(journal, { ...shared, id, data: path(`${id}`) });
+    const [first] = await Promise.all([member(2), member(3)]);
+    await first.commands.add("new");
+    const late = await member(1);
+    expect(await late.queries.lines()).toEqual(["saved", "new"]);
+    await late.stop();
+    rmSync(path("1"), { recursive: true });
+    await expect(member(1)).rejects.toThrow("its data is gone");
+  });
+
+  it("is read to its end, while commands and newer snapshots follow", async () => {
+    const replica = await start(journal, { data: path("old") });
+    const snapshots = () => readdirSync(path("old")).filter((name) => name.endsWith(".snap"));
+    await replica.commands.add("saved");
+    const text = await (replica as unknown as RunningReplica).operations.backup(async (_, pieces) => {
+      for (let round = 0; round < 3; round++) await replica.commands.add("newer").then(() => replica.node.snapshot());
+      const parts = [];
+      for await (const piece of pieces) parts.push(piece);
+      return Buffer.concat(parts).toString();
+    });
+    expect([text.includes("saved"), text.includes("newer"), snapshots().length]).toEqual([true, false, 2]);
+  });
+
+  it("overwrites no file, and needs a leader", async () => {
+    await expect((await backUp()).backup(path("backup"))).rejects.toThrow("is there already");
+    const alone = await start(journal, { id: 1, network: new MemoryNetwork(), members: { 1: "a", 2: "b" } });
+    await expect(alone.backup(path("other"), { timeout: 30 })).rejects.toThrow("needs a majority");
+    expect(alone.unreadyReason).toBe("no leader is known");
+    expect(readdirSync(root).sort()).toEqual(["backup", "old"]);
+  });
+
+  it("leaves nothing behind if it is damaged or cut short", async () => {
+    await backUp();
+    const intact = readFileSync(path("backup"));
+    for (let at = 0; at < intact.length; at += 7) {
+      for (const bytes of [intact.subarray(0, at), intact.map((byte, i) => (i === at ? byte ^ 1 : byte))]) {
+        writeFileSync(path("bad"), bytes);
+        await expect(start(journal, { data: path("new"), restore: path("bad") })).rejects.toThrow("is damaged");
+      }
+    }
+    expect(existsSync(path("new"))).toBe(false);
+  });
+
+  it("is refused by another machine and by a server, and a server's by a replica", async () => {
+    await backUp();
+    const other = defineMachine({ name: "other", initial: () => ({}), commands: {} });
+    await expect(start(other, { data: path("new"), restore: path("backup") })).rejects.toThrow('of machine "journal"');
+    const flags = ["--data", path("new"), "--cluster", "c", "--members", "1=127.0.0.1:1,http=127.0.0.1:2"];
+    const snapshot = path(`old/${readdirSync(path("old")).find((name) => name.endsWith(".snap"))}`);
+    expect((await runCli(["restore", path("backup"), ...flags])).stderr).toContain("the option restore");
+    expect((await runCli(["restore", snapshot, ...flags])).stderr).toContain("another state machine");
+    const port = await freePort();
+    const server = await startServer({ port });
+    await runCli(["backup", path("kv"), "--node", `127.0.0.1:${port}`]).finally(() => server.stop());
+    await expect(start(journal, { data: path("new"), restore: path("kv") })).rejects.toThrow("key-value server");
+    expect(existsSync(path("new"))).toBe(false);
+  });
+
+  it("replaces neither a member's own data nor a store that is ahead of it", async () => {
+    const machine = durableJournal(ledgers()) as unknown as typeof journal;
+    await (await backUp(machine)).stop();
+    await expect(start(machine, { data: path("new"), restore: path("backup") })).rejects.toThrow("store");
+    const kinds: string[] = [];
+    const again = await start(machine, {
+      data: path("old"),
+      restore: path("backup"),
+      onNotice: ({ kind }) => kinds.push(kind),
+    });
+    expect(await again.queries.lines()).toEqual(["saved", "later"]);
+    expect(kinds).toContain("restore-ignored");
+  });
+});
