@@ -9,6 +9,8 @@ import { AddressBook } from "./address-book.js";
 
 export interface GateListener {
   unreachable(peer: NodeId): void;
+  /** The configuration has a new peer. */
+  added(): void;
   /** The closed gate has dropped a Raft message of this peer. */
   dropped(peer: NodeId): void;
   /** Whether the open gate passes this member's requests for votes. */
@@ -56,6 +58,7 @@ export class GatedTransport implements Transport {
 
   addPeer(peer: NodeId, address: string): void {
     this.addresses.add(peer, address);
+    this.listener?.added();
   }
 
   removePeer(peer: NodeId): void {

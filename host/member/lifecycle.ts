@@ -10,7 +10,7 @@ import type { ClusterContext } from "./context.js";
 import { removalNotice } from "./notices.js";
 import { RemovalMonitor } from "./removal-monitor.js";
 import { Roster, type RosterOptions } from "./roster.js";
-import { repeat } from "./runtime.js";
+import { repeat, sleep } from "./runtime.js";
 import { Standing } from "./standing.js";
 
 export interface LifecycleOptions<Release> extends RosterOptions<Release> {
@@ -105,6 +105,16 @@ export class MemberLifecycle<Release = undefined> {
       node.countRepair();
     }
     await this.roster.begin(isNew);
+  }
+
+  /**
+   * For a new member that is alone, before it skips its first election timeout: gives a former cluster the time to call.
+   * @throws {LostDataError}
+   */
+  async awaitCall(): Promise<void> {
+    const { electionTimeout, heartbeat, runtime, signal } = this.#context;
+    await sleep(runtime, electionTimeout - heartbeat, signal);
+    await this.roster.round();
   }
 
   /** Starts the work that goes on until the member stops. */

@@ -20,6 +20,9 @@ import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE 
 /** A peer that may lack peer requests counts as mute after so many requests without a response. They share one election timeout. */
 const MAX_SILENT_REQUESTS = 3;
 
+/** The longest pause between two attempts to connect, in ms. It is below the election timeout, which an empty founder waits for a call. */
+export const MAX_REDIAL_MS = 800;
+
 /** The response to a request, which holds the sender's storage ids. */
 interface Description<Release> {
   readonly storages: Storages;
@@ -68,6 +71,8 @@ export class Roster<Release> {
   /** Ends the pause between two rounds. */
   #wake = new AbortController();
   #isNew = false;
+  /** This run has founded a cluster of one. It has nobody to ask, but its former cluster would call: so the gate stays closed until it adds a peer. */
+  #isLoneFounder = false;
   #hasBegun = false;
   #hasReportedCluster = false;
 
@@ -77,6 +82,10 @@ export class Roster<Release> {
     this.#options = options;
     transport.listener = {
       unreachable: (peer) => this.#asking.get(peer)?.abort(),
+      added: () => {
+        if (this.#isLoneFounder) transport.isOpen = true;
+        this.#isLoneFounder = false;
+      },
       dropped: (peer) => {
         if (peer !== this.#caller) this.#wake.abort();
         this.#caller = peer;
@@ -101,6 +110,7 @@ export class Roster<Release> {
     const { id, record, runtime, transport } = this.#context;
     this.#isNew = isNew;
     this.#hasBegun = true;
+    this.#isLoneFounder = isNew && !this.#options.joins && this.peers().length === 0;
     transport.isOpen = !isNew;
     if (!isNew) return;
     const { hasLog, storages } = record.facts;
@@ -125,8 +135,7 @@ export class Roster<Release> {
       transport.isOpen = false;
       throw new LostDataError(id, `member ${witness} knows it with other data`);
     }
-    const hasMajority =
-      peers.length === 0 ? !this.#options.joins : 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
+    const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
     if (hasMajority || callers.some((peer) => this.#isSettled(peer))) transport.isOpen = true;
   }
 
@@ -214,6 +223,7 @@ export class Roster<Release> {
   /** @returns the storage id that the peer knows for this member */
   async #confirm(peer: NodeId): Promise<number | undefined> {
     const { id, node, record } = this.#context;
+    if (this.#isLoneFounder) return (await this.#request(peer, {}))?.storages[id];
     if (!this.#options.joins && node.status.lastIndex === 0) {
       // A cluster that does not list this member must not store its id: it may join later, with another directory.
       const found = await this.#request(peer, {});

@@ -430,6 +430,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     if (join !== undefined) await this.#join(join);
     else if (isNew) await this.#lifecycle.roster.round();
     if (!isAlone || !this.#membership.isVoter) return;
+    if (isNew && this.#parts.disk !== undefined && this.#parts.standalone !== true) await this.#lifecycle.awaitCall();
     // With leases, a former leader may still rely on this member's wait.
     if ((this.#parts.capacity?.leaseDrift ?? 0) === 0) this.#timers.skip(this.#context.electionTimeout);
     await this.#leadership.next(0);

@@ -5,6 +5,7 @@ import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
 import { expectObject, expectText } from "../base/checks.js";
 import { exposureNotice, isExposed } from "../member/notices.js";
+import { MAX_REDIAL_MS } from "../member/roster.js";
 import { PROCESS_RUNTIME, sleep } from "../member/runtime.js";
 import { type NodeId, TransportError } from "../traits/transport.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
@@ -53,6 +54,7 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     identity: () => record.identity,
     tls,
     onNotice,
+    backoffMaxMs: MAX_REDIAL_MS,
   });
   if (joinAddress === undefined) return { transport, members };
   const contact = async (signal?: AbortSignal) => ({ id: (await reach(joinAddress, signal)).id, address: joinAddress });

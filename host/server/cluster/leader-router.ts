@@ -161,7 +161,11 @@ export class LeaderRouter {
       if (outcome.kind === "forwarded") return outcome;
       uncertain ||= outcome.uncertain;
       if (outcome.kind === "applied") return { ...outcome, uncertain };
-      const { error, reason } = outcome;
+      const { error } = outcome;
+      const reason =
+        isRemoved?.() === true
+          ? `${outcome.reason} (this node was removed from the cluster: ask another one)`
+          : outcome.reason;
       const failure = () => (uncertain ? outcomeUnknown(reason, work.hint) : new ClusterError(error, reason));
       if (uncertain && work.effect === "again") throw failure();
       if (error === "shutting down" || (origin.forwardedBy !== undefined && error !== "busy")) throw failure();

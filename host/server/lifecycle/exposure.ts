@@ -23,5 +23,6 @@ export function warnOfExposure({ boards, http, listen, log }: OpenNode, hasCerti
     ...(hasCertificates ? [] : ["--certs"]),
     ...(boards === undefined || isSealed ? [] : ["--datagram-key"]),
   ].join(" and ");
-  log.warn(exposureNotice(ports, flags).message);
+  const { kind, message } = exposureNotice(ports, flags);
+  log.warn({ event: kind }, message);
 }

@@ -1,5 +1,6 @@
 /** The environment of a server on this machine: the system's clocks and files, and TCP or, with boards, UDP. */
 
+import { MAX_REDIAL_MS } from "../../member/roster.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { RealTimers } from "../../timer/real.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -39,7 +40,7 @@ function withoutPeers({ credentials, id }: PeerNetworkOptions): PeerNetwork {
 function overTcp(options: PeerNetworkOptions, { host, port }: SocketAddress): PeerNetwork {
   const { addressOf, cluster, credentials, id, identity, maxMessageBytes, onNotice } = options;
   const transport = new MemberTransport(
-    { id, cluster, identity, host, port, onNotice, tls: credentials },
+    { id, cluster, identity, host, port, onNotice, tls: credentials, backoffMaxMs: MAX_REDIAL_MS },
     addressOf,
     maxMessageBytes,
   );

@@ -10,7 +10,7 @@ const KEY = { keyFile: "datagrams.key" };
 
 function warningsFor(node: object, hasCertificates: boolean): string[] {
   const warnings: string[] = [];
-  const log = { warn: (text: unknown) => void warnings.push(String(text)) };
+  const log = { warn: (_: unknown, text?: unknown) => void warnings.push(String(text)) };
   warnOfExposure({ http: OUTSIDE, listen: RAFT, boards: undefined, log, ...node }, hasCertificates);
   return warnings;
 }
