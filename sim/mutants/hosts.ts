@@ -1,6 +1,7 @@
 /** All mutants of the hosts. */
 
 import { GROUP_MUTANTS } from "./hosts/groups.js";
+import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
@@ -16,5 +17,6 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...GROUP_MUTANTS,
   ...STORE_MUTANTS,
   ...SERVER_MUTANTS,
+  ...MEMBER_MUTANTS,
   ...REPLICA_MUTANTS,
 ];

@@ -80,6 +80,7 @@ export interface ChaosOperator {
   stepClock?(host: ChaosTarget): void;
   /** Left out in a world whose members keep no record. */
   loseLog?(): void;
+  emptyVolume?(): void;
   /** Left out in a world whose addresses are fixed. */
   move?(): void;
   /** Left out in a world whose program is fixed. */
@@ -224,6 +225,9 @@ export class Chaos {
         return;
       case "misroute":
         operator.misroute?.();
+        return;
+      case "empty-volume":
+        operator.emptyVolume?.();
         return;
       case "log-loss":
         operator.loseLog?.();

@@ -60,6 +60,8 @@ export const SERVER_FAULTS = [
   "log-loss",
   /** One member, or all, restart at new addresses. */
   "move",
+  /** A member returns with an empty volume, and later with its own. */
+  "empty-volume",
 ] as const;
 /** `deploy`: the program of replicas is edited, upgraded or rolled back. */
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy"] as const;
@@ -85,6 +87,7 @@ export const CHAOS = [
   "log-loss",
   "move",
   "deploy",
+  "empty-volume",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

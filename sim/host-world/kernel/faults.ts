@@ -44,6 +44,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   "log-loss": 20,
   clock: 10,
   move: 20,
+  "empty-volume": 20,
   deploy: 20,
 };
 

@@ -24,6 +24,7 @@ import { Observations } from "./observations.js";
 const POLL_MS = 200;
 /** ms after which no request to a lost cluster is in flight any more. */
 const DRAIN_MS = 4000;
+const MAX_UNMOUNTED_MS = 6000;
 const MAX_BACKUP_AGE_MS = 3000;
 /** Average ms between two compactions, and the revisions that one keeps, at most. */
 const COMPACTION_MS = 4000;
@@ -119,6 +120,24 @@ export abstract class SimCluster {
     });
   }
 
+  /** A member returns with an empty volume for a while, unless the operator is busy. It must take no part. */
+  emptyVolume(): void {
+    this.#work("an empty volume", async () => {
+      const { root, wanted, world } = this;
+      const host = wanted[root.random.below(wanted.length)] as ServerHost;
+      if (wanted.length < 2 || !this.asksWhenEmpty(host)) return;
+      await this.until(() => wanted.every(({ up }) => up?.isKnownToAll));
+      world.faults.count("empty-volume", () => `node ${host.id} returns with an empty volume`);
+      const mount = host.unmount();
+      for (let ms = root.random.below(MAX_UNMOUNTED_MS); ms > 0; ms -= POLL_MS) {
+        await world.sleep(POLL_MS);
+        if ((host.endpoint?.server.status.term ?? 0) > 0)
+          world.violate("members", `node ${host.id} has lost its data, and takes part under its id`);
+      }
+      mount();
+    });
+  }
+
   /** Asks a member for a snapshot or a transfer of leadership. */
   async administer(action: "snapshot" | "transfer", host = this.leader): Promise<void> {
     if (host === undefined) return;
@@ -176,6 +195,11 @@ export abstract class SimCluster {
 
   /** One change of the members. It begins and ends with a settled cluster. */
   protected abstract change(): Promise<void>;
+
+  /** Whether a machine without its data keeps its id and waits for other members. A pod draws a new id. */
+  protected asksWhenEmpty(_host: ServerHost): boolean {
+    return false;
+  }
 
   /** The machines that clients ask. */
   protected targets(): ServerHost[] {

@@ -1,5 +1,6 @@
 /** A machine with a volume, and a supervisor that starts its program again whenever that ends. */
 
+import { LostDataError } from "../../../host/member/roster.js";
 import type { Server } from "../../../host/server/server.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeError, isSimulated } from "../disk/errors.js";
@@ -28,6 +29,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   crashes = 0;
   readonly #rate: number;
   #identity = NO_IDENTITY;
+  #isUnmounted = false;
 
   constructor(
     world: ServerContext,
@@ -75,6 +77,22 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     this.#identity = NO_IDENTITY;
   }
 
+  /**
+   * Kills the process. The next ones find an empty directory, as when the volume is not mounted.
+   * @returns a function that mounts it again
+   */
+  unmount(): () => void {
+    const { volume } = this;
+    this.loseVolume();
+    this.#isUnmounted = true;
+    return () => {
+      this.end("kill");
+      this.volume = volume;
+      this.#isUnmounted = false;
+      this.spare();
+    };
+  }
+
   /** Kills the process, and removes the files of its node that do not match. */
   loseLog(kept: RegExp): void {
     const { volume } = this;
@@ -119,6 +137,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
       (error: unknown) => {
         if (!incarnation.alive) return;
         if (isSimulated(error)) world.probe("servers ended by an error of the disk");
+        else if (this.#isUnmounted && error instanceof LostDataError) world.probe("empty volumes refused");
         else world.violate("server failure", `node ${id}: ${describeError(error)}`);
         this.end("kill");
       },

@@ -33,6 +33,8 @@ type Member = MemberSpec & { readonly http: string };
 
 export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
+  /** The machines whose flags found a cluster of one. */
+  readonly #loneFounders = new Set<ServerHost>();
   #lastId = 0;
 
   protected deploy(size: number, backup: Backup | undefined): void {
@@ -65,6 +67,10 @@ export class ServeCluster extends SimCluster {
     world.probe("members replaced");
     await world.sleep(random.below(MAX_LEFT_RUNNING_MS));
     host.retire();
+  }
+
+  protected override asksWhenEmpty(host: ServerHost): boolean {
+    return !this.#loneFounders.has(host);
   }
 
   /** No change may undo another one. The learners are removed afterwards. */
@@ -124,6 +130,7 @@ export class ServeCluster extends SimCluster {
       await process.serve({ ...config, id: member.id, data: VOLUME_PATH, loginHeaders: this.loginHeaders });
     });
     this.#members.set(host, member);
+    if (config.members.length === 1) this.#loneFounders.add(host);
     return host;
   }
 

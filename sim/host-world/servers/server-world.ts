@@ -41,6 +41,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     transfer: () => this.spawn(this.clusters[0].administer("transfer")),
     replaceAny: () => this.clusters[0].changeMembers(),
     meetDisaster: async () => this.clusters[0].loseAndRestore(),
+    emptyVolume: () => this.clusters[0].emptyVolume(),
     loseLog: () => this.clusters[0].loseLog(),
     misroute: () => this.#misroute(),
     stepClock: (host) => this.#stepClock(host),

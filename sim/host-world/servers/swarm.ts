@@ -70,7 +70,8 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
       lockers: pick([0, 0, 3]),
     },
   };
-  // This draw comes last, so that it changes no other setting of a seed.
+  // These draws come last, so that they change no other setting of a seed.
   if (random.oneIn(6)) faults.set("log-loss", pick([1, 3]));
+  if (random.oneIn(2)) faults.set("empty-volume", pick([3, 10]));
   return settings;
 }

@@ -60,6 +60,7 @@ describe("no rule is broken in runs that reach", () => {
   longTest.each<Reach>([
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
+    [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
     [["backups restored"], "disaster:5,kill", { users: true }],
     [["lost logs repaired"], "log-loss:5,kill,partition", { deployment: "pods", users: true }],
     [

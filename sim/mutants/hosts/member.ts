@@ -1,0 +1,131 @@
+/** Mutants of the rules that every kind of member follows, and of their recovery. */
+
+import type { HostMutant } from "../mutant.js";
+
+const TABLE = { tests: ["tests/host/member/rules.long.test.ts"] } as const;
+const REPLICAS = { tests: ["tests/host/member/replicas.test.ts"] } as const;
+const RECOVERY = { tests: ["tests/host/recovery/stopped-member.test.ts"] } as const;
+
+export const MEMBER_MUTANTS: readonly HostMutant[] = [
+  {
+    name: "member-returns-empty",
+    rule: "A member with an empty directory takes no part before it has asked its peers.",
+    file: "host/member/roster.ts",
+    text: "transport.isOpen = !isNew;",
+    instead: "transport.isOpen = true;",
+    servers: true,
+    tests: ["tests/sim/host-world/servers.test.ts"],
+  },
+  {
+    name: "member-founds-a-second-cluster",
+    rule: "An empty member that has met committed entries never campaigns.",
+    file: "host/member/roster.ts",
+    text: "record.facts.hasMetCluster !== true ||",
+    instead: "record.facts.hasMetCluster !== false ||",
+    ...TABLE,
+  },
+  {
+    name: "member-takes-an-edited-list",
+    rule: "The member with the data refuses a list with new members.",
+    file: "host/member/lifecycle.ts",
+    text: "throw new RangeError(message);",
+    instead: "",
+    ...TABLE,
+  },
+  {
+    name: "member-opens-any-directory",
+    rule: "A directory of another kind is refused.",
+    file: "host/member/directory/kind.ts",
+    text: "kinds.includes(kind)",
+    instead: "kinds.includes(found)",
+    ...TABLE,
+  },
+  {
+    name: "member-ignores-options",
+    rule: "An unknown option is reported.",
+    file: "host/base/warning.ts",
+    text: "known.includes(name)",
+    instead: "known.length > 0",
+    ...TABLE,
+  },
+  {
+    name: "member-hides-a-torn-tail",
+    rule: "A replica reports a torn tail.",
+    file: "host/replica/data-directory.ts",
+    text: "listener(TORN_TAIL)",
+    instead: "void [listener, TORN_TAIL]",
+    ...TABLE,
+  },
+  {
+    name: "member-hands-over-blindly",
+    rule: "A stopping leader hands over to a connected member.",
+    file: "host/node/membership/transfers.ts",
+    text: "this.#transfer(target, true)",
+    instead: "this.#transfer(0, true)",
+    ...TABLE,
+  },
+  {
+    name: "member-dials-the-stored-address",
+    rule: "The present settings override a stored address.",
+    file: "host/member/address-book.ts",
+    text: "if (address) this.#given.set(id, address)",
+    instead: 'if (address === "") this.#given.set(id, address)',
+    tests: ["tests/host/member/address-book.test.ts"],
+  },
+  {
+    name: "member-keeps-its-old-address",
+    rule: "A member has its new address recorded.",
+    file: "host/member/lifecycle.ts",
+    text: "void this.advertise();",
+    instead: "",
+    ...REPLICAS,
+  },
+  {
+    name: "member-misses-its-removal",
+    rule: "A member without a leader asks whether it is still listed.",
+    file: "host/member/standing.ts",
+    text: "member: address !== undefined",
+    instead: 'member: address !== ""',
+    ...REPLICAS,
+  },
+  {
+    name: "member-replaces-nobody",
+    rule: "The member that a new one replaces leaves in the same change.",
+    file: "host/replica/cluster/membership.ts",
+    text: ".filter((member) => member.id !== replaces)",
+    instead: ".filter((member) => member.id !== -replaces)",
+    ...REPLICAS,
+  },
+  {
+    name: "recovery-of-another-member",
+    rule: "A recovery refuses the directory of another member.",
+    file: "host/recovery/stopped-member.ts",
+    text: "(record.id ?? id) !== id",
+    instead: "record.id === 0",
+    ...TABLE,
+  },
+  {
+    name: "recovery-keeps-the-board-identity",
+    rule: "A recovered board member has a new identity.",
+    file: "host/recovery/records.ts",
+    text: "otherBoardIdentity(file.boardIdentity, renewal)",
+    instead: "file.boardIdentity",
+    ...TABLE,
+  },
+  {
+    name: "recovery-keeps-the-roster",
+    rule: "A recovery forgets the storage ids of the other members.",
+    file: "host/recovery/records.ts",
+    text: "{ [own.id]: storage }",
+    instead: "storages",
+    ...TABLE,
+  },
+  {
+    name: "recovery-drops-an-activation",
+    rule: "A recovery puts a dropped activation back.",
+    file: "host/recovery/replica-stand-ins.ts",
+    text: "if (log.isDropped(index)) standIns.set(index, entry);",
+    instead: "",
+    ...RECOVERY,
+  },
+];

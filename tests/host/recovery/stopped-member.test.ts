@@ -1,0 +1,138 @@
+/** A recovery loses only the commands that it names, and never leaves the new configuration with the old identity. */
+
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { encodeEnvelope, StoppedNode, startReplica } from "../../../host/index.js";
+import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
+import { sessionStandIns } from "../../../host/session/stand-ins.js";
+import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
+import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+import { durableJournal, journal, ledgers } from "../replica/machines.js";
+
+const LINES = ["first", "second", "third"];
+type Journal = typeof journal;
+
+async function start(data: string, machine: object = journal) {
+  const replica = await startReplica(machine as Journal, { data, onNotice: () => undefined });
+  onTestFinished(() => replica.stop());
+  return replica;
+}
+
+/** A directory whose log alone holds the lines, as after a crash. */
+async function filled(machine: object = journal): Promise<string> {
+  const data = temporaryDirectory();
+  const replica = await start(data, machine);
+  for (const line of LINES) await replica.commands.add(line);
+  await replica.stop();
+  for (const name of readdirSync(data).filter((file) => file.endsWith(".snap"))) rmSync(join(data, name));
+  return data;
+}
+
+function damage(data: string, text: string): void {
+  const file = join(data, "wal-0000000001.log");
+  const bytes = readFileSync(file);
+  expect(bytes.includes(text)).toBe(true);
+  bytes[bytes.indexOf(text)] = 0;
+  writeFileSync(file, bytes);
+}
+
+/** @returns the dropped entries */
+async function recover(directory: string, more: object = {}) {
+  const node = new StoppedNode({ id: 1, directory, acceptsLoss: true, ...more });
+  try {
+    const { loss } = await node.read();
+    await node.write([{ id: 1 }]);
+    return loss?.dropped;
+  } finally {
+    node.release();
+  }
+}
+
+function recordIn(data: string): ReplicaRecord {
+  return new ReplicaRecord(new OwnerFile(data, new NodeFileSystem(), "replica.json"), "journal", 1);
+}
+
+test.each([
+  ["opens their session", "1/0.", LINES],
+  ["activates their version", "needsPrevious", LINES],
+  ["holds another command", "second", ["first", "third"]],
+])("commands survive the loss of the entry that %s", async (_, text, left) => {
+  const data = await filled();
+  damage(data, text);
+  expect(await recover(data)).toHaveLength(1);
+  expect(await (await start(data)).queries.lines()).toEqual(left);
+});
+
+test("commands survive a lost activation of which there is no copy", async () => {
+  const data = await filled();
+  await recordIn(data).update({ versionEntries: {} });
+  damage(data, "needsPrevious");
+  await recover(data);
+  expect(await (await start(data)).queries.lines()).toEqual(LINES);
+});
+
+test("a lost activation comes back with its own version", async () => {
+  const add = (state: { lines: string[] }, line: string) => state.lines.push(line.toUpperCase());
+  const second = { ...journal, version: 2, previous: journal, commands: { ...journal.commands, add } };
+  const data = await filled(second);
+  damage(data, "needsPrevious");
+  await recover(data);
+  expect(await (await start(data, second)).queries.lines()).toEqual(["FIRST", "SECOND", "THIRD"]);
+});
+
+test("a session of a SessionMachine is opened again, at the first time after the gap", () => {
+  const use = (index: number, session: number) => ({
+    index,
+    command: encodeEnvelope({ kind: "keepAlive", time: 100 * index, session, lowest: 1 }),
+  });
+  const log = {
+    snapshotIndex: 0,
+    dropped: [{ first: 3, last: 4 }],
+    isDropped: (index: number) => index === 3 || index === 4,
+    commands: () => [use(2, 1), use(5, 1), use(6, 4)],
+  };
+  expect([...sessionStandIns(log)]).toEqual([[4, encodeEnvelope({ kind: "register", time: 500 })]]);
+});
+
+test("a durable store with a dropped command is refused, and an empty one is rebuilt", async () => {
+  const machine = durableJournal(ledgers());
+  const data = await filled(machine);
+  damage(data, "second");
+  await recover(data);
+  await recover(data);
+  await expect(start(data, machine)).rejects.toMatchObject({ name: "StoreAheadError" });
+  const rebuilt = durableJournal(ledgers());
+  await (await start(data, rebuilt)).stop();
+  expect(await (await start(data, rebuilt)).queries.lines()).toEqual(["first", "third"]);
+});
+
+test("a leader whose store is ahead of its log stops, however often it is restarted", async () => {
+  const ledgerOf = ledgers();
+  const machine = durableJournal(ledgerOf);
+  const data = await filled(machine);
+  ledgerOf(1).index += 2;
+  for (let starts = 0; starts < 4; starts++)
+    await expect(start(data, machine)).rejects.toMatchObject({ name: "StoreAheadError" });
+});
+
+test("the identity is new before the log changes", async () => {
+  const data = await filled();
+  const { identity } = recordIn(data);
+  const storage = () => {
+    throw new Error("power fails");
+  };
+  await expect(recover(data, { storage })).rejects.toThrow("power fails");
+  expect([identity, 0n]).not.toContain(recordIn(data).identity);
+});
+
+test("a damaged record gets a new identity too, and a later format is refused", async () => {
+  const data = await filled();
+  writeFileSync(join(data, "replica.json"), '{"format": 2}');
+  await expect(start(data)).rejects.toThrow("has format 2");
+  writeFileSync(join(data, "replica.json"), "garbage");
+  await recover(data);
+  expect(recordIn(data).identity).not.toBe(0n);
+  expect(await (await start(data)).queries.lines()).toEqual(LINES);
+});
