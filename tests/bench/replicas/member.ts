@@ -80,7 +80,7 @@ async function startWithSqlite(): Promise<Member> {
   const table = defineDurableMachine({
     name: "table",
     ...sqliteStore((file) => new Database(file)),
-    migrate: (db) => void db.exec("CREATE TABLE items (id INTEGER PRIMARY KEY, value BLOB)"),
+    initial: (db) => void db.exec("CREATE TABLE items (id INTEGER PRIMARY KEY, value BLOB)"),
     commands: {
       put: (db, value: Uint8Array, { index }) =>
         void db.prepare("REPLACE INTO items VALUES (?, ?)").run(index % SQLITE_ROWS, value),

@@ -387,7 +387,7 @@ describe("at a start", () => {
       });
       const notices: GroupWalNotice[] = [];
       await openWal(damaged, notices);
-      expect(notices).toHaveLength(hasOtherDamage ? 2 : 0);
+      expect(notices.map(({ kind }) => kind)).toEqual(hasOtherDamage ? ["damage-found", "repaired"] : ["torn-tail"]);
       damaged.crash(drawFrom(1));
       const opened = await openWal(damaged);
       expect([await find(opened, 1), await find(opened, 2), await find(opened, 4)]).toEqual([
