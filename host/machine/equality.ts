@@ -166,9 +166,15 @@ export function areEqualStates(one: unknown, other: unknown): boolean {
   return first.low === second.low && first.high === second.high;
 }
 
+/** Most objects have the keys of the one before. */
+let recent = { keys: [""], sorted: [""] };
+
 /** Keys and values in turn, by key. */
 export function sortedItemsOf(object: object): unknown[] {
+  const keys = Object.keys(object);
+  if (keys.length !== recent.keys.length || keys.some((key, at) => key !== recent.keys[at]))
+    recent = { keys, sorted: keys.toSorted() };
   const items: unknown[] = [];
-  for (const key of Object.keys(object).sort()) items.push(key, (object as Record<string, unknown>)[key]);
+  for (const key of recent.sorted) items.push(key, (object as Record<string, unknown>)[key]);
   return items;
 }
