@@ -75,7 +75,14 @@ export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
 export { StoreAheadError } from "./replica/cluster/store-position.js";
-export type { ChangeEvent, LeaderEvent, ReplicaEvents, ReplicaNotice } from "./replica/events.js";
+export type {
+  ChangeEvent,
+  ChangeEventOf,
+  LeaderEvent,
+  ReplicaEvents,
+  ReplicaNotice,
+  ReplicaNoticeKind,
+} from "./replica/events.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
 export { ClientSession } from "./session/client.js";

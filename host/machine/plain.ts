@@ -22,11 +22,15 @@ const PIECE_BYTES = 256 << 10;
 /** A hashed word has two characters of a text. */
 const BYTES_PER_WORD = 2;
 
-export interface MachineDefinition<State, C, Q, I = NoInputs> extends BaseDefinition<C, Q, State, I> {
+type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
+
+export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine = Machine>
+  extends BaseDefinition<C, Q, State, I> {
+  readonly previous?: P;
   /** Makes the state of a new cluster. */
   initial(): State;
-  /** Turns the state of an older version into one of this version. */
-  migrate?(state: unknown, fromVersion: number): NoInfer<State>;
+  /** Turns the state of an older version into one of this version. With `previous`, it is first rehearsed on a copy. */
+  migrate?(state: StateOf<P>, fromVersion: number): NoInfer<State>;
 }
 
 /**
@@ -45,8 +49,9 @@ export function defineMachine<
   C extends Commands<State, never>,
   Q extends Queries<State, never> = Record<never, never>,
   I extends Inputs = NoInputs,
+  P extends Machine = Machine,
 >(
-  definition: MachineDefinition<State, C & CommandsFor<State, NoInfer<I>>, Q & QueriesFor<State, NoInfer<I>>, I>,
+  definition: MachineDefinition<State, C & CommandsFor<State, NoInfer<I>>, Q & QueriesFor<State, NoInfer<I>>, I, P>,
 ): Machine<State, WithInputs<C, I>, WithInputs<Q, I>>;
 export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
   definition: MachineDefinition<State, C, Q>,

@@ -22,8 +22,16 @@ export interface MemberNotice {
   readonly message: string;
 }
 
-/** Notices that a healthy cluster gives whenever a member restarts. */
-const ROUTINE: readonly string[] = ["connected", "disconnected", "connect-failed", "queue-full", "silent", "replaced"];
+/** Notices that a healthy cluster gives whenever a member restarts or is upgraded. */
+const ROUTINE: readonly string[] = [
+  "connected",
+  "disconnected",
+  "connect-failed",
+  "queue-full",
+  "silent",
+  "replaced",
+  "activated",
+];
 
 /** For a member without a listener: a problem becomes a process warning. */
 export function warnUnlessRoutine({ kind, message }: { readonly kind: string; readonly message: string }): void {

@@ -8,7 +8,7 @@ import type { CallOptions } from "./calls/limits.js";
 import type { QueryOptions } from "./calls/queries.js";
 import type { LeaderWork } from "./cluster/leadership.js";
 import type { Member } from "./cluster/membership.js";
-import type { Listener, ReplicaEvents } from "./events.js";
+import type { ChangeEventOf, Listener, ReplicaEvents } from "./events.js";
 
 /** For each handler, a function that takes its input and resolves with its result. */
 export type Callers<Handlers, Options> = {
@@ -65,12 +65,12 @@ export interface ReplicaMembers<C, Q> {
    * @returns a function that removes it
    * @example replica.on("leader", ({ leader }) => console.log(`member ${leader} leads`));
    */
-  on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): () => void;
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name, ChangeEventOf<C>>): () => void;
   /**
    * Removes a listener.
    * @example replica.off("change", render);
    */
-  off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name>): void;
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: Listener<Name, ChangeEventOf<C>>): void;
   /**
    * Starts the work each time that this replica becomes the leader and has caught up. Resolves when the replica stops or the signal is aborted,
    * and rejects if the work fails before its own signal is aborted.

@@ -1,7 +1,10 @@
 /** The events of a replica. */
 
-import { warnUnlessRoutine } from "../member/notices.js";
+import type { StoreNotice } from "../machine/machine.js";
+import { type MemberNotice, warnUnlessRoutine } from "../member/notices.js";
+import type { NodeNotice } from "../node/options.js";
 import type { NodeId } from "../traits/transport.js";
+import type { NoticeKind } from "../transport/notice.js";
 import type { Member } from "./cluster/membership.js";
 
 export interface LeaderEvent {
@@ -22,26 +25,59 @@ export interface ChangeEvent {
   readonly error?: unknown;
 }
 
+/** The change events of a machine with the commands `C`. A test of `command` narrows `input` and `result`. */
+export type ChangeEventOf<C> = string extends keyof C
+  ? ChangeEvent
+  :
+      | (ChangeEvent & { readonly command?: never; readonly input?: never; readonly result?: never })
+      | CommandChanges<C>[keyof C];
+
+type CommandChanges<C> = {
+  [Name in keyof C]: C[Name] extends (state: never, ...rest: infer Rest) => infer Result
+    ? ChangeEvent & { readonly command: Name; readonly input: Rest[0]; readonly result?: Awaited<Result> }
+    : never;
+};
+
+/** docs/reference/replicas.md explains those of the replica itself. */
+export type ReplicaNoticeKind =
+  | NoticeKind
+  | (NodeNotice | MemberNotice | StoreNotice)["kind"]
+  | "activated"
+  | "upgrade-waits"
+  | "migration-failed"
+  | "commands-withdrawn"
+  | "programs-differ"
+  | "state-needed"
+  | "digest-failed"
+  | "clock-ahead"
+  | "time-frozen"
+  | "due-stuck"
+  | "due-failed"
+  | "credentials-refused"
+  | "request-failed"
+  | "restore-ignored";
+
 export interface ReplicaNotice {
-  /** The kind of a notice of the node or of the transport, MemberNotice["kind"], or "digest-failed". */
-  readonly kind: string;
+  readonly kind: ReplicaNoticeKind;
   readonly message: string;
 }
 
-export interface ReplicaEvents {
+export interface ReplicaEvents<Change = ChangeEvent> {
   /** The leader has changed. A new listener first hears of the present one. */
   leader: LeaderEvent;
   /** The members have changed. A new listener first hears of the present ones. */
   members: readonly Member[];
-  /** This member has applied a change. After a restart, it applies the log again. */
-  change: ChangeEvent;
+  /** This member has applied a change. After a crash, it applies part of the log again. */
+  change: Change;
   /** Something that the operator should know. Without a listener, a problem becomes a process warning. */
   notice: ReplicaNotice;
   /** The replica cannot continue, and has stopped. Without a listener, the error is thrown where nobody can catch it. */
   error: Error;
 }
 
-export type Listener<Name extends keyof ReplicaEvents> = (event: ReplicaEvents[Name]) => void;
+export type Listener<Name extends keyof ReplicaEvents, Change = ChangeEvent> = (
+  event: ReplicaEvents<Change>[Name],
+) => void;
 
 export class Events {
   readonly #listeners: { readonly [Name in keyof ReplicaEvents]: Set<Listener<Name>> } = {
