@@ -170,7 +170,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onRemoved: () => this.#removed(),
       onFailure: (error) => this.#fail(error),
     });
-    this.#membership = new MemberChanges(this.#context, versions);
+    this.#membership = new MemberChanges(this.#context, versions, () => this.#guards.prepareJoin());
     this.#guards = this.#createGuards(forwarding);
     this.#leadership = new Leadership(this.#context, { queue, upgrades: this.#guards.upgrades });
     this.#identity = this.#identityMonitor(forwarding);

@@ -151,6 +151,14 @@ export class Submitter implements SessionClient {
     this.#dropSession();
   }
 
+  withdrawn(session: number, sequence: number): void {
+    const pending = this.#slots[sequence - this.#base];
+    if (session !== this.session || pending === undefined) return;
+    this.#vacate(pending);
+    pending.isSent = false;
+    this.#enqueue(pending);
+  }
+
   activated(): void {
     for (const pending of this.#parked) {
       if (!this.#options.versions.hasCommand(pending.name)) continue;

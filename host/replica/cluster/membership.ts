@@ -59,7 +59,12 @@ export class MemberChanges {
   readonly #context: ClusterContext;
   readonly #versions: Versions;
 
-  constructor(context: ClusterContext, versions: Versions) {
+  /** @param isSnapshotReady whether a new member would get a recent snapshot */
+  constructor(
+    context: ClusterContext,
+    versions: Versions,
+    private readonly isSnapshotReady: () => boolean,
+  ) {
     this.#context = context;
     this.#versions = versions;
     serve<JoinRequest & Guard, Response>(context, RequestKind.JOIN, (request, from) =>
@@ -204,6 +209,7 @@ export class MemberChanges {
         error: `member ${other.id} has the address ${address}: give another, or take its place with replaces: ${other.id}`,
       };
     }
+    if (!this.isSnapshotReady()) return { isDone: true };
     // The promotion may take as long as the snapshot does. Only a rejection comes at once.
     await Promise.race([node.addMember({ id, address }, { promote: !isReplacing }), node.read("index")]);
     return {};

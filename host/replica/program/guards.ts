@@ -27,6 +27,7 @@ export class ProgramGuards {
   /** The end of the log at the start. Activations up to here are no news. */
   #replayEnd = Number.POSITIVE_INFINITY;
   #isMalformed = false;
+  #joinSnapshot: "none" | "begun" | "ended" = "none";
 
   constructor(context: ProgramContext, options: Pick<PeerMonitorOptions & UpgradesOptions, "releaseOf" | "propose">) {
     const { interpreter, machine } = context;
@@ -95,6 +96,23 @@ export class ProgramGuards {
       if (status !== undefined) return;
       await sleep(runtime, heartbeat, signal);
     }
+  }
+
+  /**
+   * Before the leader adds a member: takes a snapshot if the newest is from before this run. The member would otherwise receive both
+   * that snapshot and the state.
+   * @returns whether that is done
+   */
+  prepareJoin(): boolean {
+    const { interpreter, node } = this.#context;
+    const { snapshotIndex } = node.status;
+    if (this.#joinSnapshot === "none" && snapshotIndex > 0 && snapshotIndex < interpreter.resumedAt) {
+      this.#joinSnapshot = "begun";
+      void this.#snapshotSoon().then(() => {
+        this.#joinSnapshot = "ended";
+      });
+    }
+    return this.#joinSnapshot !== "begun";
   }
 
   /**

@@ -67,7 +67,7 @@ function returned(name: string, result: unknown): Execution {
 }
 
 /** @throws a failure of this member's store */
-export function threw(error: unknown, durability?: Durability): Execution {
+function threw(error: unknown, durability: Durability | undefined): Execution {
   if (durability?.isFatal(error) === true) throw error;
   return { response: encodeError(error), own: { error: detachError(error) }, checksum: checksumOf({ error }) };
 }

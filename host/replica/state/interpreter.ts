@@ -23,7 +23,7 @@ import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
-import { type Execution, execute, executeIsolated, threw } from "./execution.js";
+import { type Execution, execute, executeIsolated } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal } from "./outcome-journal.js";
 import { type Activation, type Release, type SavedVersions, Versions } from "./versions.js";
@@ -49,6 +49,8 @@ export interface SessionClient {
   completed(sequence: number, outcome: Outcome): void;
   /** The session has made room for others. Its commands without an outcome will never be applied. */
   evicted(session: number): void;
+  /** A command was withdrawn while this call of it was in flight. The call has had no effect. */
+  withdrawn(session: number, sequence: number): void;
   activated(): void;
   /** A snapshot has replaced the sessions. */
   restored(sessions: SessionTable): void;
@@ -330,12 +332,14 @@ export class Interpreter {
     }
     if (admission.kind !== "new") return;
     if (index <= this.#storedIndex) return admission.keep(null);
-    const { machine, version } = this.versions;
+    const { machine } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
     const complete = (execution: Execution) => this.#complete(entry, index, admission.keep, execution);
-    if (!this.versions.hasCommand(name))
-      return complete(threw(new TypeError(`version ${version} of the machine has no command "${name}"`)));
+    if (!this.versions.hasCommand(name)) {
+      this.#notifications.push(() => this.client?.withdrawn(entry.session, entry.sequence));
+      return admission.keep(null);
+    }
     const handler = handlerOf(machine.commands, name);
     if (handler === undefined) {
       const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
@@ -356,7 +360,7 @@ export class Interpreter {
   #complete(entry: Entry, index: number, keep: (response: Uint8Array) => void, execution: Execution): void {
     const { observer, onChange, store } = this.#options;
     const { checksum, own, response } = execution;
-    this.journal.record(entry, index, checksum);
+    this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
     if (entry.session === this.client?.session) {
       this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(response)));
