@@ -67,6 +67,13 @@ const SERVER_PROBES: readonly string[] = [
 /** The same for worlds of replicas. */
 const REPLICA_PROBES: readonly string[] = [
   "emptied replicas refused",
+  "replicas recovered",
+  "replicas recovered with a loss",
+  "replicas restored",
+  "former replicas refused",
+  "stores ahead of their log refused",
+  "replicas moved",
+  "clusters of replicas moved",
   "edited replays stopped",
   "migrations corrected",
   "canaries rolled back",

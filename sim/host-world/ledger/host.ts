@@ -3,7 +3,8 @@
 import type { CoreModule } from "../../../host/core/module.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
-import type { ReplicaParts } from "../../../host/replica/parts.js";
+import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
+import type { BackupContents, ReplicaParts } from "../../../host/replica/parts.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
@@ -32,6 +33,10 @@ export class LedgerHost extends ReplicaHost {
   listed: readonly Member[] | undefined;
   /** Set for a member of an earlier cluster. */
   formerHistory: History | undefined;
+  /** The option `restore`. It stays, as it would in a program. */
+  backup: BackupContents | undefined;
+  /** A command of the operator. It runs before the program, under the same faults, until it has succeeded. */
+  tool: ((process: Incarnation) => Promise<void>) | undefined;
   /** It has lost its volume, and must stay out. */
   isEmptied = false;
   /** Its program, while that is not the world's. */
@@ -40,6 +45,8 @@ export class LedgerHost extends ReplicaHost {
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
+  /** Its store may have entries that a recovery has dropped. */
+  #mayBeAhead = false;
   #file: LedgerFile = { index: 0, items: [] };
 
   get history(): History {
@@ -69,11 +76,18 @@ export class LedgerHost extends ReplicaHost {
     this.#file = { index: 0, items: [] };
   }
 
+  protected override async prepare(process: Incarnation): Promise<void> {
+    if (this.tool === undefined) return;
+    this.#mayBeAhead = true;
+    await this.tool(process);
+    if (process.alive) this.tool = undefined;
+  }
+
   protected override configure(
     { directory: _, join: __, ...parts }: ReplicaParts,
     incarnation: Incarnation,
   ): ReplicaParts {
-    const { address, id, listed, world } = this;
+    const { address, backup, id, listed, world } = this;
     const journal = parts.outcomes?.journal;
     const index = Math.min(this.edit?.upTo ?? 0, journal?.last ?? 0);
     this.#editedIndex = journal?.slots(index, index).some(Boolean) ? index : 0;
@@ -84,6 +98,7 @@ export class LedgerHost extends ReplicaHost {
     return {
       ...parts,
       ...(listed === undefined && { join: { address, contact } }),
+      restore: backup && (() => backup),
       core: world.core,
       members: listed ?? [{ id, address }],
       transport: new DiallingTransport(world, incarnation, address, parts.record),
@@ -91,6 +106,12 @@ export class LedgerHost extends ReplicaHost {
   }
 
   protected override isExpected(error: unknown): boolean {
+    if (this.#mayBeAhead && error instanceof StoreAheadError) {
+      this.world.probe("stores ahead of their log refused");
+      this.#mayBeAhead = false;
+      this.#file = { index: 0, items: [] };
+      return true;
+    }
     if (this.edit?.mayReplay === true && (error as Error).cause instanceof ChangedOutcomeError) {
       this.world.probe("edited replays stopped");
       return true;

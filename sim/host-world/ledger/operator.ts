@@ -4,7 +4,8 @@ import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
 import { Deployments } from "./deployments.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
+import { Disasters } from "./disasters.js";
+import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -15,6 +16,7 @@ const YEAR_MS = 365 * 86_400_000;
 export class LedgerOperator extends ReplicaOperator {
   /** The task in progress. */
   task: string | undefined;
+  #moves = 0;
 
   constructor(protected override readonly world: LedgerContext) {
     super(world);
@@ -38,6 +40,28 @@ export class LedgerOperator extends ReplicaOperator {
       host.retire();
       host.isLost = true;
       this.replace(host);
+    });
+  }
+
+  override async meetDisaster(): Promise<void> {
+    this.#run("a disaster", (random) => {
+      const disasters = new Disasters(this.world, random);
+      return random.oneIn(3) ? disasters.restore(this.#pick(random)) : disasters.recover(this.#pick(random));
+    });
+  }
+
+  /** One member, or all, restart at new addresses. Only their own settings change. */
+  move(): void {
+    const { world } = this;
+    this.#run("a move", async (random) => {
+      const hosts = random.oneIn(2) ? world.members : [this.#pick(random)];
+      world.faults.count("move", () => `members ${hosts.map(({ id }) => id).join(", ")} get new addresses`);
+      for (const host of hosts) host.address = `moved:${++this.#moves}`;
+      for (const host of hosts) {
+        host.listed = host.listed?.map(({ id }) => memberOf(world.hosts[id - 1] as LedgerHost));
+        host.end("kill");
+      }
+      world.probe(hosts.length > 1 ? "clusters of replicas moved" : "replicas moved");
     });
   }
 

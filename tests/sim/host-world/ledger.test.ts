@@ -15,6 +15,11 @@ describe("a world of replicas", () => {
       "deploy:10",
       ["edited replays stopped", "migrations corrected", "canaries rolled back", "notice: commands-withdrawn"],
     ],
+    [
+      "disaster",
+      ["replicas recovered", "replicas recovered with a loss", "replicas restored", "former replicas refused"],
+    ],
+    ["move", ["replicas moved", "clusters of replicas moved"]],
     ["clock:10", ["notice: clock-ahead"]],
   ])("survives the fault %s", async (fault, probes) => {
     const missed = new Set(probes);

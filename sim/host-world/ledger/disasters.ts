@@ -1,0 +1,147 @@
+/**
+ * The operator founds a new cluster, from one member's directory or from a backup. The other members were only out of reach: they return
+ * later, as the cluster that they were.
+ */
+
+import { concat } from "../../../host/base/bytes.js";
+import { StoppedMember } from "../../../host/recovery/stopped-member.js";
+import type { BackupContents } from "../../../host/replica/parts.js";
+import { EntryKind, encodeEntry } from "../../../host/replica/state/entry.js";
+import type { IndexRange } from "../../../host/traits/repair.js";
+import { DIRECTORY } from "../disk/directory.js";
+import { Mount } from "../disk/mount.js";
+import type { Rng } from "../kernel/rng.js";
+import { History } from "./history.js";
+import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
+
+const POLL_MS = 100;
+/** ms for which the former members run, and that a backup may take. */
+const VISIT_MS = 1500;
+/** ms after which no message of the old cluster is in flight. With TCP, they end with their connections. */
+const DRAIN_MS = 6500;
+/** The beginning of an entry, up to its kind. */
+const ENTRY_PREFIX_BYTES = 3;
+const ROTTING_KINDS = [EntryKind.REGISTER, EntryKind.COMMAND, EntryKind.ACTIVATE];
+
+export class Disasters {
+  constructor(
+    private readonly world: LedgerContext,
+    private readonly random: Rng,
+  ) {}
+
+  /** The survivor must keep all that it had applied, except the entries that the recovery names. */
+  async recover(survivor: LedgerHost): Promise<void> {
+    const { random, world } = this;
+    const old = world.history;
+    await world.sleep(random.below(VISIT_MS));
+    const { applied = 0, durable = 0 } = survivor.up?.node.status ?? {};
+    world.faults.count("disaster", () => `a cluster is recovered from member ${survivor.id}`);
+    let end = Math.min(applied, durable);
+    const dropped: IndexRange[] = [];
+    await this.#found([survivor], [], () => {
+      const isDamaged = random.oneIn(2) && this.#damageEntry(survivor);
+      survivor.tool = async (process) => {
+        const fileSystem = new Mount(survivor.volume, process);
+        const stopped = new StoppedMember({
+          id: survivor.id,
+          directory: DIRECTORY,
+          fileSystem,
+          random: () => process.random(),
+          acceptsLoss: true,
+        });
+        const { lastIndex, loss } = await stopped.read();
+        if (isDamaged) {
+          end = Math.min(end, lastIndex);
+          dropped.push(...(loss?.dropped ?? []));
+        }
+        await stopped.write([memberOf(survivor)]);
+        stopped.release();
+        const isKept = (index: number) =>
+          index <= end && dropped.every(({ first, last }) => index < first || index > last);
+        for (const item of old.itemsAt(isKept)) world.history.promised.add(item);
+        world.probe(dropped.length > 0 ? "replicas recovered with a loss" : "replicas recovered");
+      };
+    });
+  }
+
+  /** Some members restore the backup under their old ids and addresses. */
+  async restore(source: LedgerHost): Promise<void> {
+    const { random, world } = this;
+    const promised = [...world.history.promised];
+    const taken = await world.within(VISIT_MS, async () => takeBackup(source));
+    const backup = taken.kind === "ok" ? taken.value : undefined;
+    if (backup === undefined) return;
+    await world.sleep(random.below(VISIT_MS));
+    const founders = world.members.slice(random.below(world.members.length));
+    world.faults.count("disaster", () => `${founders.length} members restore a backup of index ${backup.info.index}`);
+    await this.#found(founders, promised, () => {
+      for (const host of founders) {
+        host.wipe();
+        host.listed = founders.map(memberOf);
+        host.backup = backup;
+      }
+    });
+    world.probe("replicas restored");
+  }
+
+  /** @param prepare called while all members are stopped */
+  async #found(founders: readonly LedgerHost[], inherited: readonly number[], prepare: () => void): Promise<void> {
+    const { random, world } = this;
+    const former = world.members.filter((host) => !founders.includes(host));
+    for (const host of former) host.formerHistory = world.history;
+    for (const host of world.members) host.retire();
+    await world.sleep(DRAIN_MS);
+    world.history = new History((rule, detail) => world.violate(rule, detail), inherited);
+    prepare();
+    start(founders, "member");
+    await world.sleep(random.below(VISIT_MS));
+    start(former, "former");
+    await world.sleep(VISIT_MS);
+    for (const _ of former) {
+      const joiner = world.addHost();
+      joiner.boot();
+      while (joiner.up === undefined) await world.sleep(POLL_MS);
+    }
+    for (const host of former) host.retire();
+  }
+
+  /** @returns whether the log had an entry of the drawn kind */
+  #damageEntry({ volume }: LedgerHost): boolean {
+    const { random } = this;
+    const kind = ROTTING_KINDS[random.below(ROTTING_KINDS.length)] as number;
+    const prefix = encodeEntry(kind, new Uint8Array(0)).subarray(0, ENTRY_PREFIX_BYTES);
+    volume.settle();
+    const sites = [...volume.names].flatMap(([name, inode]) => {
+      const bytes = Buffer.from(name.endsWith(".log") ? inode.durable.bytes : []);
+      const found = [];
+      for (let at = bytes.indexOf(prefix); at >= 0; at = bytes.indexOf(prefix, at + 1)) found.push({ inode, at });
+      return found;
+    });
+    const site = sites[random.below(Math.max(1, sites.length))];
+    site?.inode.rot({ at: site.at, before: prefix.slice(0, 1), bytes: prefix.slice(0, 1).map((byte) => byte ^ 1) });
+    return site !== undefined;
+  }
+}
+
+function start(hosts: readonly LedgerHost[], state: LedgerHost["state"]): void {
+  for (const host of hosts) {
+    host.state = state;
+    host.boot();
+  }
+}
+
+function takeBackup({ up }: LedgerHost): Promise<BackupContents> | undefined {
+  return up?.operations.backup(async ({ index, term }, stream) => {
+    const parts: Uint8Array[] = [];
+    for await (const piece of stream) parts.push(piece);
+    const contents = concat(parts);
+    return {
+      name: "backup",
+      info: { index, term, bytes: contents.length },
+      *pieces() {
+        yield contents;
+      },
+      close: () => undefined,
+    };
+  });
+}
