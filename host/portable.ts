@@ -17,6 +17,7 @@ export { LostDataError } from "./member/roster.js";
 export * from "./node/errors.js";
 export { RaftNode } from "./node/raft-node.js";
 export { NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
+export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
 export { MemoryStorage } from "./storage/memory.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
 export { ManualTimers } from "./timer/manual.js";

@@ -248,3 +248,9 @@ export function concat(pieces: readonly Uint8Array[]): Uint8Array {
   }
   return bytes;
 }
+
+export function equalBytes(one: Uint8Array, other: Uint8Array): boolean {
+  if (one.length !== other.length) return false;
+  for (let at = 0; at < one.length; at++) if (one[at] !== other[at]) return false;
+  return true;
+}

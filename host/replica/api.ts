@@ -4,6 +4,7 @@ import type { Machine } from "../machine/machine.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
+import type { CommandOptions } from "./calls/command-options.js";
 import type { CallOptions } from "./calls/limits.js";
 import type { QueryOptions } from "./calls/queries.js";
 import type { LeaderWork } from "./cluster/leadership.js";
@@ -16,6 +17,15 @@ export type Callers<Handlers, Options> = {
     ? undefined extends Rest[0]
       ? (input?: Rest[0], options?: Options) => Promise<Awaited<Result>>
       : (input: Rest[0], options?: Options) => Promise<Awaited<Result>>
+    : never;
+};
+
+/** For each query, a function that takes its input and yields its results. */
+export type Watchers<Handlers, Options> = {
+  readonly [Name in keyof Handlers]: Handlers[Name] extends (state: never, ...rest: infer Rest) => infer Result
+    ? undefined extends Rest[0]
+      ? (input?: Rest[0], options?: Options) => AsyncGenerator<Awaited<Result>, void>
+      : (input: Rest[0], options?: Options) => AsyncGenerator<Awaited<Result>, void>
     : never;
 };
 
@@ -35,12 +45,18 @@ export interface ReplicaMembers<C, Q> {
    * command's own error, or with a RaftError whose `definite` says whether it certainly did not take effect.
    * @example await replica.commands.transfer({ from: "treasury", to: "ada", amount: 100 }, { timeout: 5000 });
    */
-  readonly commands: Callers<C, CallOptions>;
+  readonly commands: Callers<C, CommandOptions>;
   /**
    * The machine's queries, linearizable unless asked otherwise.
    * @example await replica.queries.balance("ada", { consistency: "local" });
    */
   readonly queries: Callers<Q, QueryOptions>;
+  /**
+   * Live queries: the result now, and then each different one. A slow reader gets the latest. The loop ends when the signal is aborted or the
+   * replica stops, and throws if the query does.
+   * @example for await (const balance of replica.watch.balance("ada", { signal })) show(balance);
+   */
+  readonly watch: Watchers<Q, QueryOptions>;
   readonly id: NodeId;
   /** The address at which the other members reach this one; empty without one. */
   readonly address: string;

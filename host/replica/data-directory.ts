@@ -14,6 +14,7 @@ import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
 import type { NodeId } from "../traits/transport.js";
 import { clusterOf, fullNameOf, type ReplicaData } from "./parts.js";
 import { OutcomeFile } from "./state/outcome-file.js";
+import { ResponseFiles } from "./state/response-files.js";
 
 /** Locks the directory first, so that a second process does not even open the machine's store. */
 export async function openDataDirectory(
@@ -42,6 +43,7 @@ export async function openDataDirectory(
       disk: { directory, syncListeners, noticeListeners },
       storage: new WalStorage({ ...options, directory, fileSystem, lock, onSync, onNotice, describeLoss }),
       snapshots: new DiskSnapshotStore({ directory, fileSystem }),
+      responses: new ResponseFiles(directory, fileSystem),
       outcomes: new OutcomeFile(directory, fileSystem),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);

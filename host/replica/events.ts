@@ -53,6 +53,7 @@ export type ReplicaNoticeKind =
   | "time-frozen"
   | "due-stuck"
   | "due-failed"
+  | "responses-failed"
   | "credentials-refused"
   | "request-failed"
   | "restore-ignored";

@@ -16,8 +16,10 @@ import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
+import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";
 import type { OutcomeFile } from "./state/outcome-file.js";
+import type { ResponseFiles } from "./state/response-files.js";
 
 export const DEFAULT_TIMEOUT = 30_000;
 export const DEFAULT_MAX_PENDING = 65_536;
@@ -36,6 +38,7 @@ export interface ReplicaData {
   };
   /** Set if the data outlives the process. A clean stop then also takes a snapshot. */
   readonly outcomes?: OutcomeFile;
+  readonly responses?: ResponseFiles;
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
   /** Called last when the replica stops. */
@@ -56,6 +59,8 @@ export interface ReplicaSettings {
   readonly timeout?: number | undefined;
   /** Commands and queries that may be pending on this replica; further ones fail with an OverloadedError. Default 65,536. */
   readonly maxPending?: number | undefined;
+  /** The lifetime and the memory of idempotency keys. They apply to the calls that this member takes. */
+  readonly keys?: KeySettings | undefined;
   /** Fields that differ from SERVER_CAPACITY, such as `electionTimeout`. The same on all members. */
   readonly capacity?: Partial<Capacity> | undefined;
   /** When snapshots are taken. */

@@ -19,11 +19,11 @@ import { RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
-import type { Callers, Replica, ReplicaMembers } from "./api.js";
+import type { Replica, ReplicaMembers } from "./api.js";
+import { Calls } from "./calls/calls.js";
 import { Forwarding } from "./calls/forwarding.js";
-import { CallLimits, type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
-import { type QueryOptions, QueryRunner } from "./calls/queries.js";
-import { Submitter } from "./calls/submitter.js";
+import { type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
+import type { Submitter } from "./calls/submitter.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
@@ -70,8 +70,10 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
 }
 
 export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries<unknown>> {
-  readonly commands: Callers<Commands<unknown>, CallOptions>;
-  readonly queries: Callers<Queries<unknown>, QueryOptions>;
+  readonly commands: Calls["commands"];
+  readonly queries: Calls["queries"];
+  readonly watch: Calls["watch"];
+  readonly calls: Calls;
   readonly id: NodeId;
   readonly node: RaftNode<void>;
   readonly stopped: Promise<void>;
@@ -84,7 +86,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #interpreter: Interpreter;
   readonly #queue: QueuedMachine;
   readonly #submitter: Submitter;
-  readonly #queryRunner: QueryRunner;
   readonly #lifecycle: MemberLifecycle<Release>;
   /** The members that the directory names as the initial ones. */
   readonly #initial: readonly NodeId[] | undefined;
@@ -126,28 +127,29 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.node = node;
 
     const { versions } = interpreter;
-    const limits = new CallLimits(runtime, timeout, maxPending);
     const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
-    const replayEnd = Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0);
-    const hasPrevious = machine.previous !== undefined;
-    this.#submitter = new Submitter({ node, forwarding, versions, limits, runtime });
-    this.#queryRunner = new QueryRunner({
+    const { signal } = this.#running;
+    this.operations = new Operations({ machine, parts, node, queue, snapshots, version: () => this.version, signal });
+    this.calls = new Calls({
+      machine,
       node,
+      forwarding,
       queue,
       interpreter,
       store,
-      hasPrevious,
-      replayEnd,
-      onError: (error) => this.#guards.readFailed(error),
-      limits,
       runtime,
+      timeout,
+      maxPending,
+      replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
+      onError: (error) => this.#guards.readFailed(error),
+      monitor: this.operations.calls,
+      keys: parts.keys,
+      notice: (notice) => this.#events.notice(notice),
     });
-    interpreter.client = this.#submitter;
-    const { signal } = this.#running;
-    this.operations = new Operations({ machine, parts, node, queue, snapshots, version: () => this.version, signal });
-    const { calls } = this.operations;
-    this.commands = callers(machine.commands, (name) => calls.wrap("command", name, this.#submitter.caller(name)));
-    this.queries = callers(machine.queries, (name) => calls.wrap("query", name, this.#queryRunner.caller(name)));
+    this.#submitter = this.calls.submitter;
+    this.commands = this.calls.commands;
+    this.queries = this.calls.queries;
+    this.watch = this.calls.watch;
 
     const release = releaseOf(machine);
     this.#context = {
@@ -216,6 +218,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     try {
       if (this.#parts.record.facts.hasLeft)
         throw new StoppedError(`member ${this.id} has left its cluster: join under a new id, with an empty directory`);
+      this.#openResponses();
       await this.node.start();
       // The members that a damaged one needs may be started only after this call.
       if (this.#lifecycle.awaitsRepair) return this.#enterWhenRepaired();
@@ -296,6 +299,15 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onActivated: (before, index) => this.#guards.activated(before, index),
       observer: parts.stateObserver,
       onChange,
+    });
+  }
+
+  #openResponses(): void {
+    if (this.#store.durability === undefined) return;
+    const effect = `after a restart, member ${this.id} may lack the outcomes of repeated commands`;
+    this.#interpreter.responses = this.#parts.responses?.open({
+      snapshotIndex: () => this.node.status.snapshotIndex,
+      onError: (error) => this.#events.notice({ kind: "responses-failed", message: `${effect}: ${reasonOf(error)}` }),
     });
   }
 
@@ -427,6 +439,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     await this.#lifecycle.begin(this.#initial, isNew);
     await this.#queue.drained();
     this.#guards.start();
+    this.whileLeader((signal, term) => this.calls.runTimers(signal, term)).catch((error: Error) => this.#fail(error));
     if (join !== undefined) await this.#join(join);
     else if (isNew) await this.#lifecycle.roster.round();
     if (!isAlone || !this.#membership.isVoter) return;
@@ -460,8 +473,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   #removed(): void {
     const reason = `member ${this.id} was removed from its cluster`;
-    this.#submitter.close(reason);
-    this.#queryRunner.close(reason);
+    this.calls.close(reason);
     // A leader that has removed itself still has responses to send, and a successor to call.
     const { electionTimeout, runtime, signal } = this.#context;
     sleep(runtime, electionTimeout, signal)
@@ -494,22 +506,18 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#submitter.seal();
     if (isGraceful && hadLeader) await this.#submitter.drain(this.#context.electionTimeout);
     this.#identity.stop();
-    this.#queryRunner.close();
-    this.#submitter.close();
+    this.calls.close();
     await closeAll([
       async () => (isGraceful && outcomes !== undefined ? this.#guards.saveState() : undefined),
       () => this.node.close({ handOver: isGraceful }),
       () => this.#queue.close(),
       async () => this.#store.close?.(),
       async () => outcomes?.close(),
+      async () => this.#interpreter.responses?.close(),
       () => record.idle(),
       async () => release?.(),
     ]).finally(() => {
       if (hadLeader) this.#events.emit("leader", this.#leaderEvent(0, this.node.term));
     });
   }
-}
-
-function callers<Caller>(handlers: object, callerOf: (name: string) => Caller): Readonly<Record<string, Caller>> {
-  return Object.freeze(Object.fromEntries(Object.keys(handlers).map((name) => [name, callerOf(name)])));
 }

@@ -23,6 +23,7 @@ import {
   type ReplicaSettings,
 } from "./parts.js";
 import { openReplica } from "./replica.js";
+import { BYTES_PER_KEY, type KeySettings } from "./state/deduplication.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
@@ -84,6 +85,7 @@ const OPTIONS = Object.keys({
   transport: 0,
   timeout: 0,
   maxPending: 0,
+  keys: 0,
   capacity: 0,
   snapshot: 0,
   compare: 0,
@@ -115,6 +117,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     ...parts,
     ...connection,
     ...settings,
+    keys: options.keys,
     replaces: options.replaces,
     id,
     events,
@@ -193,6 +196,14 @@ function checkOptions(options: ReplicaOptions): void {
     throw new TypeError(`compare is ${kindOf(options.compare)}: give "periodic", "snapshot" or "never"`);
   checkTimeout(options.timeout);
   checkSignal(options.signal);
+  checkKeySettings(options.keys);
+}
+
+function checkKeySettings(keys: KeySettings = {}): void {
+  expectObject("keys", keys);
+  expectKnownFields("keys", keys, ["lifetime", "maxBytes"]);
+  if (keys.lifetime !== undefined) expectWhole("keys.lifetime", keys.lifetime, 1, Number.MAX_SAFE_INTEGER);
+  if (keys.maxBytes !== undefined) expectWhole("keys.maxBytes", keys.maxBytes, BYTES_PER_KEY, 2 ** 30);
 }
 
 /** The members that the cluster starts with. */

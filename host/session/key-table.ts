@@ -4,8 +4,8 @@
  * keys are refused until the oldest has been stored for the promised time.
  */
 
-import { createHash } from "node:crypto";
-import { type FieldReader, FieldWriter } from "../base/bytes.js";
+import { equalBytes, type FieldReader, FieldWriter } from "../base/bytes.js";
+import { createSha256 } from "../base/system.js";
 import { checkIdempotencyKey, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
 import { inPieces } from "./pieces.js";
@@ -34,6 +34,7 @@ export class KeyTable {
    * finding its first element takes longer the more elements were removed before it. */
   #oldest: Keyed | undefined;
   #newest: Keyed | undefined;
+  #bytes = 0;
 
   constructor(limits: SessionLimits) {
     this.#limits = limits;
@@ -41,6 +42,15 @@ export class KeyTable {
 
   get size(): number {
     return this.#keys.size;
+  }
+
+  /** The length of all keys and responses. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  has(key: string): boolean {
+    return this.#keys.has(key);
   }
 
   /** Removes the keys whose lifetime has ended. */
@@ -100,13 +110,15 @@ export class KeyTable {
 
   #add(keyed: Keyed): void {
     this.#keys.set(keyed.key, keyed);
+    this.#bytes += keyed.key.length + (keyed.response?.length ?? 0);
     if (this.#newest === undefined) this.#oldest = keyed;
     else this.#newest.next = keyed;
     this.#newest = keyed;
   }
 
   /** Removes the oldest. */
-  #forget({ key, next }: Keyed): void {
+  #forget({ key, next, response }: Keyed): void {
+    this.#bytes -= key.length + (response?.length ?? 0);
     this.#keys.delete(key);
     this.#oldest = next;
     if (next === undefined) this.#newest = undefined;
@@ -122,12 +134,14 @@ function writeKeyed(writer: FieldWriter, { response, fingerprint, key, time }: K
 }
 
 function replay({ response, fingerprint }: Keyed, asked: Uint8Array): Admission {
-  if (Buffer.compare(fingerprint, asked) !== 0) {
+  if (!equalBytes(fingerprint, asked)) {
     return refused("key reused", "the idempotency key was used for another command: use a new key for each command");
   }
   return response === null ? responseNotKept() : { kind: "answered", response };
 }
 
 function fingerprintOf(command: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash("sha256").update(command).digest().subarray(0, FINGERPRINT_BYTES));
+  const hash = createSha256();
+  hash.update(command);
+  return new Uint8Array(hash.digest().subarray(0, FINGERPRINT_BYTES));
 }

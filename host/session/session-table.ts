@@ -36,6 +36,8 @@ export class SessionTable {
   readonly #sessions = new Map<number, Session>();
   /** If set, it is the last in the map already. */
   #lastUsed: Session | undefined;
+  /** The bytes of the responses that were kept since `dropResponses` counted them all. */
+  #uncountedBytes = 0;
 
   constructor(limits: SessionLimits) {
     this.#limits = limits;
@@ -98,6 +100,20 @@ export class SessionTable {
     return { kind: "new", keep: (response) => this.#keep(session, sequence, response) };
   }
 
+  /** Keeps all responses within about `maxBytes`. The least recently used sessions then only know that their commands were applied. */
+  dropResponses(maxBytes: number): void {
+    if (this.#uncountedBytes < maxBytes / 8) return;
+    this.#uncountedBytes = 0;
+    let total = 0;
+    for (const session of [...this.#sessions.values()].reverse()) {
+      if (total + session.bytes > maxBytes) {
+        for (const sequence of session.responses.keys()) session.responses.set(sequence, null);
+        session.bytes = 0;
+      }
+      total += session.bytes;
+    }
+  }
+
   /** The sessions as they are now, for `read`, in pieces that can be made later. */
   pieces(): Iterable<Uint8Array> {
     const all = Array.from(this.#sessions.values(), (session) => ({ ...session, responses: [...session.responses] }));
@@ -143,6 +159,7 @@ export class SessionTable {
     const kept = response !== null && session.bytes + response.length <= this.#limits.maxSessionBytes ? response : null;
     session.responses.set(sequence, kept);
     session.bytes += kept?.length ?? 0;
+    this.#uncountedBytes += kept?.length ?? 0;
   }
 }
 

@@ -19,21 +19,41 @@ export const REQUEST_OVERHEAD = 8;
 export const ENTRY_OVERHEAD = 4;
 
 export class Forwarding {
+  /** Set during a {@link hold}. Resolves at its end. */
+  held: Promise<void> | undefined;
   readonly #node: RaftNode<void>;
   readonly #runtime: MemberRuntime;
   readonly #timeout: number;
-  readonly #stampTime: () => number | undefined;
+  readonly stampTime: () => number | undefined;
 
   /**
    * @param timeout of a request, in ms
    * @param stampTime the time of day for entries; undefined while the leader takes no commands
    */
   constructor(node: RaftNode<void>, runtime: MemberRuntime, timeout: number, stampTime: () => number | undefined) {
-    this.#stampTime = stampTime;
+    this.stampTime = stampTime;
     this.#node = node;
     this.#runtime = runtime;
     this.#timeout = timeout;
-    node.requests.handle(RequestKind.FORWARD, (request, from) => this.#receive(request, from));
+    node.requests.handle(RequestKind.FORWARD, (request, from) =>
+      this.held === undefined ? this.#receive(request, from) : this.#receiveLater(new Uint8Array(request), from),
+    );
+  }
+
+  /**
+   * Lets the entries of replicas wait.
+   * @returns a function that ends the wait
+   */
+  hold(): () => void {
+    let resolve = () => {};
+    const held = new Promise<void>((done) => {
+      resolve = done;
+    });
+    this.held = held;
+    return () => {
+      if (this.held === held) this.held = undefined;
+      resolve();
+    };
   }
 
   /**
@@ -43,7 +63,8 @@ export class Forwarding {
   append(term: number, entries: readonly Uint8Array[]): number {
     const node = this.#node;
     if (node.term !== term) return 0;
-    const time = this.#stampTime();
+    if (this.held !== undefined) return 0;
+    const time = this.stampTime();
     if (time === undefined) return 0;
     const random = () => this.#runtime.random();
     const refused = entries.findIndex((entry) => {
@@ -53,9 +74,9 @@ export class Forwarding {
     return refused < 0 ? entries.length : refused;
   }
 
-  /** Proposes an entry of the leader itself, which must not be a command. Resolves when it is committed. */
-  propose(entry: Uint8Array): Promise<void> {
-    stamp(entry, this.#stampTime() ?? 0, () => this.#runtime.random());
+  /** Proposes an entry of the leader itself, also during a hold. A command needs a time from `stampTime`. Resolves when it is committed. */
+  propose(entry: Uint8Array, time = this.stampTime() ?? 0): Promise<void> {
+    stamp(entry, time, () => this.#runtime.random());
     return this.#node.propose(entry);
   }
 
@@ -69,6 +90,11 @@ export class Forwarding {
       (response) => new FieldReader(response).u32(),
       () => 0,
     );
+  }
+
+  async #receiveLater(request: Uint8Array, from: NodeId): Promise<Uint8Array> {
+    await this.held;
+    return this.#receive(request, from);
   }
 
   #receive(request: Uint8Array, from: NodeId): Uint8Array {

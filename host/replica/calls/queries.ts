@@ -24,11 +24,21 @@ export interface QueryOptions extends CallOptions {
   readonly consistency?: "linearizable" | "local" | undefined;
 }
 
+/** "confirm" only waits until the query could run. "refresh" gives an {@link EncodedResult}, and counts against no limit. */
+type Purpose = "call" | "confirm" | "refresh";
+
+export interface EncodedResult {
+  readonly bytes: Uint8Array;
+  /** The time that the query took. */
+  readonly ms: number;
+}
+
 interface Pending {
+  readonly purpose: Purpose;
   readonly name: string;
   readonly input: Uint8Array;
   readonly isLocal: boolean;
-  readonly admission: Admission;
+  readonly admission: Admission | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** Why it has not run yet. */
@@ -65,7 +75,7 @@ export class QueryRunner {
   }
 
   /** The function that runs the query of this name. */
-  caller(name: string): (input?: unknown, options?: QueryOptions) => Promise<unknown> {
+  caller(name: string, purpose: Purpose = "call"): (input?: unknown, options?: QueryOptions) => Promise<unknown> {
     const subject = `query "${name}"`;
     return (value, options) =>
       new Promise((resolve, reject) => {
@@ -83,6 +93,7 @@ export class QueryRunner {
           }),
         );
         const pending: Pending = {
+          purpose,
           name,
           input,
           isLocal: consistency === "local",
@@ -94,6 +105,24 @@ export class QueryRunner {
         this.#pending.add(pending);
         this.#attempt(pending);
       });
+  }
+
+  /** Runs a live query again, on this member's state. */
+  refresh(name: string, input: Uint8Array): Promise<EncodedResult> {
+    return new Promise<unknown>((resolve, reject) => {
+      const pending: Pending = {
+        purpose: "refresh",
+        name,
+        input,
+        isLocal: true,
+        admission: undefined,
+        resolve,
+        reject,
+        obstacle: "",
+      };
+      this.#pending.add(pending);
+      this.#attempt(pending);
+    }) as Promise<EncodedResult>;
   }
 
   /** Rejects all pending queries. */
@@ -155,7 +184,9 @@ export class QueryRunner {
       return this.#retry(pending);
     }
     const subject = `query "${pending.name}"`;
-    const succeed = (result: unknown) => this.#settle(pending, { result: copyData(result, subject, "result") });
+    if (pending.purpose === "confirm") return this.#settle(pending, { result: undefined });
+    const detach = pending.purpose === "refresh" ? this.#timedEncoder() : copyData;
+    const succeed = (result: unknown) => this.#settle(pending, { result: detach(result, subject, "result") });
     const fail = (error: unknown) => {
       this.#options.onError(error);
       this.#settle(pending, { error: detachError(error) });
@@ -172,6 +203,15 @@ export class QueryRunner {
     }
   }
 
+  #timedEncoder(): (...checked: Parameters<typeof checkData>) => EncodedResult {
+    const { runtime } = this.#options;
+    const begun = runtime.now();
+    return (result, subject, root) => {
+      checkData(result, subject, root);
+      return { bytes: encodeData(result), ms: runtime.now() - begun };
+    };
+  }
+
   /** A durable store has no contents before the first activation, and may be of a later version than the entries that are replayed. */
   #fitsCode(): boolean {
     const { hasPrevious, interpreter, store } = this.#options;
@@ -182,7 +222,7 @@ export class QueryRunner {
   #settle(pending: Pending, outcome: Outcome): void {
     if (!this.#pending.delete(pending)) return;
     this.#waiting.delete(pending);
-    this.#options.limits.release(pending.admission);
+    if (pending.admission !== undefined) this.#options.limits.release(pending.admission);
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);
   }

@@ -9,23 +9,24 @@
  *                     ^ #head                  ^ #cursor
  */
 
-import { checkData, encodeData } from "../../machine/codec.js";
+import { encodeData } from "../../machine/codec.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
-import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
+import { UpgradeNeededError } from "../errors.js";
+import { ClusterVersion } from "../state/cluster-version.js";
+import { EntryKind, encodeEntry, kindOfEntry, setSession } from "../state/entry.js";
 import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { Versions } from "../state/versions.js";
 import { ENTRY_OVERHEAD, type Forwarding, REQUEST_OVERHEAD } from "./forwarding.js";
-import { type Admission, type CallLimits, type CallOptions, checkCallOptions, NotAppliedError } from "./limits.js";
+import { type Admission, type CallLimits, type CallOptions, NotAppliedError } from "./limits.js";
 
 /** ms before a batch is sent again that the leader did not take. */
 const RETRY_MS = 10;
 /** Slots before the head are dropped when there are this many, and no more after it. */
 const MIN_DROPPED_SLOTS = 1024;
-const OPTIONS = ["timeout", "signal"];
 
 interface Pending {
   readonly name: string;
@@ -33,6 +34,7 @@ interface Pending {
   readonly admission: Admission;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
+  readonly mayPark: boolean;
   sequence: number;
   /** Whether it may be in a log. */
   isSent: boolean;
@@ -73,22 +75,16 @@ export class Submitter implements SessionClient {
     this.#options = options;
   }
 
-  /** The function that submits the command of this name. */
-  caller(name: string): (input?: unknown, options?: CallOptions) => Promise<unknown> {
-    const subject = `command "${name}"`;
-    const nameBytes = new TextEncoder().encode(name);
-    return (input, options) =>
-      new Promise((resolve, reject) => {
-        if (options !== undefined) checkCallOptions(subject, options, OPTIONS);
-        checkData(input, subject, "input");
-        if (this.#isClosed) throw new StoppedError(this.#closeReason);
-        const { limits, node } = this.#options;
-        const entry = encodeEntry(EntryKind.COMMAND, encodeData(input), nameBytes);
-        if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
-        const admission = limits.admit(options, entry.length, (reason, cause) => this.#expire(pending, reason, cause));
-        const pending: Pending = { name, entry, admission, resolve, reject, sequence: 0, isSent: false };
-        this.#enqueue(pending);
-      });
+  /** @param mayPark whether a command waits until all members have it */
+  submit(name: string, entry: Uint8Array, options: CallOptions | undefined, mayPark: boolean): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (this.#isClosed) throw new StoppedError(this.#closeReason);
+      const { limits, node } = this.#options;
+      if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
+      const admission = limits.admit(options, entry.length, (reason, cause) => this.#expire(pending, reason, cause));
+      const pending: Pending = { name, entry, admission, resolve, reject, mayPark, sequence: 0, isSent: false };
+      this.#enqueue(pending);
+    });
   }
 
   /** Sends what is due, in a moment. Call it when the leader changes. */
@@ -216,6 +212,7 @@ export class Submitter implements SessionClient {
     if (term !== this.#term) this.#rewind();
     this.#term = term;
     if (this.#inFlight !== undefined || (this.session === 0 && this.#isRegistering)) return;
+    if (leader === id && forwarding.held !== undefined) return void forwarding.held.then(() => this.#send());
     const maxBytes = leader === id ? Number.POSITIVE_INFINITY : node.requests.fragmentBytes;
     const commands = this.session === 0 ? undefined : this.#nextBatch(maxBytes);
     const entries = commands?.map(({ entry }) => entry) ?? [this.#registration()];
@@ -250,17 +247,29 @@ export class Submitter implements SessionClient {
     for (let sequence = Math.max(this.#cursor, this.#head); isInWindow(sequence); sequence++) {
       const pending = this.#slots[sequence - this.#base];
       if (pending === undefined) continue;
-      if (!pending.isSent && !this.#options.versions.hasCommand(pending.name)) {
-        this.#vacate(pending);
-        this.#parked.add(pending);
-        continue;
-      }
+      if (!pending.isSent && !this.#isSupported(pending)) continue;
       bytes += ENTRY_OVERHEAD + pending.entry.length;
       if (bytes > maxBytes && batch.length > 0) break;
       setSession(pending.entry, this.session, sequence, this.#head);
       batch.push(pending);
     }
     return batch;
+  }
+
+  /** Parks or rejects a command that not all members can apply. The session shows that this member's view of them is recent. */
+  #isSupported(pending: Pending): boolean {
+    const { versions } = this.#options;
+    const kind = kindOfEntry(pending.entry);
+    if (kind !== EntryKind.COMMAND && versions.clusterVersion < ClusterVersion.V0_3) {
+      const what = kind === EntryKind.KEYED_COMMAND ? "a command with a key" : "a command of a client";
+      const message = `${what} needs metalraft 0.3.0 or later on all members: upgrade and start the others, or remove them`;
+      this.#settle(pending, { error: new UpgradeNeededError(message) });
+    } else if (kind === EntryKind.CLIENT_SESSION || versions.hasCommand(pending.name)) return true;
+    else if (pending.mayPark) {
+      this.#vacate(pending);
+      this.#parked.add(pending);
+    } else this.#settle(pending, { error: new NotAppliedError(`not all members have command "${pending.name}" yet`) });
+    return false;
   }
 
   /**

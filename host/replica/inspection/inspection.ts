@@ -12,6 +12,7 @@ import type { Machine } from "../../machine/machine.js";
 import { writeBackup } from "../../member/backup-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { fullNameOf } from "../parts.js";
+import { inputOf } from "../state/deduplication.js";
 import { decodeEntry, isEntry } from "../state/entry.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { Replay, type ReplayOptions } from "./replay.js";
@@ -66,7 +67,7 @@ export function listCommands(stored: StoredReplica, from: number | undefined, un
     index,
     time: entry.time,
     name: entry.name,
-    input: decodeData(entry.body),
+    input: decodeData(inputOf(entry)),
   }));
 }
 

@@ -38,6 +38,7 @@ export class Batches {
     const { durability } = this.store;
     const sharesTransaction = durability !== undefined && durability.isolation === undefined;
     const count = await (sharesTransaction ? this.#applyTogether(entries, durability) : this.#applyEach(entries));
+    if (this.interpreter.responses?.needsSync === true) await this.interpreter.responses.sync();
     this.interpreter.notify();
     return count;
   }

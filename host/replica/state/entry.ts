@@ -44,7 +44,20 @@ export const EntryKind = {
   IDENTIFY: 4,
   /** Raises the cluster version (cluster-version.ts). Body: the version. */
   CLUSTER_VERSION: 5,
+  /** From cluster version 2 on. Their bodies are described in deduplication.ts. */
+  KEYED_COMMAND: 8,
+  CLIENT_COMMAND: 9,
+  CLIENT_SESSION: 10,
 } as const;
+
+/** Whether a replica submits entries of this kind in its session. */
+export function isCall(kind: number): boolean {
+  return kind === EntryKind.COMMAND || (kind >= EntryKind.KEYED_COMMAND && kind <= EntryKind.CLIENT_SESSION);
+}
+
+export function kindOfEntry(entry: Uint8Array): number | undefined {
+  return entry[KIND];
+}
 
 export interface Entry {
   readonly kind: number;
@@ -55,6 +68,8 @@ export interface Entry {
   readonly sequence: number;
   readonly lowest: number;
   readonly name: string;
+  /** The idempotency key, once it has been taken from the body. */
+  readonly key?: string;
   /** Not a copy. */
   readonly body: Uint8Array;
 }

@@ -38,12 +38,14 @@ export async function executeIsolated(
   run: () => unknown,
   durability: Durability,
   journal: OutcomeJournal,
+  beforeCommit?: (execution: Execution) => void,
 ): Promise<Execution> {
   let execution: Execution | undefined;
   const keep = (executed: Execution) => {
     const recorded = journal.find(entry, index) ?? executed.checksum;
     if (recorded !== executed.checksum && recorded !== REFUSED_COMMIT) throw new ChangedOutcomeError(entry.name, index);
     execution = executed;
+    beforeCommit?.(executed);
   };
   const apply = () => {
     const executing = execute(entry.name, run, durability);
@@ -54,6 +56,7 @@ export async function executeIsolated(
   } catch (error) {
     if (execution === undefined || !isSqliteError(error)) throw error;
     execution = { ...threw(error, durability), checksum: REFUSED_COMMIT };
+    beforeCommit?.(execution);
     await durability.transaction(index, () => undefined);
   }
   if (execution === undefined) throw new Error("transaction() of the machine must call apply(), and wait for it");

@@ -22,10 +22,12 @@ import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
-import { contextOf, decodeEntry, type Entry, EntryKind, isEntry } from "./entry.js";
+import { Deduplication } from "./deduplication.js";
+import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
 import { type Execution, execute, executeIsolated } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal } from "./outcome-journal.js";
+import type { ResponseFiles } from "./response-files.js";
 import { type Activation, type Release, type SavedVersions, Versions } from "./versions.js";
 
 /** Commands of one replica that may be in the log without an outcome. */
@@ -59,6 +61,8 @@ export interface SessionClient {
 export interface AppliedCommand {
   readonly index: number;
   readonly name: string;
+  /** Its idempotency key. */
+  readonly key?: string | undefined;
   /** A copy. */
   readonly input: unknown;
   /** With a copy of the result or the error. */
@@ -97,6 +101,9 @@ export interface InterpreterOptions {
   onChange(): ((index: number, command?: AppliedCommand) => void) | undefined;
 }
 
+/** Stores a response; null if it is not known. */
+type Keep = (response: Uint8Array | null) => void;
+
 interface SnapshotHead {
   /** The cluster version. */
   readonly format: number;
@@ -105,6 +112,7 @@ interface SnapshotHead {
   readonly identity: bigint;
   readonly versions: SavedVersions;
   readonly sessions: Uint8Array;
+  readonly deduplication?: Uint8Array | undefined;
 }
 
 /** This member cannot derive the state from the log, although other members may have done so. */
@@ -128,6 +136,13 @@ export class Interpreter {
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
   client: SessionClient | undefined;
+  deduplication = new Deduplication();
+  /** Set for a durable machine with a data directory. */
+  responses: ResponseFiles | undefined;
+  /** Called when the state may have changed, before any caller hears of it. */
+  onChanged: (() => void) | undefined;
+  /** The session that was opened last. */
+  lastSession = 0;
   identity = NO_IDENTITY;
   /** The last entry that was applied. */
   index = 0;
@@ -137,6 +152,7 @@ export class Interpreter {
   #logIndex = 0;
   #adoptedIndex = 0;
   #isolatedIndex = 0;
+  #notifiedAt = 0;
   #time = 0;
   #sessions = new SessionTable(LIMITS);
   /** Calls that wait until the store has the changes. */
@@ -197,13 +213,14 @@ export class Interpreter {
     if (!isEntry(bytes)) return;
     const entry = decodeEntry(bytes);
     this.#time = Math.max(this.#time, entry.time);
-    if (entry.kind === EntryKind.COMMAND) return this.#command(entry, index);
+    if (isCall(entry.kind)) return this.#command(entry, index);
     if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
       this.#options.onVersionEntry?.(index, bytes);
     const body = decodeData(entry.body);
     if (entry.kind === EntryKind.ACTIVATE) return this.#activate(body as Activation, index);
     if (entry.kind === EntryKind.REGISTER) {
       this.#sessions.register(index, this.#time);
+      this.lastSession = index;
       this.#notifications.push(() => this.client?.registered(body, index));
     } else if (entry.kind === EntryKind.IDENTIFY) {
       const [identity, replaces] = body as [bigint, bigint];
@@ -214,8 +231,14 @@ export class Interpreter {
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
 
+  responsesOf(session: number): ReadonlyMap<number, Uint8Array | null> | undefined {
+    return this.#sessions.responsesOf(session);
+  }
+
   /** Reports the entries that were applied since the last call. */
   notify(): void {
+    if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
+    this.#notifiedAt = this.changedAt;
     if (this.#notifications.length === 0) return;
     const notifications = this.#notifications;
     this.#notifications = [];
@@ -233,7 +256,8 @@ export class Interpreter {
       versions: this.versions.save(),
       sessions: concat([...this.#sessions.pieces()]),
     };
-    return encodeData(head);
+    const deduplication = this.deduplication.save();
+    return encodeData(deduplication === undefined ? head : { ...head, deduplication });
   }
 
   /** Loads a snapshot. The state is not read if a durable store has it already. */
@@ -256,6 +280,7 @@ export class Interpreter {
     const reader = new FieldReader(head.sessions);
     sessions.read(reader, head.time);
     if (reader.fault !== undefined) throw new Error(`the snapshot's sessions cannot be read: ${reader.fault}`);
+    const deduplication = new Deduplication(head.deduplication, head.time);
     await this.versions.load(head.versions, async () => {
       if (isNeeded) await this.#restoreStore(head.index, state);
     });
@@ -264,6 +289,7 @@ export class Interpreter {
     this.identity = head.identity;
     this.#time = head.time;
     this.#sessions = sessions;
+    this.deduplication = deduplication;
     this.client?.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
     this.notify();
@@ -331,15 +357,40 @@ export class Interpreter {
       this.#notifications.push(() => this.client?.evicted(entry.session));
     }
     if (admission.kind !== "new") return;
-    if (index <= this.#storedIndex) return admission.keep(null);
-    const { machine } = this.versions;
-    const { state, durability } = this.#options.store;
-    const { name } = entry;
-    const complete = (execution: Execution) => this.#complete(entry, index, admission.keep, execution);
-    if (!this.versions.hasCommand(name)) {
+    if (entry.kind !== EntryKind.CLIENT_SESSION && !this.versions.hasCommand(entry.name)) {
       this.#notifications.push(() => this.client?.withdrawn(entry.session, entry.sequence));
       return admission.keep(null);
     }
+    if (entry.kind !== EntryKind.COMMAND) return this.#runOnce(entry, index, admission.keep);
+    if (index <= this.#storedIndex) return admission.keep(null);
+    return this.#run(entry, index, admission.keep);
+  }
+
+  /** A command that may have come through another member before. */
+  #runOnce(entry: Entry, index: number, keepInSession: Keep): MaybePromise<void> {
+    const decision = this.deduplication.decide(entry, this.#time);
+    if ("response" in decision) {
+      keepInSession(decision.response);
+      if (entry.session === this.client?.session)
+        this.#notifications.push(() => this.client?.completed(entry.sequence, decodeOutcome(decision.response)));
+      return;
+    }
+    const keep: Keep = (response) => {
+      keepInSession(response);
+      decision.keep(response);
+    };
+    if (index <= this.#storedIndex) return keep(this.responses?.find(index) ?? null);
+    return this.#run(decision.entry, index, keep, ({ response }) => this.responses?.append(index, response));
+  }
+
+  #run(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): MaybePromise<void> {
+    const { machine } = this.versions;
+    const { state, durability } = this.#options.store;
+    const { name } = entry;
+    const complete = (execution: Execution) => {
+      beforeCommit?.(execution);
+      this.#complete(entry, index, keep, execution);
+    };
     const handler = handlerOf(machine.commands, name);
     if (handler === undefined) {
       const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
@@ -351,13 +402,15 @@ export class Interpreter {
     if (durability?.isolation !== undefined) {
       this.#isolatedIndex = index;
       const kind = this.#transactionKind("command");
-      return executeIsolated({ entry, index, kind }, run, durability, this.journal).then(complete);
+      return executeIsolated({ entry, index, kind }, run, durability, this.journal, beforeCommit).then((execution) =>
+        this.#complete(entry, index, keep, execution),
+      );
     }
     const executing = execute(name, run, durability);
     return isPromise(executing) ? executing.then(complete) : complete(executing);
   }
 
-  #complete(entry: Entry, index: number, keep: (response: Uint8Array) => void, execution: Execution): void {
+  #complete(entry: Entry, index: number, keep: Keep, execution: Execution): void {
     const { observer, onChange, store } = this.#options;
     const { checksum, own, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
@@ -378,6 +431,7 @@ export class Interpreter {
     return {
       index,
       name,
+      key: entry.key,
       input: decodeData(entry.body),
       outcome: decodeOutcome(response),
       version: this.versions.machine.version,

@@ -1,10 +1,16 @@
 /** The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`. */
 
 import { checkData, decodeData, encodeData } from "../../machine/codec.js";
+import { OutcomeUnknownError } from "../../node/errors.js";
+import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js";
 
 const RETURNED = 0;
 const THREW = 1;
 const THREW_ERROR = 2;
+/** `[REJECTED, class, message]`: the command did not run, because of its key or its client's session. */
+const REJECTED = 3;
+const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
+type Rejection = keyof typeof REJECTIONS;
 const NO_RESULT = encodeData([RETURNED]);
 
 /** An array of two items, RETURNED, and the mark of a 64-bit float. */
@@ -36,9 +42,14 @@ export function encodeError(error: unknown): Uint8Array {
   ]);
 }
 
+export function encodeRejection(name: Rejection, message: string): Uint8Array {
+  return encodeData([REJECTED, name, message]);
+}
+
 export function decodeOutcome(bytes: Uint8Array): Outcome {
   if (bytes === NO_RESULT) return { result: undefined };
-  const [status, value] = decodeData(bytes) as [number, unknown];
+  const [status, value, message] = decodeData(bytes) as [number, unknown, string?];
+  if (status === REJECTED) return { error: new REJECTIONS[value as Rejection](message) };
   if (status === RETURNED) return { result: value };
   return { error: status === THREW ? value : Object.assign(new Error(), value) };
 }

@@ -22,6 +22,8 @@ export interface WalFile {
   read(into: Uint8Array, at: number): number;
   /** Writes all of `bytes` at byte `at`. They must not change until the promise settles. */
   write(bytes: Uint8Array, at: number): Promise<void>;
+  /** Like `write`, but complete when it returns. For a few bytes that must precede a synchronous step. */
+  writeNow?(bytes: Uint8Array, at: number): void;
   /** Makes contents and size durable (fdatasync). */
   sync(): Promise<void>;
   /** Cuts the file to `size` bytes. */

@@ -148,6 +148,12 @@ class NodeFile implements WalFile {
     return writeWhole(bytes.length, writeSome);
   }
 
+  writeNow(bytes: Uint8Array, at: number): void {
+    this.isUnsynced ||= !this.writesThrough;
+    const written = fs.writeSync(this.descriptor, bytes, 0, bytes.length, at);
+    if (written < bytes.length) throw new Error(`only ${written} of ${bytes.length} bytes were written`);
+  }
+
   sync(): Promise<void> {
     if (!this.isUnsynced) return Promise.resolve();
     this.isUnsynced = false;

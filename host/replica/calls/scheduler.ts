@@ -1,0 +1,235 @@
+/**
+ * Runs the commands of `due` during one term of a leader.
+ *
+ * An entry in flight may move or cancel a timer. So the leader holds other commands back, applies its whole log, reads the timer again, and only
+ * then appends the command. It is an ordinary entry in a session of its own, and is never sent again: `due` plays no part in a replay.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { encodeData } from "../../machine/codec.js";
+import { dueTime } from "../../machine/due.js";
+import { isPromise, type StateStore } from "../../machine/machine.js";
+import { type MemberRuntime, sleep } from "../../member/runtime.js";
+import { RaftError } from "../../node/errors.js";
+import type { RaftNode } from "../../node/raft-node.js";
+import type { ReplicaNotice } from "../events.js";
+import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
+import type { Interpreter } from "../state/interpreter.js";
+import { decodeOutcome, type Outcome } from "../state/outcome.js";
+import type { QueuedMachine } from "../state/queued-machine.js";
+import type { Forwarding } from "./forwarding.js";
+import { Throttle } from "./throttle.js";
+
+/** The time of day can jump, so it is read at least this often. */
+const CLOCK_CHECK_MS = 1000;
+/** The pause while the leader cannot append. */
+const RETRY_MS = 20;
+/** The pause after a failure doubles from the first to the second. */
+const MIN_BACKOFF_MS = 10;
+const MAX_BACKOFF_MS = 30_000;
+/** A command may stay due once or twice without a fault, such as when it compares times with `<`. */
+const RUNS_BEFORE_NOTICE = 3;
+
+export interface SchedulerOptions {
+  readonly node: RaftNode<void>;
+  readonly forwarding: Forwarding;
+  readonly queue: QueuedMachine;
+  readonly interpreter: Interpreter;
+  readonly store: StateStore;
+  readonly runtime: MemberRuntime;
+  notice(notice: ReplicaNotice): void;
+}
+
+interface Backoff {
+  readonly failures: number;
+  /** The command's time after its last run. */
+  readonly time: number | undefined;
+  /** By the monotonic clock. */
+  readonly until: number;
+}
+
+export class Scheduler {
+  readonly #options: SchedulerOptions;
+  readonly #signal: AbortSignal;
+  readonly #term: number;
+  readonly #throttle: Throttle;
+  /** By command. */
+  readonly #times = new Map<string, number>();
+  readonly #backoffs = new Map<string, Backoff>();
+  /** The commands whose function in `due` failed the last time. */
+  readonly #unreadable = new Set<string>();
+  #hasChanged = true;
+  #wake: (() => void) | undefined;
+  #session = 0;
+  #sequence = 0;
+
+  /** @param signal aborted at the end of the term */
+  constructor(options: SchedulerOptions, signal: AbortSignal, term: number) {
+    this.#options = options;
+    this.#signal = signal;
+    this.#term = term;
+    this.#throttle = new Throttle(options.runtime);
+    signal.addEventListener("abort", () => this.#wake?.());
+  }
+
+  changed(): void {
+    this.#hasChanged = true;
+    this.#wake?.();
+  }
+
+  async run(): Promise<void> {
+    const { runtime } = this.#options;
+    while (!this.#signal.aborted) {
+      if (this.#hasChanged) await this.#readAll();
+      for (const name of [...this.#times.keys()].sort((one, other) => this.#delayOf(one) - this.#delayOf(other))) {
+        if (this.#delayOf(name) <= 0 && !(await this.#fire(name))) await sleep(runtime, RETRY_MS, this.#signal);
+      }
+      await this.#idle();
+    }
+  }
+
+  /** Waits for a change, or for the next time. */
+  async #idle(): Promise<void> {
+    const { runtime } = this.#options;
+    const delay = Math.min(CLOCK_CHECK_MS, ...[...this.#times.keys()].map((name) => this.#delayOf(name)));
+    if (delay > 0 && !this.#hasChanged && !this.#signal.aborted) {
+      await new Promise<void>((resolve) => {
+        const cancel = this.#times.size === 0 ? undefined : runtime.after(Math.ceil(delay), resolve);
+        this.#wake = () => {
+          this.#wake = undefined;
+          cancel?.();
+          resolve();
+        };
+      });
+    }
+    if (this.#throttle.delay > 0) await sleep(runtime, this.#throttle.delay, this.#signal);
+  }
+
+  /** The `context.now` of a command that is appended now; undefined while the leader takes none. */
+  #now(): number | undefined {
+    const { forwarding, interpreter } = this.#options;
+    const time = forwarding.stampTime();
+    return time === undefined ? undefined : Math.max(time, interpreter.time);
+  }
+
+  /** The ms until a command may run. */
+  #delayOf(name: string): number {
+    const { interpreter, runtime } = this.#options;
+    const [time, now] = [this.#times.get(name), this.#now()];
+    if (time === undefined || !interpreter.versions.hasCommand(name)) return CLOCK_CHECK_MS;
+    if (now === undefined) return RETRY_MS;
+    return Math.max(time - now, (this.#backoffs.get(name)?.until ?? Number.NEGATIVE_INFINITY) - runtime.now());
+  }
+
+  async #readAll(): Promise<void> {
+    this.#hasChanged = false;
+    this.#times.clear();
+    for (const name of Object.keys(this.#options.interpreter.versions.machine.due ?? {})) {
+      const [time, backoff] = [await this.#read(name), this.#backoffs.get(name)];
+      // Another command has cleared the timer, or has moved it ahead.
+      if (backoff && time !== backoff.time && (time === undefined || time > (this.#now() ?? time)))
+        this.#backoffs.delete(name);
+    }
+  }
+
+  /** Reads a timer after all entries that the node has passed on. */
+  async #read(name: string): Promise<number | undefined> {
+    const { interpreter, notice, queue, runtime, store } = this.#options;
+    const read = () => dueTime(interpreter.versions.machine, name, store.state);
+    this.#times.delete(name);
+    queue.run(async () => {
+      const begun = runtime.now();
+      try {
+        const isolation = store.durability?.isolation;
+        const reading = isolation === undefined ? read() : isolation.read(read);
+        const time = (isPromise(reading) ? await reading : reading) as number | undefined;
+        if (time !== undefined) this.#times.set(name, time);
+        this.#unreadable.delete(name);
+      } catch (error) {
+        const message = `command "${name}" is not scheduled, because due.${name} failed: ${reasonOf(error)}`;
+        if (!this.#unreadable.has(name)) notice({ kind: "due-failed", message });
+        this.#unreadable.add(name);
+      }
+      this.#throttle.charge(runtime.now() - begun);
+    });
+    await queue.drained();
+    return this.#times.get(name);
+  }
+
+  /** @returns false if the leader cannot append at present */
+  async #fire(name: string): Promise<boolean> {
+    const { forwarding, interpreter, node } = this.#options;
+    if (!this.#leads()) return false;
+    const release = forwarding.hold();
+    try {
+      if (interpreter.responsesOf(this.#session) === undefined) await this.#register();
+      const { lastIndex } = node.status;
+      while (this.#leads() && node.status.applied < lastIndex) await this.#commitRound();
+      const [time, now] = [await this.#read(name), this.#now()];
+      if (now === undefined || !this.#leads() || node.status.lastIndex !== lastIndex) return false;
+      if (time === undefined || time > now) return true;
+      const running = this.#propose(name, now);
+      // After a failure, the timer is read before other commands can set it again.
+      if (!this.#backoffs.has(name)) release();
+      const outcome = await running;
+      const next = await this.#read(name);
+      // A time that has moved shows progress through a backlog, unless it only follows the clock.
+      const staysDue = next !== undefined && (next <= time || next === now);
+      if (outcome !== undefined) this.#account(name, outcome, staysDue);
+      return outcome !== undefined;
+    } catch (error) {
+      if (error instanceof RaftError) return false;
+      throw error;
+    } finally {
+      release();
+    }
+  }
+
+  #leads(): boolean {
+    const { node } = this.#options;
+    return !this.#signal.aborted && node.isLeader && node.term === this.#term && !node.isCorrupt;
+  }
+
+  /** A lone member confirms a read at once, while its disk may still be busy. */
+  async #commitRound(): Promise<void> {
+    const { node, runtime } = this.#options;
+    await node.read("index");
+    if (node.status.applied < node.status.lastIndex) await sleep(runtime, 1, this.#signal);
+  }
+
+  async #register(): Promise<void> {
+    const { forwarding, interpreter, queue } = this.#options;
+    await forwarding.propose(encodeEntry(EntryKind.REGISTER, encodeData("due")));
+    await queue.drained();
+    this.#session = interpreter.lastSession;
+    this.#sequence = 0;
+  }
+
+  async #propose(name: string, now: number): Promise<Outcome | undefined> {
+    const { forwarding, interpreter, queue } = this.#options;
+    const sequence = ++this.#sequence;
+    const entry = encodeEntry(EntryKind.COMMAND, encodeData(undefined), new TextEncoder().encode(name));
+    setSession(entry, this.#session, sequence, sequence);
+    await forwarding.propose(entry, now);
+    await queue.drained();
+    const response = interpreter.responsesOf(this.#session)?.get(sequence);
+    return response ? decodeOutcome(response) : undefined;
+  }
+
+  #account(name: string, outcome: Outcome, staysDue: boolean): void {
+    const { notice, runtime } = this.#options;
+    const failures = (this.#backoffs.get(name)?.failures ?? 0) + 1;
+    this.#backoffs.delete(name);
+    if (!staysDue && !("error" in outcome)) return;
+    const ms = Math.min(MIN_BACKOFF_MS * 2 ** (failures - 1), MAX_BACKOFF_MS);
+    this.#backoffs.set(name, { failures, time: this.#times.get(name), until: runtime.now() + ms });
+    const pauses = `the leader pauses up to ${MAX_BACKOFF_MS / 1000} s between runs`;
+    if ("error" in outcome) {
+      const message = `the due command "${name}" threw, so ${pauses}: ${reasonOf(outcome.error)}`;
+      if (failures === 1 || ms === MAX_BACKOFF_MS) notice({ kind: "due-failed", message });
+    } else if (failures === RUNS_BEFORE_NOTICE || ms === MAX_BACKOFF_MS) {
+      const message = `command "${name}" is still due after ${failures} runs, so ${pauses}: let it handle everything up to context.now`;
+      notice({ kind: "due-stuck", message });
+    }
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * Live queries. Watchers with the same query and input share a subscription, which holds only the latest result. A query runs again when the state
+ * has changed and a watcher waits. A result is never older than the request for it, so a reader sees the effect of its own commands.
+ */
+
+import { equalBytes } from "../../base/bytes.js";
+import { allowManyListeners } from "../../base/system.js";
+import { checkData, decodeData, encodeData } from "../../machine/codec.js";
+import { hashOf } from "../../machine/equality.js";
+import type { MemberRuntime } from "../../member/runtime.js";
+import type { QueryOptions, QueryRunner } from "./queries.js";
+import { Throttle } from "./throttle.js";
+import type { Validation } from "./validation.js";
+
+/** The assumed time that each further watcher takes for a result, and for each of its bytes. */
+const MS_PER_WATCHER = 0.015;
+const MS_PER_BYTE = 0.00001;
+/** Other work runs after queries have taken this long. */
+const SLICE_MS = 10;
+
+/** Shared by the watchers of a subscription. */
+export interface WatchResult {
+  /** In CBOR. */
+  readonly bytes: Uint8Array;
+  /** It differs from the result with the number before. */
+  readonly number: number;
+}
+
+interface Watcher {
+  last: WatchResult | undefined;
+  /** The revision at which it asked for its next result. */
+  revision: number;
+  resolve(result: WatchResult | undefined): void;
+  reject(error: unknown): void;
+}
+
+interface Subscription {
+  readonly id: string;
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly watchers: Set<Watcher>;
+  readonly waiting: Set<Watcher>;
+  result: WatchResult | undefined;
+  /** The result is at least as new as this revision. */
+  revision: number;
+  isRunning: boolean;
+}
+
+export class Watches {
+  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #throttle: Throttle;
+  /** Counts the changes of the state. */
+  #revision = 0;
+  #isScheduled = false;
+  #cancel: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(
+    private readonly queries: QueryRunner,
+    private readonly validation: Validation,
+    private readonly runtime: MemberRuntime,
+  ) {
+    this.#throttle = new Throttle(runtime);
+  }
+
+  /** Each watcher gets its own copy of a result. */
+  async *values(name: string, input: unknown, options?: QueryOptions): AsyncGenerator<unknown, void> {
+    for await (const { bytes } of this.results(name, input, options)) yield decodeData(bytes);
+  }
+
+  /** Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start. */
+  async *results(name: string, given: unknown, options?: QueryOptions): AsyncGenerator<WatchResult, void> {
+    const signal = options?.signal;
+    const hasEnded = () => this.#isClosed || signal?.aborted === true;
+    const wasClosed = this.#isClosed;
+    const input = await this.#begin(name, given, options).catch((error: unknown) => {
+      if (wasClosed || !hasEnded()) throw error;
+    });
+    if (input === undefined || hasEnded()) return;
+    const watcher: Watcher = { last: undefined, revision: 0, resolve() {}, reject() {} };
+    const subscription = this.#subscribe(name, input, watcher);
+    const leave = () => this.#leave(subscription, watcher);
+    if (signal !== undefined) allowManyListeners(signal);
+    signal?.addEventListener("abort", leave);
+    try {
+      while (!hasEnded()) {
+        watcher.last = await this.#next(subscription, watcher);
+        if (watcher.last !== undefined) yield watcher.last;
+      }
+    } finally {
+      signal?.removeEventListener("abort", leave);
+      leave();
+    }
+  }
+
+  changed(): void {
+    this.#revision++;
+    if (this.#subscriptions.size > 0) this.#schedule();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancel?.();
+    for (const each of this.#subscriptions.values()) for (const watcher of each.watchers) this.#leave(each, watcher);
+  }
+
+  /** Resolves with the checked input when the state is up to date. */
+  #begin(name: string, given: unknown, options: QueryOptions | undefined): Promise<Uint8Array> {
+    const confirm = async (input: unknown, limits: QueryOptions | undefined) => {
+      checkData(input, `query "${name}"`, "input");
+      const bytes = encodeData(input);
+      await this.queries.caller(name, "confirm")(undefined, limits);
+      return bytes;
+    };
+    return this.validation.wrap("query", name, confirm)(given, options) as Promise<Uint8Array>;
+  }
+
+  #subscribe(name: string, input: Uint8Array, watcher: Watcher): Subscription {
+    const { high, low } = hashOf(input);
+    let id = `${low} ${high} ${name}`;
+    // Inputs come from outside, and the hash is easy to forge.
+    while (!equalBytes(this.#subscriptions.get(id)?.input ?? input, input)) id = `+${id}`;
+    const subscription = this.#subscriptions.get(id) ?? {
+      id,
+      name,
+      input,
+      watchers: new Set(),
+      waiting: new Set(),
+      result: undefined,
+      revision: -1,
+      isRunning: false,
+    };
+    this.#subscriptions.set(id, subscription);
+    subscription.watchers.add(watcher);
+    return subscription;
+  }
+
+  #leave({ id, waiting, watchers }: Subscription, watcher: Watcher): void {
+    waiting.delete(watcher);
+    if (watchers.delete(watcher) && watchers.size === 0) this.#subscriptions.delete(id);
+    watcher.resolve(undefined);
+  }
+
+  #next(subscription: Subscription, watcher: Watcher): Promise<WatchResult | undefined> {
+    return new Promise((resolve, reject) => {
+      watcher.revision = this.#revision;
+      watcher.resolve = resolve;
+      watcher.reject = reject;
+      subscription.waiting.add(watcher);
+      if (this.#isStale(subscription)) this.#schedule();
+      else offer(subscription, watcher);
+    });
+  }
+
+  #isStale({ isRunning, revision, waiting }: Subscription): boolean {
+    return revision < this.#revision && waiting.size > 0 && !isRunning;
+  }
+
+  #schedule(minDelay = 0): void {
+    if (this.#isScheduled || this.#isClosed) return;
+    this.#isScheduled = true;
+    const delay = Math.max(minDelay, this.#throttle.delay);
+    if (delay === 0) queueMicrotask(() => this.#refreshStale());
+    else this.#cancel = this.runtime.after(delay, () => this.#refreshStale());
+  }
+
+  #refreshStale(): void {
+    this.#isScheduled = false;
+    const begun = this.runtime.now();
+    const stale = [...this.#subscriptions.values()].filter((each) => this.#isStale(each));
+    stale.sort((one, other) => one.revision - other.revision);
+    this.#throttle.charge(this.runtime.now() - begun);
+    for (const subscription of stale) {
+      void this.#refresh(subscription);
+      if (this.runtime.now() - begun < SLICE_MS) continue;
+      this.#schedule(1);
+      return;
+    }
+  }
+
+  async #refresh(subscription: Subscription): Promise<void> {
+    const { input, name, result, waiting } = subscription;
+    const revision = this.#revision;
+    subscription.isRunning = true;
+    try {
+      const { bytes, ms } = await this.queries.refresh(name, input);
+      const [begun, count] = [this.runtime.now(), waiting.size];
+      if (result === undefined || !equalBytes(result.bytes, bytes))
+        subscription.result = { bytes, number: (result?.number ?? 0) + 1 };
+      subscription.revision = revision;
+      for (const watcher of waiting) offer(subscription, watcher);
+      const further = Math.max(0, count - waiting.size - 1);
+      this.#throttle.charge(ms + this.runtime.now() - begun + further * (MS_PER_WATCHER + bytes.length * MS_PER_BYTE));
+    } catch (error) {
+      for (const watcher of waiting) if (watcher.revision <= revision && waiting.delete(watcher)) watcher.reject(error);
+    }
+    subscription.isRunning = false;
+    if (this.#isStale(subscription)) this.#schedule();
+  }
+}
+
+/** Gives a waiting watcher the result, if that is recent enough and differs from its last one. */
+function offer({ result, revision, waiting }: Subscription, watcher: Watcher): void {
+  const { last } = watcher;
+  if (result === undefined || result === last || revision < watcher.revision) return;
+  if (last !== undefined && last.number + 1 < result.number && equalBytes(last.bytes, result.bytes))
+    watcher.last = result;
+  else {
+    waiting.delete(watcher);
+    watcher.resolve(result);
+  }
+}

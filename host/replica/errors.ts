@@ -1,0 +1,27 @@
+/** The errors of commands with an idempotency key or in a client's session. */
+
+import { RaftError } from "../node/errors.js";
+
+/** The key belongs to another command or another input. This call had no effect. */
+export class KeyReusedError extends RaftError {
+  override readonly name = "KeyReusedError";
+  readonly definite = true;
+}
+
+/** The stored keys fill their memory. This call had no effect, and its key is not stored. */
+export class KeyLimitError extends RaftError {
+  override readonly name = "KeyLimitError";
+  readonly definite = true;
+}
+
+/** The call needs a release of this library that not all members run. It had no effect. */
+export class UpgradeNeededError extends RaftError {
+  override readonly name = "UpgradeNeededError";
+  readonly definite = true;
+}
+
+/** The cluster has dropped a client's session. This attempt had no effect, and earlier attempts can no longer be looked up. */
+export class SessionExpiredError extends RaftError {
+  override readonly name = "SessionExpiredError";
+  readonly definite = true;
+}

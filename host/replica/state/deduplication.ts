@@ -1,0 +1,187 @@
+/**
+ * Applies a command once, although its caller sends it to several members. The caller names it by an idempotency key, or by a number in a session.
+ * Either stands in the entry's body, before the input:
+ *
+ *   KEYED_COMMAND    u64 lifetime in ms, u64 most keys, u32 × 2 hash of the input, u8 length of the key, the key
+ *   CLIENT_COMMAND   u64 session, u64 sequence number, u64 lowest sequence number that the client still waits for
+ *   CLIENT_SESSION   u64 session, and no input
+ *
+ * Whether a command runs follows from the log alone. It depends neither on a member's settings, which the entry carries, nor on the stored
+ * responses, which a member may lack or word differently.
+ */
+
+import { concat, FieldReader, FieldWriter } from "../../base/bytes.js";
+import { hashOf } from "../../machine/equality.js";
+import { readKey } from "../../session/envelope.js";
+import { KeyTable } from "../../session/key-table.js";
+import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
+import { type Admission, SessionTable } from "../../session/session-table.js";
+import { type Entry, EntryKind } from "./entry.js";
+import { encodeRejection, encodeResult } from "./outcome.js";
+
+export interface KeySettings {
+  /** The ms for which a key is kept. Default 86,400,000: one day. */
+  readonly lifetime?: number | undefined;
+  /** The memory for keys and their outcomes. At this limit, new keys fail with a KeyLimitError. Default 128 MiB. */
+  readonly maxBytes?: number | undefined;
+}
+
+/** A command's place in the session of a client. */
+export interface Ticket {
+  readonly session: number;
+  readonly sequence: number;
+  readonly lowest: number;
+}
+
+/** The response to a command that must not run; or the command, and the function that stores its response. */
+export type Decision =
+  | { readonly response: Uint8Array }
+  | { readonly entry: Entry; readonly keep: (response: Uint8Array | null) => void };
+
+const DEFAULT_KEY_LIFETIME = 86_400_000;
+const DEFAULT_KEY_BYTES = 128 << 20;
+/** The memory of a stored key besides its characters and its response. */
+export const BYTES_PER_KEY = 512;
+const HASH_BYTES = 8;
+/** The numbers at the start of the body of either kind of command. */
+const FIELD_BYTES = 24;
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+/** Part of the format. */
+const CLIENT_LIMITS: SessionLimits = {
+  ...SESSION_LIMITS,
+  maxSessions: 16_384,
+  sessionLifetime: 3_600_000,
+  maxResponses: 4096,
+  maxSessionBytes: UNLIMITED,
+};
+/** The responses of all clients. Above it, those of the least recently used sessions are dropped. */
+const MAX_CLIENT_BYTES = 64 << 20;
+const encoder = new TextEncoder();
+
+export function encodeClientCommand({ lowest, sequence, session }: Ticket, input: Uint8Array): Uint8Array {
+  const body = new FieldWriter();
+  for (const field of [session, sequence, lowest]) body.u64(field);
+  body.bytes(input);
+  return body.finish();
+}
+
+export function encodeClientSession(session: number): Uint8Array {
+  const body = new FieldWriter();
+  body.u64(session);
+  return body.finish();
+}
+
+/** The encoded input of a command of any kind. */
+export function inputOf({ body, kind }: Entry): Uint8Array {
+  if (kind === EntryKind.COMMAND) return body;
+  return body.subarray(kind === EntryKind.KEYED_COMMAND ? FIELD_BYTES + 1 + (body[FIELD_BYTES] ?? 0) : FIELD_BYTES);
+}
+
+export class Deduplication {
+  /** By lifetime, so that a key keeps its own when the setting changes. */
+  readonly #keys = new Map<number, KeyTable>();
+  readonly #clients = new SessionTable(CLIENT_LIMITS);
+
+  /** @param saved the result of {@link save} at the log time `now` */
+  constructor(saved?: Uint8Array, now = 0) {
+    if (saved === undefined) return;
+    const reader = new FieldReader(saved);
+    this.#clients.read(reader, now);
+    while (reader.left > 0 && reader.fault === undefined) this.#tableOf(reader.u64()).read(reader, now);
+    if (reader.fault !== undefined) throw new Error(`the snapshot's keys cannot be read: ${reader.fault}`);
+  }
+
+  /** The sessions, then each lifetime as a u64 with its keys; undefined if there is nothing. */
+  save(): Uint8Array | undefined {
+    if (this.#clients.size + this.#keys.size === 0) return undefined;
+    const tables = [...this.#keys].flatMap(([lifetime, table]) => {
+      const head = new FieldWriter();
+      head.u64(lifetime);
+      return [head.finish(), ...table.pieces()];
+    });
+    return concat([...this.#clients.pieces(), ...tables]);
+  }
+
+  /**
+   * Makes the body of a keyed command. The limit in bytes becomes a number of keys, by the mean size of those that this member stores.
+   * @param given the input before its schema, whose defaults may differ from call to call
+   */
+  encodeKeyed(key: string, given: unknown, input: Uint8Array, settings: KeySettings = {}): Uint8Array {
+    const { lifetime = DEFAULT_KEY_LIFETIME, maxBytes = DEFAULT_KEY_BYTES } = settings;
+    const meanBytes = this.#total("bytes") / this.#total("size") || key.length;
+    const { high, low } = hashOf(given);
+    const body = new FieldWriter();
+    body.u64(lifetime);
+    body.u64(Math.max(1, Math.floor(maxBytes / (BYTES_PER_KEY + meanBytes))));
+    body.u32(low >>> 0);
+    body.u32(high >>> 0);
+    body.u8(key.length);
+    body.bytes(encoder.encode(key));
+    body.bytes(input);
+    return body.finish();
+  }
+
+  decide(entry: Entry, time: number): Decision {
+    const now = Math.floor(time);
+    const body = new FieldReader(entry.body);
+    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, body, now);
+    const session = body.u64();
+    if (entry.kind === EntryKind.CLIENT_SESSION) {
+      this.#clients.expire(now);
+      if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, now);
+      return { response: encodeResult("", session) };
+    }
+    const admission = this.#clients.admit(session, body.u64(), body.u64(), now);
+    this.#clients.dropResponses(MAX_CLIENT_BYTES);
+    return decisionOf(admission, { ...entry, body: inputOf(entry) });
+  }
+
+  #decideByKey(entry: Entry, body: FieldReader, now: number): Decision {
+    const [lifetime, maxKeys, hash, key] = [body.u64(), body.u64(), body.view(HASH_BYTES), readKey(body)];
+    let known: KeyTable | undefined;
+    for (const [each, table] of this.#keys) {
+      table.expire(now);
+      if (table.size === 0) this.#keys.delete(each);
+      if (table.has(key)) known = table;
+    }
+    if (known === undefined && this.#total("size") >= maxKeys) {
+      const reason = `${this.#total("size")} idempotency keys fill their memory, so command "${entry.name}" did not take effect`;
+      const hint = "wait until keys expire, or raise keys.maxBytes";
+      return { response: encodeRejection("KeyLimitError", `${reason}: ${hint}`) };
+    }
+    const admission = (known ?? this.#tableOf(lifetime)).admit(key, concat([hash, encoder.encode(entry.name)]), now);
+    return decisionOf(admission, { ...entry, key, body: inputOf(entry) });
+  }
+
+  #total(field: "size" | "bytes"): number {
+    let total = 0;
+    for (const table of this.#keys.values()) total += table[field];
+    return total;
+  }
+
+  #tableOf(keyLifetime: number): KeyTable {
+    const table =
+      this.#keys.get(keyLifetime) ??
+      new KeyTable({ ...SESSION_LIMITS, keyLifetime, maxKeys: UNLIMITED, maxKeyBytes: UNLIMITED });
+    this.#keys.set(keyLifetime, table);
+    return table;
+  }
+}
+
+function decisionOf(admission: Admission, entry: Entry): Decision {
+  if (admission.kind === "answered") return admission;
+  // A response may be a view, which would keep a larger buffer alive.
+  if (admission.kind === "new")
+    return { entry, keep: (response) => admission.keep(response && new Uint8Array(response)) };
+  if (admission.code === "unknown session")
+    return { response: encodeRejection("SessionExpiredError", admission.reason) };
+  if (admission.code === "key reused") {
+    const reason = `the key ${JSON.stringify(entry.key)} was used for another command or input`;
+    return { response: encodeRejection("KeyReusedError", `${reason}: use a new key for each operation`) };
+  }
+  const lost = `command "${entry.name}" has run before, but this member no longer has its outcome`;
+  return {
+    response: encodeRejection("OutcomeUnknownError", admission.code === "answer not kept" ? lost : admission.reason),
+  };
+}

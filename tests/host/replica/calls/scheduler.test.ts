@@ -1,0 +1,93 @@
+import { describe, expect, it } from "vitest";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import { durableJournal, type Ledger, ledgers } from "../machines.js";
+import { VirtualCluster } from "../virtual-cluster.js";
+
+const DAY = 86_400_000;
+const LOCAL = { consistency: "local" } as const;
+
+/** `late` tells for each ring how many ms after its time it came. */
+const alarm = defineMachine({
+  name: "alarm",
+  initial: () => ({ times: [] as number[], late: [] as number[] }),
+  commands: {
+    set(state, delays: number[], { now }) {
+      state.times = delays.map((ms) => now + ms);
+    },
+    ring: (state, _, { now }) => state.late.push(now - (state.times.shift() ?? Number.POSITIVE_INFINITY)),
+  },
+  queries: { late: (state) => state.late },
+  due: { ring: (state) => state.times[0] },
+});
+
+describe("a due command", () => {
+  it("runs once at a time months away, after a restart of all members, and nothing is written meanwhile", async () => {
+    const cluster = new VirtualCluster(3);
+    await cluster.settle((await cluster.startAll(alarm))[1].commands.set([90 * DAY]));
+    const time = Date.now() + 90 * DAY;
+    await cluster.stopAll();
+    const [leader] = await cluster.startAll(alarm);
+    await cluster.sleep(1000);
+    const { lastIndex } = leader.node.status;
+    cluster.setTimeOfDay(time - 3000);
+    await cluster.sleep(2500);
+    expect(leader.node.status.lastIndex).toBe(lastIndex);
+    await cluster.sleep(2000);
+    expect((await leader.queries.late(undefined, LOCAL)).map((ms) => ms >= 0 && ms < 50)).toEqual([true]);
+  });
+
+  it("is never early, although commands in flight move its time and leaders change", async () => {
+    const cluster = new VirtualCluster(3);
+    const replicas = await cluster.startAll(alarm);
+    for (let round = 0; round < 300; round++) {
+      void replicas[round % 3]?.commands.set([cluster.random.below(12)]);
+      if (round % 60 === 0)
+        replicas
+          .find(({ isLeader }) => isLeader)
+          ?.node.transfer()
+          .catch(() => undefined);
+      await cluster.sleep(cluster.random.below(12));
+    }
+    await cluster.sleep(1000);
+    const late = await cluster.settle(replicas[0].queries.late());
+    expect(late.length).toBeGreaterThan(20);
+    expect(late.filter((ms) => ms < 0)).toEqual([]);
+  });
+
+  it("works through a backlog without backing off, and lets other commands pass", async () => {
+    const cluster = new VirtualCluster(3);
+    const [leader, follower] = await cluster.startAll(alarm);
+    await cluster.settle(leader.commands.set(Array.from({ length: 1000 }, (_, at) => at - 1000)));
+    await cluster.sleep(500);
+    await cluster.settle(follower.commands.set([], { timeout: 100 }));
+    expect((await cluster.settle(leader.queries.late())).length).toBeGreaterThan(30);
+    expect(cluster.notices).toEqual([]);
+  });
+
+  const fail = (): never => {
+    throw new Error("broken");
+  };
+  it.each([
+    ["stays due", () => undefined, () => 0, /"tick" is still due/],
+    ["throws", fail, () => 0, /"tick" threw.*broken/],
+    ["has a timer that throws", () => undefined, fail, /due\.tick failed: broken/],
+  ])("that %s backs off, with a notice", async (_, tick, due, notice) => {
+    const cluster = new VirtualCluster(1);
+    const replica = await cluster.start(
+      defineMachine({ name: "m", initial: () => ({}), commands: { tick }, due: { tick: due } }),
+      1,
+    );
+    await cluster.sleep(10_000);
+    expect(replica.node.status.lastIndex).toBeLessThan(20);
+    expect(cluster.notices).toEqual([expect.stringMatching(notice)]);
+  });
+
+  it("runs on a durable machine with an asynchronous timer", async () => {
+    const [cluster, ledgerOf] = [new VirtualCluster(3), ledgers()];
+    const due = { add: async ({ file }: { file: Ledger }) => (file.lines.length === 1 ? 0 : null) };
+    const [leader] = await cluster.startAll({ ...durableJournal(ledgerOf), due } as Machine);
+    void leader.commands["add"]?.("first");
+    await cluster.sleep(1000);
+    expect(ledgerOf(2).lines).toEqual(["first", undefined]);
+  });
+});

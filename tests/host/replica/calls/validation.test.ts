@@ -1,0 +1,56 @@
+import * as v from "valibot";
+import { expect, it } from "vitest";
+import { defineMachine, InputError, NotAppliedError } from "../../../../host/index.js";
+import { VirtualCluster } from "../virtual-cluster.js";
+
+let checks = 0;
+const list = defineMachine({
+  name: "list",
+  initial: () => ({ items: [] as number[] }),
+  inputs: {
+    add: v.number(),
+    at: v.number(),
+    drawn: v.optional(v.number(), () => ++checks),
+    slow: v.pipeAsync(
+      v.number(),
+      v.checkAsync((ms) => new Promise((resolve) => setTimeout(resolve, ms, ms !== 13))),
+    ),
+  },
+  commands: {
+    add: ({ items }, item) => items.push(item),
+    slow: ({ items }, item) => items.push(item),
+    drawn: (_, item) => item,
+  },
+  queries: { at: ({ items }, position) => items[position] },
+});
+
+it("a bad input never reaches the log", async () => {
+  const cluster = new VirtualCluster(1);
+  const { commands, node, queries, watch } = await cluster.start(list, 1);
+  await cluster.sleep(100);
+  const { lastIndex } = node.status;
+  for (const call of [commands.add, queries.at, (input: number) => watch.at(input).next()])
+    await expect(call("5" as never)).rejects.toThrow(InputError);
+  await cluster.sleep(100);
+  expect(node.status.lastIndex).toBe(lastIndex);
+});
+
+it("a default is drawn before the log, and does not make a repeat another input", async () => {
+  const cluster = new VirtualCluster(3);
+  const replicas = await cluster.startAll(list);
+  for (const { commands } of replicas) expect(await cluster.settle(commands.drawn(undefined, { key: "k" }))).toBe(1);
+  expect(checks).toBe(3);
+});
+
+it("commands keep their order and their time limits behind an asynchronous schema", async () => {
+  const cluster = new VirtualCluster(1);
+  const { add, slow } = (await cluster.start(list, 1)).commands;
+  const calls = [slow(50), slow(13), add(1), slow(9000, { timeout: 100 }), slow(5)];
+  expect(await cluster.settle(Promise.all(calls.map((call) => call.catch((error) => error.constructor))))).toEqual([
+    1,
+    InputError,
+    2,
+    NotAppliedError,
+    3,
+  ]);
+});
