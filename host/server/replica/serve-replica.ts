@@ -1,5 +1,6 @@
 /** A replica's HTTP port, assembled from the server's listener, limiters, metrics and routes. */
 
+import { randomBytes } from "node:crypto";
 import { kindOf } from "../../base/checks.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { MemoryBudget } from "../../base/memory-budget.js";
@@ -17,8 +18,9 @@ import { DEFAULT_CLIENT_RATE, RateLimiter } from "../net/rate-limiter.js";
 import { DEFAULT_CLIENT_BYTES } from "../service/limits.js";
 import { type AccessPolicy, expectAdministrator, expectOwnSite } from "./access.js";
 import { replicaAdminRoutes } from "./admin.js";
+import { CallRoutes, disabledCallRoutes } from "./calls/routes.js";
 import { observeReplica } from "./metrics.js";
-import { checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
+import { checkCallSettings, checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
 
 export type ServedReplica = {
   readonly port: number;
@@ -30,6 +32,7 @@ export type ServedReplica = {
 
 /**
  * Serves a replica's probes and metrics, and the routes of `metalraft status`, `members`, `remove`, `transfer`, `snapshot` and `backup`.
+ * With `calls`, it also serves commands, queries and live queries.
  * When the replica has stopped, the probes fail, and the port no longer keeps the process alive.
  * @example
  * const served = await serveReplica(replica, { listen: "127.0.0.1:8201" });
@@ -45,11 +48,20 @@ export async function serveReplica(
       `the first argument of serveReplica is ${kindOf(replica)}: give the result of await startReplica()`,
     );
   checkOptions(options);
-  const { adminToken, allowedHosts, clientRate = DEFAULT_CLIENT_RATE } = options;
+  checkCallSettings(options, replica.operations.machine);
+  const { adminToken, allowedHosts, allowedOrigins, calls = false, token, clientRate = DEFAULT_CLIENT_RATE } = options;
   const { events = new Events() } = replica.operations.parts;
   const address = listenAddress(options.listen);
   const credentials = credentialsOf(options.tls, replica.id, events);
-  const policy: AccessPolicy = { host: address.host, allowedHosts, adminToken, hasTls: credentials !== undefined };
+  const policy: AccessPolicy = {
+    host: address.host,
+    allowedHosts,
+    allowedOrigins,
+    adminToken,
+    token,
+    hasCalls: calls !== false,
+    hasTls: credentials !== undefined,
+  };
   const serving = new AbortController();
   const metrics = observeReplica(replica, serving.signal);
   const budget = new MemoryBudget(DEFAULT_CLIENT_BYTES);
@@ -57,6 +69,9 @@ export async function serveReplica(
     events.notice({ kind: "request-failed", message: `member ${replica.id}: a request failed: ${reasonOf(error)}` });
 
   const routes: Route[] = [
+    ...(calls === false
+      ? disabledCallRoutes()
+      : new CallRoutes(replica, { names: calls, policy, serving: serving.signal, randomBytes }).routes),
     ...probeRoutes({
       metrics,
       metricsAccess: "everybody",
@@ -71,7 +86,7 @@ export async function serveReplica(
     budget,
     runtime: SYSTEM_RUNTIME,
     timeout: DEFAULT_REQUEST_TIMEOUT_MS,
-    check: (context) => expectOwnSite(policy, context),
+    check: (context, route) => expectOwnSite(policy, context, route),
     authorize: async ({ caller }) => expectAdministrator(policy, caller),
     isClosing: () => serving.signal.aborted,
     onError,

@@ -32,7 +32,7 @@ export interface DispatcherOptions {
   readonly timeout: number;
   readonly tracer?: Tracer | undefined;
   /** Throws an HttpError if a request is not meant for this port. */
-  check(context: RequestContext): void;
+  check(context: RequestContext, route: Route | undefined): void;
   /** Rejects with an HttpError if the caller may not use a route. It is not asked about those of "everybody" and "store". */
   authorize(context: RequestContext, access: RouteAccess | undefined): Promise<void>;
   isClosing(): boolean;
@@ -73,9 +73,9 @@ export class Dispatcher {
 
   async #respond(context: RequestContext, route: Route | undefined): Promise<BufferedResponse> {
     try {
-      this.options.check(context);
+      this.options.check(context, route);
       const handle = findHandler(this.options.routes, route, context.method);
-      if (context.method !== "GET") refuseForeignPage(context.request);
+      if (context.method !== "GET" && route?.checksOrigin !== true) refuseForeignPage(context.request);
       const admitted = context.admit();
       if (admitted !== undefined) await admitted;
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);

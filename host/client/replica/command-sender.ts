@@ -1,0 +1,160 @@
+/**
+ * Gets a client's commands applied exactly once. Each has a number in the client's session, and is sent until a member reports its outcome. One
+ * batch is in flight at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last batch.
+ */
+
+import { encodeData } from "../../machine/codec.js";
+import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
+import type { CommandOptions } from "../../replica/calls/command-options.js";
+import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
+import { Attempts, type Endpoints } from "./endpoints.js";
+import { errorOf, isTransient } from "./errors.js";
+import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
+
+/** How far a command may be ahead of the oldest one without an outcome. The cluster allows no more. */
+const WINDOW = 4096;
+/** After such a pause the session is replaced, long before the cluster may drop it. */
+const MAX_IDLE_MS = 600_000;
+
+interface Pending {
+  readonly sequence: number;
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly key: string | null;
+  readonly admission: Admission;
+  readonly resolve: (result: unknown) => void;
+  readonly reject: (error: unknown) => void;
+  /** Attempts that are in flight, or that ended without a definite response. */
+  openAttempts: number;
+}
+
+export class CommandSender {
+  /** In the order of their sequence numbers. */
+  readonly #pending = new Set<Pending>();
+  readonly #attempts: Attempts;
+  #session = 0;
+  #sequence = 0;
+  #idleSince = 0;
+  #isSending = false;
+
+  /** @param signal aborted when the client is closed */
+  constructor(
+    private readonly endpoints: Endpoints,
+    private readonly limits: CallLimits,
+    private readonly signal: AbortSignal,
+  ) {
+    this.#attempts = new Attempts(endpoints);
+    signal.addEventListener("abort", () => {
+      for (const pending of this.#pending) this.#giveUp(pending, new StoppedError("the client is closed"));
+    });
+  }
+
+  submit(name: string, input: Uint8Array, options: CommandOptions | undefined): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const admission = this.limits.admit(options, input.length, (reason, cause) =>
+        this.#giveUp(pending, new NotAppliedError(`${reason} (${this.#attempts.obstacle})`, cause)),
+      );
+      const key = options?.key ?? null;
+      const pending: Pending = {
+        sequence: ++this.#sequence,
+        name,
+        input,
+        key,
+        admission,
+        resolve,
+        reject,
+        openAttempts: 0,
+      };
+      this.#pending.add(pending);
+      if (!this.#isSending) void this.#sendAll();
+    });
+  }
+
+  async #sendAll(): Promise<void> {
+    const { runtime } = this.endpoints;
+    this.#isSending = true;
+    if (runtime.timeOfDay() - this.#idleSince > MAX_IDLE_MS) this.#session = 0;
+    for (;;) {
+      // The calls of one tick share a batch.
+      await new Promise<void>((resolve) => runtime.nextTurn(resolve));
+      if (this.#pending.size === 0) break;
+      const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
+      if (failure !== undefined) await this.#attempts.failed(failure, this.signal);
+    }
+    this.#idleSince = runtime.timeOfDay();
+    this.#isSending = false;
+  }
+
+  /** @returns a failure that calls for another attempt */
+  async #openSession(): Promise<Failure | undefined> {
+    const reply = await this.#attempts.send({ path: Path.SESSIONS, body: new Uint8Array(0), signal: this.signal });
+    if ("result" in reply) this.#session = reply.result as number;
+    else if (isTransient(reply)) return reply;
+    else for (const pending of this.#pending) this.#giveUp(pending, errorOf({ ...reply, definite: true }) as Error);
+    return undefined;
+  }
+
+  /** @returns a failure that calls for another attempt */
+  async #sendBatch(): Promise<Failure | undefined> {
+    const sent = this.#nextBatch();
+    const batch: Batch = {
+      session: this.#session,
+      lowest: sent[0]?.sequence ?? 0,
+      commands: sent.map(({ input, key, name, sequence }) => [sequence, name, input, key]),
+    };
+    for (const pending of sent) pending.openAttempts++;
+    const reply = await this.#attempts.send({ path: Path.BATCH, body: encodeData(batch), signal: this.signal });
+    const replies = "result" in reply ? (reply.result as Reply[]) : sent.map(() => reply);
+    const failures = sent.flatMap((pending, at) => this.#receive(pending, replies[at] as Reply) ?? []);
+    if (failures.length < sent.length) this.#attempts.succeeded();
+    if (failures.some(({ error }) => error === "session expired")) this.#dropSession();
+    return failures[0];
+  }
+
+  #nextBatch(): Pending[] {
+    const batch: Pending[] = [];
+    let bytes = 0;
+    for (const pending of this.#pending) {
+      const [first] = batch;
+      bytes += pending.input.length;
+      if (first !== undefined && (bytes > MAX_BATCH_BYTES || pending.sequence >= first.sequence + WINDOW)) break;
+      if (batch.push(pending) === MAX_BATCH_COMMANDS) break;
+    }
+    return batch;
+  }
+
+  #receive(pending: Pending, reply: Reply): Failure | undefined {
+    if ("result" in reply) this.#remove(pending)?.resolve(reply.result);
+    else if (reply.thrown !== undefined || reply.error === "key reused") this.#remove(pending)?.reject(errorOf(reply));
+    else {
+      if (reply.definite === true) pending.openAttempts--;
+      if (isTransient(reply) || reply.error === "session expired") return reply;
+      this.#giveUp(pending, errorOf(reply) as Error);
+    }
+    return undefined;
+  }
+
+  /** In a new session, a command that may have been applied would be applied again. */
+  #dropSession(): void {
+    this.#session = 0;
+    for (const pending of this.#pending) {
+      if (pending.openAttempts > 0 && pending.key === null)
+        this.#giveUp(pending, new Error("the cluster has dropped the client's session"));
+    }
+  }
+
+  /** @param cause the error for a command that certainly had no effect */
+  #giveUp(pending: Pending, cause: Error): void {
+    const message = `command "${pending.name}" may or may not take effect: ${cause.message}`;
+    this.#remove(pending)?.reject(
+      pending.openAttempts === 0 ? cause : new OutcomeUnknownError(message, { cause: cause.cause }),
+    );
+  }
+
+  /** @returns undefined if the call has ended before */
+  #remove(pending: Pending): Pending | undefined {
+    if (!this.#pending.delete(pending)) return undefined;
+    this.limits.release(pending.admission);
+    return pending;
+  }
+}

@@ -1,0 +1,33 @@
+/** Turns the failures that a member reports into the errors that a replica's caller would get. */
+
+import { InputError } from "../../machine/inputs.js";
+import { OutcomeUnknownError, RaftError } from "../../node/errors.js";
+import { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica/errors.js";
+import type { Failure } from "./protocol.js";
+
+/** A member has refused the request, such as for its token, its size, or an unknown name. It had no effect. */
+export class RequestError extends RaftError {
+  override readonly name = "RequestError";
+  readonly definite = true;
+  constructor(
+    message: string,
+    /** The HTTP status. */
+    readonly status: number,
+  ) {
+    super(message);
+  }
+}
+
+/** Whether a later attempt, or another member, may do better. */
+export function isTransient({ error, status }: Failure): boolean {
+  return status === 408 || (status === 429 && error !== "too many keys") || (status >= 500 && status !== 501);
+}
+
+export function errorOf({ definite, error, issues, message, status, thrown }: Failure): unknown {
+  if (thrown !== undefined) return "name" in thrown ? Object.assign(new Error(message), thrown) : thrown["value"];
+  if (issues !== undefined) return new InputError(message, issues);
+  if (error === "key reused") return new KeyReusedError(message);
+  if (error === "too many keys") return new KeyLimitError(message);
+  if (error === "upgrade needed") return new UpgradeNeededError(message);
+  return definite === true ? new RequestError(message, status) : new OutcomeUnknownError(message);
+}

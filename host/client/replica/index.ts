@@ -1,0 +1,12 @@
+/** `metalraft/client`: calls to replicas over HTTP. It loads neither the core nor a module of Node. */
+
+export { InputError, type InputIssue } from "../../machine/inputs.js";
+export { DataError } from "../../machine/plain-data.js";
+export { OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.js";
+export type { CommandOptions } from "../../replica/calls/command-options.js";
+export { NotAppliedError, OverloadedError } from "../../replica/calls/limits.js";
+export type { QueryOptions } from "../../replica/calls/queries.js";
+export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica/errors.js";
+export { type Client, type ClientOptions, connect } from "./connect.js";
+export type { Fetch, FetchResponse } from "./endpoints.js";
+export { RequestError } from "./errors.js";

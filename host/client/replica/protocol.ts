@@ -1,0 +1,47 @@
+/** The wire format of calls over HTTP, which the client and the server share. docs/reference/calls.md describes it. */
+
+import type { InputIssue } from "../../machine/inputs.js";
+
+export const CBOR_TYPE = "application/cbor";
+export const EVENT_STREAM_TYPE = "text/event-stream";
+export const Path = {
+  COMMAND: "/v1/commands/",
+  QUERY: "/v1/queries/",
+  WATCH: "/v1/watch/",
+  BATCH: "/v1/commands",
+  SESSIONS: "/v1/sessions",
+} as const;
+
+export const MAX_BATCH_COMMANDS = 256;
+/** A batch of several commands has at most this many bytes of input. */
+export const MAX_BATCH_BYTES = 256 << 10;
+/** The longest time limit that a request may name. */
+export const MAX_REQUEST_MS = 60_000;
+/** A live query sends something this often. */
+export const HEARTBEAT_MS = 1500;
+/** The last event of a live query that has failed. */
+export const FAILURE_EVENT = "failure";
+
+/** The input is in CBOR. */
+export type BatchCommand = readonly [sequence: number, name: string, input: Uint8Array, key: string | null];
+
+export interface Batch {
+  readonly session: number;
+  /** The client no longer waits for any command below this sequence number. */
+  readonly lowest: number;
+  readonly commands: readonly BatchCommand[];
+}
+
+export interface Failure {
+  readonly status: number;
+  /** A short name, for programs. */
+  readonly error: string;
+  readonly message: string;
+  /** Whether this request certainly had no effect. Missing if the handler threw. */
+  readonly definite?: boolean;
+  readonly issues?: readonly InputIssue[];
+  /** The handler's error: the name, message and plain fields of an Error, or any other value as `value`. */
+  readonly thrown?: Readonly<Record<string, unknown>>;
+}
+
+export type Reply = { readonly result: unknown } | Failure;

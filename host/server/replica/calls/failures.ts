@@ -1,0 +1,40 @@
+/** The status and the body for each way in which a call fails. */
+
+import type { Failure } from "../../../client/replica/protocol.js";
+import { InputError } from "../../../machine/inputs.js";
+import { DataError } from "../../../machine/plain-data.js";
+import { RaftError, StoppedError, TooLargeError } from "../../../node/errors.js";
+import { OverloadedError } from "../../../replica/calls/limits.js";
+import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../../../replica/errors.js";
+import { decodeOutcome, encodeError } from "../../../replica/state/outcome.js";
+import { HttpError } from "../../net/http/http-error.js";
+
+const DEFINITE = [
+  [SessionExpiredError, 410, "session expired"],
+  [TooLargeError, 413, "too large"],
+  [KeyReusedError, 422, "key reused"],
+  [KeyLimitError, 429, "too many keys"],
+  [UpgradeNeededError, 501, "upgrade needed"],
+  [OverloadedError, 503, "busy"],
+  [StoppedError, 503, "shutting down"],
+] as const;
+
+export function failureOf(error: unknown): Failure {
+  const message = error instanceof Error ? String(error.message) : "the handler threw a value that is no Error";
+  if (error instanceof HttpError)
+    return { status: error.status, error: error.error, message, definite: error.definite };
+  if (error instanceof InputError)
+    return { status: 400, error: "bad input", message, definite: true, issues: error.issues };
+  if (error instanceof DataError && error.path.startsWith("input"))
+    return { status: 400, error: "bad request", message, definite: true };
+  if (!(error instanceof RaftError)) return { status: 409, error: "handler threw", message, thrown: fieldsOf(error) };
+  if (!error.definite) return { status: 504, error: "outcome unknown", message, definite: false };
+  const [, status, name] = DEFINITE.find(([kind]) => error instanceof kind) ?? [undefined, 503, "not applied"];
+  return { status, error: name, message, definite: true };
+}
+
+/** The error as a repeat of its command would get it. */
+function fieldsOf(thrown: unknown): Record<string, unknown> {
+  const { error } = decodeOutcome(encodeError(thrown)) as { error: unknown };
+  return error instanceof Error ? { ...error } : { value: error };
+}
