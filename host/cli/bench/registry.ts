@@ -63,6 +63,7 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
     summary: "replicas beside hashicorp/raft and dragonboat",
     flags: "[--seconds n] [--rounds n] [--only words] [--without-peers] [--memory commands]",
   },
+  { name: "stalls", summary: "the longest wait of a replica's command, by the size of the state", flags: "[--mb n,n]" },
 ];
 
 export const SHIPPED_BENCHMARKS = BENCHMARKS.filter((benchmark) => "run" in benchmark);
