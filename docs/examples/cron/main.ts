@@ -7,7 +7,7 @@ const id = Number(process.argv[2]);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
 const replica = await startReplica(cron, { id, members, data: `data/cron-${id}` });
 replica.on("leader", ({ leader }) => console.log(`leader ${leader}`));
-process.once("SIGINT", () => void replica.stop());
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => void replica.stop());
 
 await replica.whileLeader(async (signal, token) => {
   for (;;) {

@@ -12,7 +12,7 @@ const BANK = compiled("bank", "machine");
 /** Defines `Bank` and `transfer`. */
 const RAW_BANK = `import { transfer } from "./node_modules/metalraft/docs/examples/bank.mjs";
   const decoder = new TextDecoder();
-  ${snippet("embedding", "export class Bank")}`;
+  ${snippet("../reference/raft-node", "export class Bank")}`;
 
 test("embedding.md: a durable cluster", async () => {
   const [counter = ""] = snippet("embedding", 'name: "counter"').split("const replica");
@@ -42,7 +42,7 @@ test("embedding.md: the leader's work", async () => {
   expect(await new Reader().run(START, BANK, before, snippet("embedding", "whileLeader"))).toBe("swept true");
 });
 
-test("embedding.md: an upgrade, member by member", async () => {
+test("changing-machines.md: an upgrade, member by member", async () => {
   const before = `
     const bankV1 = bank;
     const transfer = (state, { amount }) => (state.fees += amount / 100);
@@ -59,13 +59,27 @@ test("embedding.md: an upgrade, member by member", async () => {
     }
     console.log(await replicas[0].commands.collectFees(), await pay(), replicas[0].version);
     await Promise.all(replicas.map((replica) => replica.stop()));`;
-  const printed = await new Reader().run(START, BANK, before, snippet("embedding", "bankV2"), upgrade);
+  const printed = await new Reader().run(START, BANK, before, snippet("changing-machines", "bankV2"), upgrade);
   expect(printed).toBe("true 1\ntrue 1\ntrue 1\n0 1 2");
 });
 
-test("embedding.md: a RaftNode's machine in a test cluster, and peer requests", async () => {
+test("changing-machines.md: edited code goes on from the state after a signal", async () => {
+  const program = (step: number, signal: string) => `
+    import { defineMachine, startReplica } from "metalraft";
+    const commands = { add: (state) => (state.count += ${step}) };
+    const replica = await startReplica(defineMachine({ name: "c", initial: () => ({ count: 0 }), commands }), { data: "data" });
+    ${snippet("changing-machines", "SIGTERM")}
+    console.log(await replica.commands.add());
+    process.kill(process.pid, "${signal}");`;
+  const reader = new Reader();
+  expect(await reader.run(program(1, "SIGTERM"))).toBe("1");
+  expect(await reader.run(program(10, "SIGINT"))).toBe("11");
+  expect(await reader.run(program(100, "SIGINT"))).toBe("111");
+});
+
+test("raft-node.md: a RaftNode's machine in a test cluster, and peer requests", async () => {
   const imports = 'import { RequestKind } from "metalraft"; import { RealTimeCluster } from "metalraft/sim";';
-  const [handle, request] = snippet("embedding", "node.requests.handle").split("\n");
+  const [handle, request] = snippet("../reference/raft-node", "node.requests.handle").split("\n");
   const rest = `
     await cluster.restart(leader);
     const next = await cluster.until("a leader", () => cluster.leader());
@@ -73,7 +87,12 @@ test("embedding.md: a RaftNode's machine in a test cluster, and peer requests", 
     { const { node } = cluster.get(2); ${handle} }
     { const { node } = cluster.get(1); ${request} console.log(response.join()); }
     await cluster.stop();`;
-  const printed = await new Reader().run(imports, RAW_BANK, snippet("embedding", "new RealTimeCluster"), rest);
+  const printed = await new Reader().run(
+    imports,
+    RAW_BANK,
+    snippet("../reference/raft-node", "new RealTimeCluster"),
+    rest,
+  );
   expect(printed).toMatch(/^3,2,1$/m);
 });
 
