@@ -39,5 +39,15 @@ export {
   type RealTimeRunResult as TimefullRunResult,
   runRealTime as runTimefull,
 } from "./real-time/index.js";
-export type { Arbitrary, Generator, SimulateOptions } from "./simulate/options.js";
-export { MachineFailure, type SimulationSummary, simulate } from "./simulate/simulate.js";
+export type {
+  Arbitrary,
+  Example,
+  ExampleCall,
+  Generator,
+  MachineStep,
+  Past,
+  ProgramContext,
+  SimulateOptions,
+} from "./simulate/api.js";
+export { MachineFailure, simulate } from "./simulate/simulate.js";
+export type { SimulationSummary } from "./simulate/summary.js";

@@ -8,9 +8,11 @@ import { readTextFile } from "../../host/base/text-file.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import { runWorkers } from "../campaign/pool.js";
+import { mergeCoverage, warningsOf } from "../simulate/checks/coverage.js";
+import { type Failure, failureOfCoverage, writeFailure } from "../simulate/failure.js";
 import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
 import { plural } from "../simulate/report.js";
-import { addSummary, emptySummary, type Failure, type SimulationSummary, writeFailure } from "../simulate/simulate.js";
+import { addSummary, emptySummary, type SimulationSummary } from "../simulate/summary.js";
 import type { WorkerReport, WorkerTask } from "../simulate/worker.js";
 import { counterTables } from "./counters.js";
 import { expectPage, serveExplorer } from "./explore.js";
@@ -29,6 +31,9 @@ export const machineReportSchema = v.object({
   queries: v.number(),
   virtualSeconds: v.number(),
   counts: v.record(v.string(), v.number()),
+  soloRuns: v.optional(v.number(), 0),
+  soloCommands: v.optional(v.number(), 0),
+  warnings: v.optional(v.array(v.string()), []),
   /** `repeat` is the command line that repeats the failure. */
   failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),
 });
@@ -74,24 +79,27 @@ export async function simulateMachine(
   if (failure === undefined) return sayMachineReport({ ...totals, failures: [] }, flags);
   const { explanation, rule, seed } = failure;
   const same = `${isGiven("nodes") ? ` --nodes ${flags.nodes}` : ""}${isGiven("faults") ? ` --faults ${shellWord(flags.faults)}` : ""}`;
-  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs 1${same}`;
+  const repeat = `metalraft sim --machine ${shellWord(file)} --seed ${seed} --runs ${failure.file === undefined ? summary.runs : 1}${same}`;
   const path = saveFailure(failure, flags.out);
   if (path !== undefined && !flags.explore) tell(`to see it in a browser: metalraft sim --failure ${shellWord(path)}`);
   sayMachineReport({ ...totals, failures: [{ seed, rule, explanation, repeat }] }, flags);
-  if (flags.explore) await exploreFailure(failure.file);
+  if (flags.explore && failure.file !== undefined) await exploreFailure(failure.file);
 }
 
 /** Prints a report with the verdict last, and sets the exit status. */
 export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<HostFlags, "json" | "verbose">): void {
-  const { commands, counts, errors, failures, queries, runs, virtualSeconds } = report;
+  const { commands, counts, errors, failures, queries, runs, soloCommands, soloRuns, virtualSeconds, warnings } =
+    report;
   if (failures.length > 0) process.exitCode = 1;
   if (json === true) {
     sayJson({ ...report, passed: failures.length === 0 });
     return;
   }
   const lines = [
+    `${plural(soloCommands, "command")} in ${plural(soloRuns, "solo run")}`,
     `${plural(commands, "command")} (${errors} threw) and ${plural(queries, "query", "queries")} in ${Math.round(virtualSeconds)} s of virtual time`,
     ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
+    ...warnings.map((warning) => `warning: ${warning}`),
     ...failures.flatMap(({ explanation, repeat, rule, seed }) => [
       "",
       explanation,
@@ -136,12 +144,14 @@ async function searchInWorkers(
 ): Promise<Failure | undefined> {
   const found = new AbortController();
   let first: Failure | undefined;
+  let all: Pick<WorkerReport, "machine" | "coverage"> | undefined;
   await runWorkers<WorkerReport>({
     script: new URL("../simulate/worker.js", import.meta.url),
     jobs,
     signal: found.signal,
     dataOf: () => task,
-    onReport({ failure, summary }) {
+    onReport({ coverage, failure, machine, summary }) {
+      all = { machine, coverage: mergeCoverage(all?.coverage ?? coverage, coverage) };
       onRun(summary);
       first ??= failure;
       if (failure !== undefined) found.abort();
@@ -150,5 +160,7 @@ async function searchInWorkers(
       throw error;
     },
   });
-  return first;
+  if (first !== undefined || all === undefined) return first;
+  onRun({ ...emptySummary(), warnings: warningsOf(all.coverage) });
+  return failureOfCoverage(all.machine, task.seed, all.coverage);
 }

@@ -5,7 +5,7 @@ import { say, sayJson, UsageError } from "../../host/cli/process/output.js";
 import type { CampaignResult } from "../campaign/index.js";
 import { missedProbes } from "../campaign/probes.js";
 import { addTally, emptyTally } from "../campaign/tally.js";
-import { addSummary, emptySummary } from "../simulate/simulate.js";
+import { addSummary, emptySummary } from "../simulate/summary.js";
 import { SUFFICIENT_RUNS, table } from "./campaign.js";
 import { verdictOf } from "./campaign-report.js";
 import { type MachineReport, machineReportSchema, sayMachineReport } from "./machine.js";

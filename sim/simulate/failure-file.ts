@@ -26,3 +26,16 @@ export const failureSchema = v.object({
 });
 
 export type FailureFile = v.InferOutput<typeof failureSchema>;
+
+const UNITS = [
+  ["days", 864e5],
+  ["h", 36e5],
+  ["min", 6e4],
+  ["s", 1e3],
+] as const;
+
+/** In the largest unit that is exact, or that gives at least three digits. */
+export function formatDuration(ms: number): string {
+  const [unit, size] = UNITS.find(([, each]) => ms >= 100 * each || (ms > each && ms % each === 0)) ?? ["ms", 1];
+  return `${Math.round(ms / size)} ${unit}`;
+}

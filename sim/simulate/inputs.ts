@@ -1,70 +1,133 @@
-/** Draws inputs from the user's generators: functions, or arbitraries of fast-check. */
+/** Draws the inputs of one run from the user's generators: functions, or arbitraries of fast-check. */
 
 import { reasonOf } from "../../host/base/fs-errors.js";
-import { copyData } from "../../host/machine/codec.js";
-import type { Random } from "../base/random.js";
-import type { Generator } from "./options.js";
-import { type Outside, withOutside } from "./outside-reads.js";
+import type { Outcome } from "../../host/replica/state/outcome.js";
+import { Random } from "../base/random.js";
+import type { Past } from "./api.js";
+import { type Call, copyValue, type Recipe } from "./calls.js";
+import { CallEnvironment, isSetting, within } from "./environment/environment.js";
+import type { Simulation } from "./options.js";
+import { ArbitraryRandom, RecordedRandom } from "./recorded-random.js";
 
 /** An arbitrary prefers its edge cases in one draw of so many. */
 const BIAS = 3;
+/** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
+const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
+/** Ends a generator that asks for a call that has not happened. */
+const NOTHING_YET = Symbol("nothing yet");
+const NO_RECIPE: Recipe = { draws: [], links: [], isOpen: true };
 
-/**
- * Call it within `interceptOutsideReads`.
- * @returns a copy, so that a generator may return the same object twice
- * @throws {TypeError} if the generator reads a clock, or any randomness but its own
- */
-export function drawInput(name: string, generator: Generator<unknown>, random: Random): unknown {
-  // With varying numbers, a generator that draws until it likes one comes to its end.
-  const outside: Outside = { now: 0, random: () => random.float() };
-  let input: unknown;
-  try {
-    input = withOutside(outside, () =>
-      typeof generator === "function"
-        ? generator(random)
-        : generator.generate(new ArbitraryRandom(random) as never, BIAS).value,
-    );
-  } catch (error) {
-    throw new Error(`generate.${name} threw: ${reasonOf(error)}`, { cause: error });
-  }
-  if (outside.read !== undefined) {
-    throw new TypeError(
-      `generate.${name} reads ${outside.read}, so the same seed would give another run: draw from its argument, as in ` +
-        "(random) => random.below(10). The time of day in a run starts at Date.UTC(2030, 0)",
-    );
-  }
-  return copyData(input, `generate.${name}`, "input");
+/** The values of earlier calls of one name, in the order of the calls. */
+interface Values {
+  readonly ids: number[];
+  readonly values: unknown[];
 }
 
-/** The `Random` that arbitraries draw from. */
-class ArbitraryRandom {
-  constructor(private readonly random: Random) {}
+/** A mistake in the test, not in the machine. */
+export class GeneratorError extends TypeError {}
 
-  clone(): ArbitraryRandom {
-    return new ArbitraryRandom(this.random.fork());
+export class Inputs {
+  readonly #earlier = new Map<string, Record<"input" | "result", Values>>();
+  readonly #random = new RecordedRandom();
+  readonly #past: Past;
+  /** The draw in progress. */
+  #drawing = { now: 0, recipe: NO_RECIPE, links: [] as number[], isOpen: false };
+
+  constructor(private readonly simulation: Simulation) {
+    const { commands, queries } = simulation.machine;
+    for (const name of Object.keys({ ...commands, ...queries }))
+      this.#earlier.set(name, { input: { ids: [], values: [] }, result: { ids: [], values: [] } });
+    const now = () => {
+      this.#drawing.isOpen = true;
+      return this.#drawing.now;
+    };
+    this.#past = {
+      result: (name) => this.#follow("result", name),
+      input: (name) => this.#follow("input", name),
+      get now() {
+        return now();
+      },
+    };
   }
 
-  next(bits: number): number {
-    return this.nextInt(0, 2 ** bits - 1);
+  /** Offers a call to later generators, unless it threw. */
+  completed({ id, input, name }: Call, outcome: Outcome): void {
+    const earlier = this.#earlier.get(name);
+    if (earlier === undefined || !("result" in outcome)) return;
+    keep(earlier.input, id, input);
+    keep(earlier.result, id, outcome.result);
   }
 
-  nextBoolean(): boolean {
-    return this.random.oneIn(2);
+  /** The call with the input that it has in this run; undefined if a call that it needs has not happened. */
+  resolve<Planned extends Call>(call: Planned, now: number): Planned | undefined {
+    if (call.recipe?.isOpen !== true) return call;
+    const drawn = this.draw(call.name, new Random(call.seed).fork(), now, call.recipe);
+    return drawn && { ...call, ...drawn };
   }
 
-  nextInt(min = -(2 ** 31), max = 2 ** 31 - 1): number {
-    return Number(this.nextBigInt(BigInt(min), BigInt(max)));
+  /** Draws before the run. An input that depends on the past stays open. */
+  plan(name: string, random: Random, now: number): Pick<Call, "input" | "recipe"> {
+    return this.draw(name, random, now) ?? { input: undefined, recipe: NO_RECIPE };
   }
 
-  nextBigInt(min: bigint, max: bigint): bigint {
-    const size = max - min + 1n;
-    // One word more than the size needs keeps the bias below 2^-32.
-    let drawn = BigInt(this.random.next());
-    for (let rest = size; rest > 0n; rest >>= 32n) drawn = (drawn << 32n) | BigInt(this.random.next());
-    return min + (drawn % size);
+  /**
+   * @param random for the choices that the recipe lacks
+   * @returns a copy of the input, so that a generator may return the same object twice
+   * @throws {GeneratorError} also if the generator reads a clock, or any randomness but its own
+   */
+  draw(name: string, random: Random, now: number, recipe = NO_RECIPE): Pick<Call, "input" | "recipe"> | undefined {
+    const generator = this.simulation.generate[name];
+    const caller = `generate.${name}`;
+    const environment = new CallEnvironment(this.simulation, { member: 1, caller, now, seed: 0 });
+    const draws = this.#random.begin(random, recipe.draws);
+    this.#drawing = { now, recipe, links: [], isOpen: false };
+    let input: unknown;
+    try {
+      input = within(environment, () =>
+        typeof generator === "function"
+          ? generator(this.#random, this.#past)
+          : generator?.generate(new ArbitraryRandom(this.#random) as never, BIAS).value,
+      );
+    } catch (error) {
+      if (error === NOTHING_YET) return undefined;
+      throw new GeneratorError(`${caller} threw: ${reasonOf(error)}`, { cause: error });
+    }
+    const read = environment.reads.find(({ aspect }) => !isSetting(aspect));
+    if (read !== undefined) {
+      throw new GeneratorError(
+        `${caller} reads ${read.source}, so the same seed would give another run: use its arguments, as in ` +
+          "(random, past) => past.now + random.below(1000)",
+      );
+    }
+    const { isOpen, links } = this.#drawing;
+    try {
+      return { input: copyValue(input, caller), recipe: { draws, links, isOpen } };
+    } catch (error) {
+      throw new GeneratorError(reasonOf(error), { cause: error });
+    }
   }
 
-  nextDouble(): number {
-    return this.random.float();
+  #follow(part: "input" | "result", name: string): NonNullable<unknown> {
+    const earlier = this.#earlier.get(name)?.[part];
+    if (earlier === undefined)
+      throw new TypeError(`past.${part}("${name}") names no call: there are ${[...this.#earlier.keys()].join(", ")}`);
+    const { ids, values } = earlier;
+    const { links, recipe } = this.#drawing;
+    const { source } = this.#random;
+    const link = recipe.links[links.length];
+    const at =
+      link === undefined
+        ? ids.length - 1 - source.below(Math.min(ids.length, source.pick(REACHES)))
+        : ids.lastIndexOf(link);
+    if (at < 0) throw NOTHING_YET;
+    links.push(ids[at] as number);
+    this.#drawing.isOpen = true;
+    return copyValue(values[at]) as NonNullable<unknown>;
   }
+}
+
+function keep({ ids, values }: Values, id: number, value: unknown): void {
+  if (value === undefined || value === null) return;
+  ids.push(id);
+  values.push(value);
 }

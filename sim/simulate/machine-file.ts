@@ -5,10 +5,12 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
-import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
+import type { SimulateOptions } from "./api.js";
+import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
 
 const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";
-const EXPORTS = ["generate", "invariants", "view", "members", "faults", "upgradeFrom"];
+/** Other exports are ignored, so with one of these slips every run would pass unchecked. */
+const SLIPS = { invariant: "invariants", sometime: "sometimes", atend: "atEnd" };
 
 /**
  * @param overrides from the command line
@@ -25,12 +27,13 @@ export async function loadSimulation(
       module.default?.openStore === undefined
         ? { ...module.default, ...module }
         : { machine: module.default, ...module };
-    if (exported.machine === undefined || exported.generate === undefined) throw new Error(FORM);
-    // Other exports are ignored, so with this slip every run would pass unchecked.
-    if (exported.invariants === undefined && typeof exported.invariant === "object")
-      throw new Error("the export invariant would be ignored: rename it to invariants");
+    if (exported.machine === undefined) throw new Error(FORM);
+    for (const [slip, name] of Object.entries(SLIPS)) {
+      if (exported[name] === undefined && typeof exported[slip] === "object")
+        throw new Error(`the export ${slip} would be ignored: rename it to ${name}`);
+    }
     const options = Object.fromEntries(
-      EXPORTS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
+      TEST_FIELDS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );
     return checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
   } catch (error) {

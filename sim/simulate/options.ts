@@ -1,50 +1,16 @@
-/** The options of `simulate`, and their checks. */
+/** Checks the options of `simulate`. */
 
 import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../host/machine/machine.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
-import type { Random } from "../base/random.js";
 import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js";
-
-/** An arbitrary of fast-check. */
-export interface Arbitrary<Input> {
-  generate(random: never, biasFactor: number | undefined): { readonly value: Input };
-}
-
-/** Makes an input. It must draw only from `random`, so that a seed gives the same run. */
-export type Generator<Input> = ((random: Random) => Input) | Arbitrary<Input>;
-
-type Generators<Handlers> = {
-  readonly [Name in keyof Handlers]?: Handlers[Name] extends (state: never, ...rest: infer Rest) => unknown
-    ? Generator<Rest extends readonly [] ? unknown : Rest[0]>
-    : never;
-};
-
-export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers> {
-  /** The inputs, by name of the command or query. Only those that are named here are called. */
-  readonly generate: Generators<C> & Generators<Q>;
-  /** Conditions on the state, by name. Each must hold at first and after every command. It fails by returning false or by throwing. */
-  readonly invariants?: Readonly<Record<string, (state: State) => unknown>>;
-  /**
-   * Returns the state as plain data, which is how a failure shows it. Members of a durable machine are compared by it; without it, only
-   * their results are. A state in memory is always compared whole.
-   */
-  readonly view?: (state: State) => unknown;
-  /** Decides all runs. Default 1. */
-  readonly seed?: number;
-  /** The number of runs. Default: as many as fit `seconds`; without that 20, and more until every kind of fault has occurred. */
-  readonly runs?: number;
-  /** A budget of real time: no run starts after it. */
-  readonly seconds?: number;
-  /** The size of the cluster, 1 to 7. Default: mostly 3, sometimes 5. */
-  readonly members?: number;
-  /** "all", "none", or names with commas between, each perhaps with a factor: "power,partition:3". Default "all". */
-  readonly faults?: string | readonly string[];
-  /** The version before. Each run starts with it, and upgrades one member after the other. */
-  readonly upgradeFrom?: Pick<Machine, "name" | "version">;
-}
-
-type AnyHandlers = Readonly<Record<string, (state: never, input: unknown) => unknown>>;
+import type { MachineStep, SimulateOptions } from "./api.js";
+import type { Call } from "./calls.js";
+import { type Coverage, openGoals } from "./checks/coverage.js";
+import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
+import { handlersOf } from "./environment/invoke.js";
+import { readExample } from "./examples.js";
+import type { SoloStep } from "./solo/steps.js";
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
@@ -59,12 +25,24 @@ export const MACHINE_FAULTS: readonly MachineFault[] = [
   "clock",
 ];
 
+export type Condition<Argument> = readonly [name: string, holds: (state: unknown, argument: Argument) => unknown];
+
 /** A machine with options that have been checked. */
-export interface Simulation {
+export interface Simulation extends Variation {
   readonly machine: Machine;
   readonly previous: Machine | undefined;
-  readonly generate: Readonly<Record<string, Generator<unknown>>>;
-  readonly invariants: Readonly<Record<string, (state: unknown) => unknown>>;
+  readonly generate: NonNullable<SimulateOptions["generate"]>;
+  /** The commands and queries that have a generator. */
+  readonly generated: readonly Pick<Call, "kind" | "name">[];
+  readonly invariants: readonly Condition<MachineStep | undefined>[];
+  readonly sometimes: readonly Condition<MachineStep | undefined>[];
+  readonly atEnd: readonly Condition<unknown>[];
+  /** The steps of a solo run, or the seed of a cluster run. */
+  readonly examples: readonly (readonly SoloStep[] | number)[];
+  readonly outside: SimulateOptions["outside"];
+  readonly program: SimulateOptions["program"];
+  /** Every run updates it. */
+  readonly coverage: Coverage;
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
   readonly faults: FaultMix<MachineFault>;
@@ -73,19 +51,32 @@ export interface Simulation {
 }
 
 const MAX_MEMBERS = 7;
-const FIELDS = ["generate", "invariants", "view", "seed", "runs", "seconds", "members", "faults", "upgradeFrom"];
+/** The options that describe a test, as opposed to its seed and budget. */
+export const TEST_FIELDS = [
+  "generate",
+  "invariants",
+  "sometimes",
+  "examples",
+  "outside",
+  "program",
+  "atEnd",
+  "view",
+  "members",
+  "faults",
+  "alike",
+  "upgradeFrom",
+];
 
 /** @throws {TypeError | RangeError} that names the option */
 export function checkSimulation(machine: Machine, options: SimulateOptions): Simulation {
   expectMachine("the first argument of simulate", machine);
   expectObject("the options object of simulate", options);
-  expectKnownFields("the options object of simulate", options, FIELDS);
-  const { faults = "all", invariants = {}, members, runs, seconds, seed, view } = options;
-  const generate = checkGenerators(machine, options.generate);
-  expectObject("invariants", invariants);
-  for (const [name, invariant] of Object.entries(invariants))
-    expectFunction(`the invariant "${name}"`, invariant ?? null);
-  expectFunction("view", view);
+  expectKnownFields("the options object of simulate", options, [...TEST_FIELDS, "seed", "runs", "seconds"]);
+  const { alike = [], examples = [], faults = "all", members, outside, program, runs, seconds, seed, view } = options;
+  for (const [name, value] of Object.entries({ outside, program, view })) expectFunction(name, value);
+  if (!Array.isArray(examples)) throw new TypeError(`examples is ${kindOf(examples)}: give an array`);
+  if (!Array.isArray(alike) || !alike.every(isSetting))
+    throw new TypeError(`alike is ${kindOf(alike)}: give an array with some of ${SETTINGS.join(", ")}`);
   if (seed !== undefined) expectWhole("seed", seed, 0, Number.MAX_SAFE_INTEGER);
   if (runs !== undefined) expectWhole("runs", runs, 1, Number.MAX_SAFE_INTEGER);
   if (members !== undefined) expectWhole("members", members, 1, MAX_MEMBERS);
@@ -93,7 +84,39 @@ export function checkSimulation(machine: Machine, options: SimulateOptions): Sim
     throw new RangeError(`seconds is ${kindOf(seconds)}: give a number above 0`);
   }
   const previous = checkPrevious(machine, options.upgradeFrom as Machine | undefined);
-  return { machine, previous, generate, invariants, view, members, faults: parseFaults(faults) };
+  const generate = checkGenerators(machine, options.generate ?? Reflect.get(machine, "generate") ?? {});
+  const generated = Object.keys(generate).flatMap((name) =>
+    (["command", "query"] as const)
+      .filter((kind) => Object.hasOwn(handlersOf(machine, kind), name))
+      .map((kind) => ({ kind, name })),
+  );
+  if (!generated.some(({ kind }) => kind === "command") && program === undefined && examples.length === 0) {
+    const names = Object.keys(machine.commands).filter((name) => machine.due?.[name] === undefined);
+    if (names.length > 0) throw new TypeError(`generate names no command: give the inputs of ${names.join(" or ")}`);
+  }
+  return {
+    machine,
+    previous,
+    generate,
+    generated,
+    invariants: listConditions("invariants", options.invariants),
+    sometimes: listConditions("sometimes", options.sometimes),
+    atEnd: listConditions("atEnd", options.atEnd),
+    examples: examples.map((example, at) => readExample(`examples[${at}]`, example, machine, previous)),
+    outside,
+    program,
+    coverage: openGoals(Object.keys(options.sometimes ?? {}), Object.keys(generate), Object.keys(machine.due ?? {})),
+    view,
+    members,
+    faults: parseFaults(faults),
+    alike,
+  };
+}
+
+function listConditions<Holds>(option: string, conditions: Readonly<Record<string, Holds>> = {}): [string, Holds][] {
+  expectObject(option, conditions);
+  for (const [name, holds] of Object.entries(conditions)) expectFunction(`"${name}" of ${option}`, holds ?? null);
+  return Object.entries(conditions);
 }
 
 function checkGenerators({ commands, name, queries }: Machine, generate: object): Simulation["generate"] {
@@ -108,18 +131,15 @@ function checkGenerators({ commands, name, queries }: Machine, generate: object)
       );
     }
   }
-  if (!Object.keys(commands).some((key) => Object.hasOwn(generate, key))) {
-    throw new TypeError(`generate names no command: give the inputs of ${Object.keys(commands).join(" or ")}`);
-  }
   return generate as Simulation["generate"];
 }
 
 function checkPrevious({ name, version }: Machine, previous: Machine | undefined): Machine | undefined {
   if (previous === undefined) return undefined;
   expectMachine("upgradeFrom", previous);
-  if (previous.name === name && previous.version < version) return previous;
+  if (previous.name === name && previous.version <= version) return previous;
   throw new RangeError(
-    `upgradeFrom is version ${previous.version} of "${previous.name}": give "${name}" in a version below ${version}`,
+    `upgradeFrom is version ${previous.version} of "${previous.name}": give "${name}" in a version up to ${version}`,
   );
 }
 

@@ -1,71 +1,107 @@
 /** The explanation of a failing run: the message of its error, and its file for the explorer. */
 
 import { inspect } from "node:util";
-import type { Injection } from "../host-world/kernel/script.js";
-import { show } from "./checks/difference.js";
-import { type Finding, showOutcome } from "./cluster/history.js";
-import type { Step } from "./cluster/plan.js";
-import type { RunResult } from "./cluster/run.js";
-import { msOf } from "./cluster/shrink.js";
-import type { FailureFile } from "./failure-file.js";
+import type { Outcome } from "../../host/replica/state/outcome.js";
+import type { Call } from "./calls.js";
+import { showOutcome } from "./checks/agreement.js";
+import { changeLine, differencesOf, show } from "./checks/difference.js";
+import type { Finding } from "./checks/finding.js";
+import { type FailureFile, formatDuration } from "./failure-file.js";
 
-type Listed = FailureFile["steps"][number];
+/** A call or a fault. */
+export type Listed = FailureFile["steps"][number];
 
-/** A longer list shows only its end. */
-const MAX_LISTED = 40;
-/** The disk's faults that have no description of their own. */
-const DISK_FAULT = "a fault of the disk";
+/** A state of a member, for the explorer. */
+export interface Moment {
+  /** In ms of virtual time. */
+  readonly at: number;
+  /** 0 for the model. */
+  readonly member: number;
+  /** Members at the same position should have the same state. */
+  readonly position: number;
+  readonly text: string;
+  /** The state as a failure shows it; undefined if it is not known. */
+  shown(): unknown;
+}
+
+/** A solo run or a cluster run. */
+export interface Description {
+  readonly counts: Readonly<Record<"command" | "query" | "fault" | "upgrade", number>>;
+  /** Such as "3 members". */
+  readonly setting: string;
+  readonly timeline: readonly (Listed | Moment)[];
+  /** The states around the last change, as a failure shows them; undefined if they are not known. */
+  readonly change: { readonly subject: string; readonly before: unknown; readonly after: unknown };
+  /** An entry for the option `examples`, as JavaScript. */
+  readonly example: string;
+}
+
+export interface FailedRun extends Description {
+  readonly finding: Finding;
+  /** The budget of shrinking has ended. */
+  readonly isCutShort: boolean;
+}
+
+/** A longer list shows its first steps and its last. */
+const [FIRST_LISTED, LAST_LISTED] = [10, 40];
+const MAX_CHANGES = 8;
+/** The file has the states of so many last steps. */
+const MAX_STATES = 400;
 /** One value a line, so that the explorer can mark the lines that differ. */
 const STATE_FORMAT = { depth: null, compact: false, maxArrayLength: 16_384 };
 /** Bytes, as that format shows them. */
 const LISTED_BYTES = /(?<=Uint8Array\(\d+\) \[\n)( +)[\d,\s]*\d(?=\n *\])/g;
-const UNITS = [
-  ["days", 864e5],
-  ["h", 36e5],
-  ["min", 6e4],
-  ["s", 1e3],
-  ["ms", 1],
-] as const;
 
 /** The failure, and the steps that lead to it. */
-export function explain(machine: string, finding: Finding, result: RunResult): string {
-  const { injections, settings, steps } = result.plan;
-  const listed = listSteps(result);
-  const count = (kind: Step["kind"]) => steps.filter((step) => step.kind === kind).length;
+export function explain(machine: string, run: FailedRun): string {
+  const { command, fault, query, upgrade } = run.counts;
   const counts = [
-    plural(count("command"), "command"),
-    ...(count("query") > 0 ? [plural(count("query"), "query", "queries")] : []),
-    plural(injections.length + count("clock"), "fault"),
-    ...(count("upgrade") > 0 ? [plural(count("upgrade"), "upgrade")] : []),
+    plural(command, "command"),
+    ...(query > 0 ? [plural(query, "query", "queries")] : []),
+    plural(fault, "fault"),
+    ...(upgrade > 0 ? [plural(upgrade, "upgrade")] : []),
   ];
-  const snapshots =
-    settings.snapshotEntries === 0
-      ? ""
-      : ` that take a snapshot after ${plural(settings.snapshotEntries, "entry", "entries")}`;
-  const lines = listed
-    .slice(-MAX_LISTED)
+  const lines = run.timeline
+    .filter((entry) => "kind" in entry)
     .map(
       ({ at, member, text }) =>
-        `  ${`${Math.round(at)} ms`.padStart(8)}  ${member === null ? "" : `member ${member}: `}${text}`,
+        `  ${formatDuration(at).padStart(8)}  ${member === null ? "" : `member ${member}: `}${text}`,
     );
-  if (listed.length > MAX_LISTED) lines.unshift(`  … ${listed.length - MAX_LISTED} earlier steps`);
-  const heading = `It takes ${new Intl.ListFormat("en-GB").format(counts)}, on ${plural(settings.members, "member")}${snapshots}`;
-  return [`Machine "${machine}": ${finding.text}`, "", `${heading}${lines.length > 0 ? ":" : "."}`, ...lines].join(
-    "\n",
-  );
+  const hidden = lines.length - FIRST_LISTED - LAST_LISTED;
+  if (hidden > 1) lines.splice(FIRST_LISTED, hidden, `  … ${hidden} more steps, which the explorer shows`);
+  return [
+    `Machine "${machine}": ${run.finding.text}`,
+    "",
+    `It takes ${new Intl.ListFormat("en-GB").format(counts)}, on ${run.setting}${lines.length > 0 ? ":" : "."}`,
+    ...lines,
+    ...(run.isCutShort ? ["The budget of shrinking has ended, so a smaller run may fail too."] : []),
+    ...changeLines(run.change),
+    "",
+    `To keep it as a test, add to examples: ${run.example}`,
+  ].join("\n");
 }
 
-export function failureFileOf(machine: string, finding: Finding, result: RunResult): FailureFile {
+function changeLines({ after, before, subject }: Description["change"]): string[] {
+  if (before === undefined || after === undefined) return [];
+  const lines: string[] = [];
+  for (const difference of differencesOf(before, after))
+    if (lines.push(lines.length < MAX_CHANGES ? changeLine(difference) : "  …") > MAX_CHANGES) break;
+  return ["", `${subject} changed${lines.length > 0 ? ":" : " no value."}`, ...lines];
+}
+
+export function failureFileOf(machine: string, seed: number, { finding, timeline }: FailedRun): FailureFile {
   const states = new Map<string, number>();
-  const changes = result.moments.map(({ at, member, position, shown, text }): Listed => {
-    const state = shown();
+  const steps = timeline.flatMap((entry, place): Listed | [] => {
+    if ("kind" in entry) return entry;
+    if (place < timeline.length - MAX_STATES) return [];
+    const { at, member, position, text } = entry;
+    const state = entry.shown();
     if (state === undefined) return { at, kind: "state", member, text };
     const lines = showState(state);
     if (!states.has(lines)) states.set(lines, states.size);
     return { at, kind: "state", member, position, text, state: states.get(lines) };
   });
-  const steps = [...listSteps(result), ...changes].sort((one, other) => one.at - other.at);
-  return { machine, seed: result.plan.settings.seed, text: finding.text, states: [...states.keys()], steps };
+  return { machine, seed, text: finding.text, states: [...states.keys()], steps };
 }
 
 function showState(state: unknown): string {
@@ -76,36 +112,16 @@ function showState(state: unknown): string {
   });
 }
 
-/** The calls and faults, by time. */
-function listSteps(result: RunResult): Listed[] {
-  const { injections, steps } = result.plan;
-  return [...steps.map((step) => listStep(step, result)), ...injections.map(listFault)].sort(
-    (one, other) => one.at - other.at,
-  );
+export function callText(
+  { input, isTimer, name }: Pick<Call, "name" | "input" | "isTimer">,
+  outcome: Outcome | undefined,
+): string {
+  const call = `${isTimer === true ? "timer " : ""}${name}(${input === undefined ? "" : show(input)})`;
+  return outcome === undefined ? call : `${call} → ${showOutcome(outcome)}`;
 }
 
-function listStep(step: Step, { history, members, responses }: RunResult): Listed {
-  const { at } = step;
-  if (step.kind === "upgrade")
-    return { at, kind: "fault", member: null, text: "a member restarts with the new version" };
-  if (step.kind === "clock") {
-    const [unit, size] = UNITS.find(([, ms]) => Math.abs(step.ms) >= 2 * ms) ?? ["ms", 1];
-    const text = `the time of day jumps ${step.ms < 0 ? "back" : "ahead"} by ${Math.round(Math.abs(step.ms) / size)} ${unit}`;
-    return { at, kind: "fault", member: step.member === 0 ? null : step.member, text };
-  }
-  const outcome = (responses.get(step) ?? history.commands[(history.positionOf(step) ?? 0) - 1])?.outcome;
-  const call = `${step.name}(${step.input === undefined ? "" : show(step.input)})`;
-  return {
-    at,
-    kind: "call",
-    member: members.get(step) ?? null,
-    text: outcome === undefined ? call : `${call} → ${showOutcome(outcome)}`,
-  };
-}
-
-function listFault(injection: Injection): Listed {
-  const { fault, node, what = fault === "blackout" ? "power fails on all members" : DISK_FAULT } = injection;
-  return { at: msOf(injection), kind: "fault", member: node === 0 ? null : node, text: `${what} [${fault}]` };
+export function jumpText(ms: number): string {
+  return `the time of day jumps ${ms < 0 ? "back" : "ahead"} by ${formatDuration(Math.abs(ms))}`;
 }
 
 /** "no run", "1 run", "2 runs". */

@@ -1,20 +1,19 @@
-/** `simulate`: a machine's replicas in the deterministic simulator, run after run, until one fails. */
+/** `simulate`: a machine in the deterministic simulator, alone and then as a cluster, run after run, until one fails. */
 
-import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
+import { warn } from "../../host/base/warning.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
+import type { SimulateOptions } from "./api.js";
+import { warningsOf } from "./checks/coverage.js";
 import { seedOfRun } from "./cluster/focus.js";
-import type { Finding } from "./cluster/history.js";
-import { drawPlan } from "./cluster/plan.js";
-import { type RunResult, runPlan } from "./cluster/run.js";
-import { shrinkRun } from "./cluster/shrink.js";
-import type { FailureFile } from "./failure-file.js";
-import { checkSimulation, type SimulateOptions, type Simulation } from "./options.js";
-import { explain, failureFileOf } from "./report.js";
+import { realTime } from "./environment/real-time.js";
+import { type Failure, failureOfCoverage, writeFailure } from "./failure.js";
+import { checkSimulation, type Simulation } from "./options.js";
+import { Search } from "./search.js";
+import { emptySummary, type SimulationSummary } from "./summary.js";
 
+const DEFAULT_SEED = 1;
 const DEFAULT_RUNS = 20;
 /** Later runs focus on the kinds of faults that have not occurred yet. */
 const UNDIRECTED_RUNS = 10;
@@ -22,21 +21,6 @@ const UNDIRECTED_RUNS = 10;
 const MIN_MEMBERS_FOR_ALL_FAULTS = 3;
 /** A bound on the default, far above what any seed needs. */
 const MAX_DEFAULT_RUNS = 200;
-
-/** The totals of a simulation's runs. */
-export interface SimulationSummary {
-  runs: number;
-  /** Commands that took effect, and those of them that threw. */
-  commands: number;
-  errors: number;
-  queries: number;
-  /** The clusters' time. */
-  virtualSeconds: number;
-  /** How often each fault was injected, and each rare path reached. */
-  readonly counts: Record<string, number>;
-  /** Of all events of the last run. The same options give the same digest. */
-  digest: string;
-}
 
 /** A run of {@link simulate} has broken a rule. The message explains it. */
 export class MachineFailure extends Error {
@@ -53,17 +37,10 @@ export class MachineFailure extends Error {
   }
 }
 
-/** A failing run, shrunk. It is plain data, so a worker can send it. */
-export interface Failure {
-  readonly seed: number;
-  readonly rule: string;
-  readonly explanation: string;
-  readonly file: FailureFile;
-}
-
 /**
- * Runs replicas of a machine in virtual time, under faults of the network, the disks, the processes and the clocks. It checks that
- * all members agree, that every call is linearizable and takes effect once, and that the invariants hold.
+ * Tests a machine. Solo runs first try many commands on one copy, to find bugs of logic. Cluster runs then start replicas in virtual time,
+ * under faults of the network, the disks, the processes and the clocks. They check that all members agree, and that every call is
+ * linearizable and takes effect once. The invariants must hold in both.
  * @returns what the runs have done
  * @throws {MachineFailure} that explains the smallest failing run it found
  * @example
@@ -73,24 +50,44 @@ export interface Failure {
  *     invariants: { "money is conserved": (state) => sum(state.accounts.values()) === 1000 },
  *   }));
  */
-export async function simulate<State, C, Q>(
+export async function simulate<State, C, Q, Outside = undefined>(
   machine: Machine<State, C, Q>,
-  options: NoInfer<SimulateOptions<State, C, Q>>,
+  options: SimulateOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside> = {},
 ): Promise<SimulationSummary> {
-  const simulation = checkSimulation(machine as Machine, options as SimulateOptions);
-  const { seconds = Number.POSITIVE_INFINITY, seed = 1 } = options;
-  const deadline = performance.now() + seconds * 1000;
+  const untyped = options as unknown as SimulateOptions;
+  const simulation = checkSimulation(machine as Machine, untyped);
   const summary = emptySummary();
+  let failure = await findFailure(simulation, untyped, summary);
+  if (failure === undefined) {
+    summary.warnings = warningsOf(simulation.coverage);
+    for (const warning of summary.warnings) warn("never-succeeded", `machine "${machine.name}": ${warning}`);
+    failure = failureOfCoverage(machine.name, options.seed ?? DEFAULT_SEED, simulation.coverage);
+  }
+  if (failure !== undefined) throw new MachineFailure(failure, messageOf(failure));
+  return summary;
+}
+
+async function findFailure(
+  simulation: Simulation,
+  options: SimulateOptions,
+  summary: SimulationSummary,
+): Promise<Failure | undefined> {
+  const { seconds = Number.POSITIVE_INFINITY, seed = DEFAULT_SEED } = options;
+  const limits = { runs: runLimit(options, false), ms: seconds * 1000 };
+  const deadline = realTime() + limits.ms;
+  const search = new Search(simulation);
+  const early = (await search.runExamples(seed)) ?? (await search.runEarlySolos(seed, limits, summary));
+  if (early !== undefined) return early;
   let missing = [...simulation.faults.keys()];
   do {
     const { runs } = summary;
     const isDirected = runs >= UNDIRECTED_RUNS && runs < MAX_DEFAULT_RUNS && missing.length > 0;
     const focus = isDirected ? missing[runs % missing.length] : undefined;
-    const failure = await runSeed(simulation, seedOfRun(seed, runs, focus), summary);
-    if (failure !== undefined) throw new MachineFailure(failure, messageOf(failure));
+    const failure = await search.run(seedOfRun(seed, runs, focus), summary);
+    if (failure !== undefined) return failure;
     missing = missing.filter((fault) => summary.counts[fault] === undefined);
-  } while (summary.runs < runLimit(options as SimulateOptions, missing.length > 0) && performance.now() < deadline);
-  return summary;
+  } while (summary.runs < runLimit(options, missing.length > 0) && realTime() < deadline);
+  return undefined;
 }
 
 /** By default, a simulation goes on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
@@ -100,68 +97,8 @@ function runLimit({ faults, members, runs, seconds }: SimulateOptions, lacksFaul
   return lacksFaults && canHaveAll ? MAX_DEFAULT_RUNS : DEFAULT_RUNS;
 }
 
-export function emptySummary(): SimulationSummary {
-  return { runs: 0, commands: 0, errors: 0, queries: 0, virtualSeconds: 0, counts: {}, digest: "" };
-}
-
-/** Does the run of a seed, and adds it to a summary. */
-export async function runSeed(
-  simulation: Simulation,
-  seed: number,
-  summary: SimulationSummary,
-): Promise<Failure | undefined> {
-  // A run lets nothing else happen in the process. Between two, the test runner's timers and messages can.
-  await setImmediate();
-  const result = await runPlan(simulation, drawPlan(simulation, seed));
-  addRun(summary, result);
-  if (result.finding === undefined) return undefined;
-  const shrunk = await shrinkRun(simulation, result);
-  const finding = shrunk.finding as Finding;
-  const { name } = simulation.machine;
-  return {
-    seed,
-    rule: finding.rule,
-    explanation: explain(name, finding, shrunk),
-    file: failureFileOf(name, finding, shrunk),
-  };
-}
-
-function addRun(summary: SimulationSummary, { counts, digest, history, queries, virtualMs }: RunResult): void {
-  const errors = history.commands.filter(({ outcome }) => "error" in outcome).length;
-  addSummary(summary, {
-    runs: 1,
-    commands: history.commands.length,
-    errors,
-    queries,
-    virtualSeconds: virtualMs / 1000,
-    counts,
-    digest,
-  });
-}
-
-export function addSummary(sum: SimulationSummary, more: SimulationSummary): SimulationSummary {
-  for (const field of ["runs", "commands", "errors", "queries", "virtualSeconds"] as const) sum[field] += more[field];
-  for (const [name, count] of Object.entries(more.counts))
-    if (count > 0) sum.counts[name] = (sum.counts[name] ?? 0) + count;
-  sum.digest = more.digest;
-  return sum;
-}
-
-/**
- * Writes the file for the explorer.
- * @returns its path; undefined if it cannot be written, which must not hide the failure
- */
-export function writeFailure({ file, seed }: Failure, directory: string): string | undefined {
-  const path = join(directory, `metalraft-${file.machine.replace(/[^\w-]/g, "_")}-${seed}.json`);
-  try {
-    writeFileSync(path, JSON.stringify(file));
-    return path;
-  } catch {
-    return undefined;
-  }
-}
-
 function messageOf(failure: Failure): string {
+  if (failure.file === undefined) return failure.explanation;
   const path = writeFailure(failure, tmpdir());
   const explorer =
     path === undefined
@@ -169,7 +106,6 @@ function messageOf(failure: Failure): string {
       : [`To see each member's state at each step: npx metalraft sim --failure ${shellWord(path)}`];
   return [
     failure.explanation,
-    "",
     ...explorer,
     `To repeat it: simulate(machine, { ...options, seed: ${failure.seed}, runs: 1 })`,
   ].join("\n");

@@ -1,10 +1,13 @@
 /** A worker of `metalraft sim --machine`. It takes the next run that no other has taken, and reports each. */
 
 import { parentPort, workerData } from "node:worker_threads";
+import type { SimulateOptions } from "./api.js";
+import type { Coverage } from "./checks/coverage.js";
 import { seedOfRun } from "./cluster/focus.js";
+import type { Failure } from "./failure.js";
 import { loadSimulation } from "./machine-file.js";
-import type { SimulateOptions } from "./options.js";
-import { emptySummary, type Failure, runSeed, type SimulationSummary } from "./simulate.js";
+import { Search } from "./search.js";
+import { emptySummary, type SimulationSummary } from "./summary.js";
 
 export interface WorkerTask {
   readonly file: string;
@@ -18,17 +21,26 @@ export interface WorkerTask {
 }
 
 export interface WorkerReport {
+  readonly machine: string;
+  /** Of all runs of this worker so far. */
+  readonly coverage: Coverage;
   readonly summary: SimulationSummary;
   readonly failure: Failure | undefined;
 }
 
 const { deadline, file, overrides, runs, seed, taken }: WorkerTask = workerData;
 const simulation = await loadSimulation(file, overrides);
+const { coverage, machine } = simulation;
+const search = new Search(simulation);
 const takeRun = () => Number(Atomics.add(taken, 0, 1n));
-for (let run = takeRun(); run < runs && (run === 0 || Date.now() < deadline); run = takeRun()) {
+const first = takeRun();
+for (let run = first; run < runs && (run === 0 || Date.now() < deadline); run = takeRun()) {
   const summary = emptySummary();
-  const failure = await runSeed(simulation, seedOfRun(seed, run), summary);
-  parentPort?.postMessage({ summary, failure } satisfies WorkerReport);
+  const own = seedOfRun(seed, run);
+  let failure = run === 0 ? await search.runExamples(own) : undefined;
+  if (run === first) failure ??= await search.runEarlySolos(own, { runs, ms: deadline - Date.now() }, summary);
+  failure ??= await search.run(own, summary);
+  parentPort?.postMessage({ machine: machine.name, coverage, summary, failure } satisfies WorkerReport);
   if (failure !== undefined) break;
 }
 // The user's module may have left a timer.

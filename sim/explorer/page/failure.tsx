@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../host/base/fs-errors.js";
-import { type FailureFile, failureSchema } from "../../simulate/failure-file.js";
+import { type FailureFile, failureSchema, formatDuration } from "../../simulate/failure-file.js";
 import { Header } from "./header.js";
 import { useInSight } from "./panel/in-sight.js";
 
@@ -59,7 +59,7 @@ function Run({ failure }: { readonly failure: FailureFile }) {
           {steps.map((step, at) => (
             <li key={at} class={step.kind} {...(at === selected && { ref: current })}>
               <button type="button" aria-current={at === selected} onClick={() => select(at)}>
-                <small>{`${Math.round(step.at)} ms`}</small>
+                <small>{formatDuration(step.at)}</small>
                 <span>{step.member === null ? step.text : `${nameOf(step.member)}: ${step.text}`}</span>
               </button>
             </li>

@@ -1,6 +1,7 @@
-/** Compares plain data by value. The order of keys, and of the entries of maps and sets, does not count. */
+/** Finds the paths at which plain data differs. The order of keys does not count. */
 
 import { inspect } from "node:util";
+import { areEqualStates } from "../../../host/machine/equality.js";
 import { dataKindOf } from "../../../host/machine/plain-data.js";
 
 /** The first path at which two values differ, and both values there, as text. */
@@ -33,11 +34,24 @@ interface Pair {
   readonly step?: () => string;
 }
 
-/**
- * Without recursion, because a state may be deep or circular.
- * @param isOrdered whether the order of the entries of maps and sets counts after all
- */
+/** @param isOrdered whether the order of the entries of maps and sets counts */
 export function findDifference(one: unknown, other: unknown, isOrdered = false): Difference | undefined {
+  const [first] = differencesOf(one, other, isOrdered);
+  return first;
+}
+
+/** A difference by the definition of real members, which raise the alarm CORRUPT for it. */
+export function findStateDifference(one: unknown, other: unknown): Difference | undefined {
+  if (areEqualStates(one, other)) return undefined;
+  return findDifference(one, other, true) ?? { path: "", one: show(one), other: show(other) };
+}
+
+export function changeLine({ one, other, path }: Difference): string {
+  return `  state${path}: ${one} before, ${other} after`;
+}
+
+/** Without recursion, because a state may be deep or circular. */
+export function* differencesOf(one: unknown, other: unknown, isOrdered = false): Generator<Difference> {
   const compared = new Map<object, Set<unknown>>();
   const stack: Pair[] = [{ one, other }];
   for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
@@ -46,10 +60,9 @@ export function findDifference(one: unknown, other: unknown, isOrdered = false):
     if (partners?.has(pair.other) === true) continue;
     if (partners !== undefined) compared.set(pair.one as object, partners.add(pair.other));
     const children = childrenOf(pair, isOrdered);
-    if (children === undefined) return { path: pathOf(pair), one: show(pair.one), other: show(pair.other) };
-    for (const child of children.reverse()) stack.push(child);
+    if (children === undefined) yield { path: pathOf(pair), one: show(pair.one), other: show(pair.other) };
+    else for (const child of children.reverse()) stack.push(child);
   }
-  return undefined;
 }
 
 export function isObject(value: unknown): value is object {

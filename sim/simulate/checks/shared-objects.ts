@@ -5,8 +5,8 @@
  */
 
 import { dataKindOf } from "../../../host/machine/plain-data.js";
-import type { Finding } from "../cluster/history.js";
 import { isObject, propertyStep, show } from "./difference.js";
+import type { Finding } from "./finding.js";
 
 export const SHARING_RULE = "members share nothing";
 

@@ -6,9 +6,12 @@
 import { RaftError } from "../../../host/node/errors.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
-import { type Completion, differenceOfOutcomes, type Finding, type History } from "./history.js";
-import type { Envelope } from "./observed-machine.js";
-import type { Call } from "./plan.js";
+import type { Call } from "../calls.js";
+import { differenceOfOutcomes } from "../checks/agreement.js";
+import type { Finding } from "../checks/finding.js";
+import { seal } from "./envelope.js";
+import type { Completion, History } from "./history.js";
+import type { ClientCall } from "./plan.js";
 
 /** Time until a client tries again if no member is up, in ms. */
 const PAUSE = 100;
@@ -47,7 +50,9 @@ export class Clients {
     this.latestResponses.set(response.call, response);
   }
 
-  async call(call: Call): Promise<void> {
+  /** @returns undefined if there was no response */
+  async call(call: ClientCall): Promise<Outcome | undefined> {
+    let outcome: Outcome | undefined;
     const up = () => this.world.members.filter((host) => host.up !== undefined);
     this.#open++;
     while (up().length === 0) await this.world.sleep(PAUSE);
@@ -57,15 +62,16 @@ export class Clients {
     if (host !== undefined && caller !== undefined) {
       const floor = this.#seen;
       this.members.set(call, host.id);
-      const envelope: Envelope = call.kind === "command" ? [call.id, call.input, this.#padding] : [call.id, call.input];
+      const envelope = seal(call, call.input, call.kind === "command" ? this.#padding : undefined);
       const responded = caller(envelope).then(
         (result) => ({ result }),
         (error: unknown) => ({ error }),
       );
-      const outcome = await Promise.race([host.ended, responded]);
+      outcome = (await Promise.race([host.ended, responded])) ?? undefined;
       if (outcome !== undefined) this.#responded(call, outcome, floor);
     }
     this.#open--;
+    return outcome;
   }
 
   /** At the end of a run, no refused command may have taken effect. */
@@ -83,7 +89,7 @@ export class Clients {
     const position = call.kind === "command" ? this.history.positionOf(call) : response?.position;
     const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : response?.outcome;
     if (position === undefined || expected === undefined) {
-      // The active version may lack it.
+      // The active version may lack it, or its schema has refused the input.
       if ("result" in outcome) this.#violate(call, "has a result, and no member ran it");
       return;
     }

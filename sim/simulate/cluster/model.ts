@@ -4,14 +4,15 @@
  * or crashes inside a transaction of its durable store.
  */
 
-import { TimeSlicer } from "../../../host/base/time-slicer.js";
-import { decodeData, encodeData } from "../../../host/machine/codec.js";
-import { handlerOf, type Machine, type MaybePromise, type StateStore } from "../../../host/machine/machine.js";
-import { MachineDirectory } from "../../host-world/replicas/machine-directory.js";
+import type { MaybePromise, StateStore } from "../../../host/machine/machine.js";
+import { type Call, subjectOf } from "../calls.js";
+import { checkAgreement } from "../checks/agreement.js";
+import { handlersOf } from "../environment/invoke.js";
+import { LoneStore } from "../lone-store.js";
 import { andThen, settle } from "../maybe-async.js";
-import { type Completion, causeOf, differenceOfOutcomes, line } from "./history.js";
-import { type CheckContext, type Envelope, ObservedMachine } from "./observed-machine.js";
-import type { Call } from "./plan.js";
+import { seal } from "./envelope.js";
+import type { Applied, Completion } from "./history.js";
+import { type CheckContext, ObservedMachine } from "./observed-machine.js";
 
 /** One call in this many has a snapshot, and one a crash. Its id decides, which does not change when a run is shrunk. */
 const FAULT_INTERVAL = { inMemory: 5, durable: 13 };
@@ -30,9 +31,8 @@ export async function runModels(run: CheckContext, responses: readonly Completio
 
 class Model {
   readonly #process = { id: 0, isRestart: false, isAlive: () => true };
-  readonly #checked: ObservedMachine;
-  #directory = new MachineDirectory();
-  #store: StateStore | undefined;
+  readonly #observed: ObservedMachine;
+  readonly #store = new LoneStore(0);
   /** The member's response to the query that runs. */
   #expected: Completion | undefined;
 
@@ -41,42 +41,47 @@ class Model {
     private readonly responses: readonly Completion[],
   ) {
     const { machine, previous } = run.simulation;
-    this.#checked = new ObservedMachine(previous ?? machine, this.#process, {
+    this.#observed = new ObservedMachine(previous ?? machine, this.#process, {
       ...run,
       queried: (response) => this.#compare(response),
     });
   }
 
   async follow(hasFaults: boolean): Promise<void> {
-    const { commands, queries, version } = this.#checked.machine;
-    const { history } = this.run;
+    const { machine } = this.#observed;
+    const { history, simulation } = this.run;
+    const lone = this.#store;
     const crashed = new Set<Call>();
-    let store = await this.#open();
+    let store = await lone.open(machine);
     let position = await this.#resume(store);
-    const interval = store.durability === undefined ? FAULT_INTERVAL.inMemory : FAULT_INTERVAL.durable;
+    const interval = lone.isDurable ? FAULT_INTERVAL.durable : FAULT_INTERVAL.inMemory;
     while (!this.run.isBroken()) {
       for (const response of this.responses) {
-        if (response.position !== position || response.version !== version) continue;
+        if (response.position !== position || response.code !== (simulation.previous ?? simulation.machine)) continue;
         this.#expected = response;
-        await invoke(queries, store, response.call, 0, 0);
+        await lone.read(() => this.#repeat(response));
       }
       const next = history.commands[position++];
-      if (next?.version !== version) return;
-      const { call, index, now } = next;
-      const crashes = hasFaults && store.durability !== undefined && call.id % interval === 1 && !crashed.has(call);
-      const crash = () => (crashes ? this.#directory.crash(false) : undefined);
-      await change(store, index, () => andThen(invoke(commands, store, call, index, now), crash));
+      // Edited code may have gained the command.
+      if (next?.code.version !== machine.version || !Object.hasOwn(machine.commands, next.call.name)) return;
+      const { call, index } = next;
+      const crashes = hasFaults && lone.isDurable && call.id % interval === 1 && !crashed.has(call);
+      const crash = () => (crashes ? lone.directory.crash(false) : undefined);
+      await lone.change(index, () => andThen(this.#repeat(next), crash));
       if (crashes) {
         crashed.add(call);
-        await store.close?.();
         this.#process.isRestart = true;
-        store = await this.#open();
+        store = await lone.open(machine);
         position = await this.#resume(store);
       } else if (hasFaults && call.id % interval === 0) {
-        store = await this.#moveBySnapshot(store);
-        await this.#checked.replaced(index, store.state, version);
+        store = await lone.moveBySnapshot(machine);
+        await this.#observed.replaced(index, machine.version);
       }
     }
+  }
+
+  close(): Promise<void> {
+    return this.#store.discard();
   }
 
   /**
@@ -84,70 +89,25 @@ class Model {
    * @returns the position at which it goes on
    */
   async #resume(store: StateStore): Promise<number> {
-    const { initial, version } = this.#checked.machine;
+    const { initial, version } = this.#observed.machine;
     const index = (await store.durability?.appliedIndex()) ?? 0;
-    const keep = (state: unknown) => {
-      store.state = state ?? store.state;
-    };
-    if (index === 0) await change(store, 1, () => andThen(initial?.(store.state), keep));
-    await this.#checked.replaced(index, store.state, version);
+    if (index === 0) await this.#store.replace(1, (state) => initial?.(state));
+    await this.#observed.replaced(index, version);
     return this.run.history.positionAt(index);
   }
 
-  async close(): Promise<void> {
-    await this.#store?.close?.();
-    this.#store = undefined;
-    this.#directory.remove();
-    this.#directory = new MachineDirectory();
+  /** The observed machine takes note of the outcome, and draws the call's own random numbers. */
+  #repeat(executed: Applied | Completion): MaybePromise<void> {
+    const { call, input } = executed;
+    const handler = handlersOf(this.#observed.machine, call.kind)[call.name];
+    const context = "index" in executed ? { index: executed.index, now: executed.now, random: () => 0 } : undefined;
+    return settle(
+      () => handler?.(this.#store.state, seal(call, input), context),
+      () => undefined,
+    );
   }
 
-  async #open(): Promise<StateStore> {
-    // With a clock that stands still, there is always time.
-    const slicer = new TimeSlicer(setImmediate, () => 0);
-    this.#store = await this.#checked.machine.openStore({
-      id: 0,
-      directory: async () => this.#directory.open(),
-      slicer,
-    });
-    return this.#store;
+  #compare(response: Completion): void {
+    this.run.report(this.#expected && checkAgreement(subjectOf(response.call), this.#expected, response));
   }
-
-  async #moveBySnapshot(old: StateStore): Promise<StateStore> {
-    const pieces: Uint8Array[] = [];
-    for await (const piece of old.snapshot(() => undefined)) pieces.push(new Uint8Array(piece));
-    await this.close();
-    const store = await this.#open();
-    async function* stream() {
-      yield* pieces;
-    }
-    await store.restore(stream());
-    return store;
-  }
-
-  #compare({ call, outcome, runner }: Completion): void {
-    const expected = this.#expected;
-    const difference = expected && differenceOfOutcomes(expected.outcome, outcome);
-    if (expected === undefined || difference === undefined) return;
-    const text = `query "${call.name}" gives different results: ${causeOf(expected.runner, runner)}.`;
-    this.run.report({ rule: "agreement", text: text + line("", difference, expected.runner, runner) });
-  }
-}
-
-function change(store: StateStore, index: number, apply: () => MaybePromise<void>): unknown {
-  return store.durability === undefined ? apply() : store.durability.transaction(index, apply);
-}
-
-/** The checked machine takes note of the outcome, and draws the call's own random numbers. */
-function invoke(
-  handlers: Machine["commands"],
-  { state }: StateStore,
-  call: Call,
-  index: number,
-  now: number,
-): MaybePromise<void> {
-  const envelope: Envelope = [call.id, decodeData(encodeData(call.input))];
-  return settle(
-    () => handlerOf(handlers, call.name)?.(state, envelope, { index, now, random: () => 0 }),
-    () => undefined,
-  );
 }

@@ -6,26 +6,37 @@ import { Random } from "../../base/random.js";
 import type { Injection } from "../../host-world/kernel/script.js";
 import type { ReplicaWorldSettings } from "../../host-world/replicas/context.js";
 import { HOST_CAPACITY } from "../../host-world/settings.js";
-import { drawInput } from "../inputs.js";
+import type { Call } from "../calls.js";
+import { EPOCH } from "../environment/environment.js";
+import { Inputs } from "../inputs.js";
 import type { Simulation } from "../options.js";
-import { interceptOutsideReads } from "../outside-reads.js";
 import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 
 /** A client calls a member. */
-export interface Call {
-  readonly kind: "command" | "query";
+export interface ClientCall extends Call {
   /** In ms of virtual time. */
   readonly at: number;
-  /** Unique in a run. It also seeds `context.random()`, so that the call draws the same numbers when others are removed. */
-  readonly id: number;
   /** A position among the members that are up, which wraps around. */
   readonly member: number;
-  readonly name: string;
-  readonly input: unknown;
+}
+
+/** A fault that strikes where a program waits. At a random time, it would rarely fall between an effect and its record. */
+export interface AimedFault {
+  readonly kind: "aimed";
+  /** It is armed from then on. */
+  readonly at: number;
+  /** "delay" leaves the outcome of a command unknown. */
+  readonly fault: (typeof AIMED_FAULTS)[number];
+  /** The chances that it lets pass. */
+  readonly skip: number;
+  /** For a pause. */
+  readonly ms: number;
+  readonly needsLeader: boolean;
 }
 
 export type Step =
-  | Call
+  | ClientCall
+  | AimedFault
   /** The time of day jumps by `ms` on a member, or on all if `member` is 0. */
   | { readonly kind: "clock"; readonly at: number; readonly member: number; readonly ms: number }
   /** The next member restarts with the new version. */
@@ -37,6 +48,8 @@ export interface Plan {
   readonly duration: number;
   /** Bytes that each command carries besides its input. They make the log's writes long enough to tear. */
   readonly padding: number;
+  /** The ms that programs and timers get at the end, one after the other, as long as a condition of `atEnd` does not hold. */
+  readonly overtimes: readonly number[];
   /** By time. */
   readonly steps: readonly Step[];
   /** The faults to inject; undefined if the world draws them. */
@@ -50,6 +63,8 @@ export const FIRST_CALL = 500;
 const MEMBERS = [3, 3, 3, 3, 5];
 const DURATIONS = [2000, 3000, 5000];
 const CALLS = [30, 100, 100, 400];
+/** A program may have to work off each call. */
+const CALLS_WITH_PROGRAM = [30, 100];
 /** Calls that clients make at the same moment. */
 const BURSTS = [1, 4, 12];
 const CHAOS_INTERVALS = [200, 500, 1000];
@@ -65,8 +80,24 @@ const FOCUSED_CHAOS_INTERVAL = 200;
 const LONG_PADDING = 2000;
 /** The bytes of a message besides an input and its padding. */
 const ENVELOPE_BYTES = 1024;
+/** The room for an input that is not known before the run. */
+const OPEN_INPUT_BYTES = 12_000;
+const AIMED_FAULTS = ["pause", "pause", "kill", "delay"] as const;
+const MAX_AIMED_FAULTS = 10;
+/** Long enough for the others to elect a leader, and for that to act. */
+const PAUSES = [600, 800, 1000, 2500];
+const OVERTIMES = [500, 1000, 2000, 4000, 8000, 16_000, 32_000, 64_000, 128_000];
 
-export function isCall(step: Step): step is Call {
+/** When a step or a fault happens, in ms. */
+export function msOf(part: Step | Injection): number {
+  return "kind" in part ? part.at : part.at / 1000;
+}
+
+export function seedOfCall(seed: number, id: number): number {
+  return new Random(new Random(seed).next() + id * 2 ** 32).next();
+}
+
+export function isCall(step: Step): step is ClientCall {
   return step.kind === "command" || step.kind === "query";
 }
 
@@ -75,7 +106,7 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
   const members = simulation.members ?? random.pick(MEMBERS);
   const duration = random.pick(DURATIONS);
   const moment = () => random.between(FIRST_CALL, duration - 1);
-  const calls = drawCalls(simulation, random, moment);
+  const calls = drawCalls(simulation, seed, random, moment);
   const jumps = simulation.faults.has("clock") ? random.below(MAX_CLOCK_JUMPS + 1) : 0;
   const steps: Step[] = [
     ...calls,
@@ -96,6 +127,8 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
   const faults = new Map(drawFaultMix(simulation.faults, focus, random));
   // The plan has the jumps of the clocks.
   faults.delete("clock");
+  // An aimed fault does harm only if the other members go on meanwhile.
+  if (simulation.program !== undefined && focus === undefined && !random.oneIn(4)) faults.clear();
   const padding = needsLongWrites(focus) ? LONG_PADDING : random.pick(PADDINGS);
   const settings = {
     seed,
@@ -103,41 +136,50 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
     faults,
     chaos: focus === undefined ? random.pick(CHAOS_INTERVALS) : FOCUSED_CHAOS_INTERVAL,
     snapshotEntries: simulation.faults.has("snapshot") ? random.pick(SNAPSHOT_ENTRIES) : 0,
-    capacity: { ...capacityFor(calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
+    capacity: { ...capacityFor(simulation, calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
-  return { settings, duration, padding, steps: steps.sort((one, other) => one.at - other.at) };
+  steps.push(...drawAimedFaults(simulation, random, moment));
+  return { settings, duration, padding, overtimes: OVERTIMES, steps: steps.sort((one, other) => one.at - other.at) };
 }
 
-function drawCalls({ generate, machine }: Simulation, random: Random, moment: () => number): Call[] {
-  const choices = Object.entries(generate).flatMap(([name, generator]) => {
-    const kinds = (["command", "query"] as const).filter((kind) =>
-      Object.hasOwn(kind === "command" ? machine.commands : machine.queries, name),
-    );
-    return kinds.flatMap((kind) =>
-      Array.from({ length: random.pick(WEIGHTS) * (kind === "command" ? 2 : 1) }, () => ({ kind, name, generator })),
-    );
-  });
+function drawAimedFaults({ faults, program }: Simulation, random: Random, moment: () => number): AimedFault[] {
+  const allowed = AIMED_FAULTS.filter((fault) => faults.has(fault));
+  if (program === undefined || allowed.length === 0) return [];
+  return Array.from({ length: random.between(1, MAX_AIMED_FAULTS) }, () => ({
+    kind: "aimed",
+    // A program may do all its work at its start.
+    at: random.oneIn(4) ? 0 : moment(),
+    fault: random.pick(allowed),
+    skip: random.below(6),
+    ms: random.pick(PAUSES),
+    needsLeader: !random.oneIn(4),
+  }));
+}
+
+function drawCalls(simulation: Simulation, seed: number, random: Random, moment: () => number): ClientCall[] {
+  const choices = simulation.generated.flatMap((call) =>
+    Array<typeof call>(random.pick(WEIGHTS) * (call.kind === "command" ? 2 : 1)).fill(call),
+  );
+  if (choices.length === 0) return [];
   const burst = random.pick(BURSTS);
   const times: number[] = [];
-  for (const count = random.pick(CALLS); times.length < count; )
+  for (const count = random.pick(simulation.program === undefined ? CALLS : CALLS_WITH_PROGRAM); times.length < count; )
     times.push(...Array<number>(random.between(1, burst)).fill(moment()));
   // Inputs are drawn in the order of their calls, for generators that count.
   times.sort((one, other) => one - other);
-  const stopIntercepting = interceptOutsideReads();
-  try {
-    return times.map((at, id) => {
-      const { generator, kind, name } = random.pick(choices);
-      const member = random.below(MEMBERS.length * 3);
-      return { kind, at, id, member, name, input: drawInput(name, generator, random) };
-    });
-  } finally {
-    stopIntercepting();
-  }
+  const inputs = new Inputs(simulation);
+  return times.map((at, id) => {
+    const { kind, name } = random.pick(choices);
+    const member = random.below(MEMBERS.length * 3);
+    return { kind, at, id, member, name, seed: seedOfCall(seed, id), ...inputs.plan(name, random, EPOCH + at) };
+  });
 }
 
 /** Small limits, so that windows fill and snapshots travel in chunks, but large enough for every input. */
-function capacityFor(calls: readonly Call[], padding: number): Capacity {
-  const longest = padding + Math.max(...calls.map(({ input }) => encodeData(input).length));
+function capacityFor({ machine, program }: Simulation, calls: readonly Call[], padding: number): Capacity {
+  const isOpen = program !== undefined || machine.inputs !== undefined || calls.some(({ recipe }) => recipe?.isOpen);
+  const longest =
+    padding + Math.max(isOpen ? OPEN_INPUT_BYTES : 0, ...calls.map(({ input }) => encodeData(input).length));
   const scale = 2 ** Math.max(0, Math.ceil(Math.log2((longest + ENVELOPE_BYTES) / HOST_CAPACITY.maxMessage)));
   const { inflightBytes, maxMessage, uncommittedBytes, windowBytes } = HOST_CAPACITY;
   return {

@@ -1,24 +1,25 @@
-/** One run: a plan in a world of replicas, with all checks, and a record of what happened. */
+/** One cluster run: a plan in a world of replicas, with all checks, and a record of what happened. */
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
 import { EventLabel } from "../../host-world/kernel/event-queue.js";
 import { type Injection, Script } from "../../host-world/kernel/script.js";
 import type { MemberProcess, Program } from "../../host-world/replicas/context.js";
 import { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
+import type { Call } from "../calls.js";
+import { findBreach } from "../checks/conditions.js";
+import { show } from "../checks/difference.js";
+import type { Finding } from "../checks/finding.js";
+import { EPOCH } from "../environment/environment.js";
+import { GeneratorError, Inputs } from "../inputs.js";
 import type { Simulation } from "../options.js";
-import { interceptOutsideReads } from "../outside-reads.js";
+import type { Moment } from "../report.js";
+import { CallTable } from "./call-table.js";
 import { Clients } from "./clients.js";
-import { type Completion, type Finding, History } from "./history.js";
+import { type Completion, History } from "./history.js";
 import { runModels } from "./model.js";
-import { type CheckContext, type Observation, ObservedMachine } from "./observed-machine.js";
-import { type Call, isCall, type Plan, type Step } from "./plan.js";
-
-export interface Moment extends Observation {
-  /** In ms of virtual time. */
-  readonly at: number;
-  /** 0 for the model. */
-  readonly member: number;
-}
+import { type CheckContext, ObservedMachine } from "./observed-machine.js";
+import { type ClientCall, isCall, type Plan, type Step } from "./plan.js";
+import { Programs } from "./programs.js";
 
 export interface RunResult {
   /** The steps and faults that came before the end. */
@@ -29,7 +30,13 @@ export interface RunResult {
   readonly members: ReadonlyMap<Call, number>;
   readonly responses: ReadonlyMap<Call, Completion>;
   readonly moments: readonly Moment[];
-  readonly queries: number;
+  /** The members' states in memory themselves. */
+  readonly liveStates: readonly unknown[];
+  readonly completions: readonly Completion[];
+  readonly timers: CallTable["timers"];
+  readonly programs: Pick<Programs, "calls" | "faults">;
+  /** When the members were upgraded that no step had reached, in ms. */
+  readonly lastUpgradeAt: number | undefined;
   readonly events: number;
   /** The asynchronous calls of durable stores. */
   readonly storeCalls: number;
@@ -42,15 +49,16 @@ export interface RunResult {
 const MICROSECONDS = 1000;
 /** Queries that every member answers once more at the end. */
 const FINAL_QUERIES = 6;
+/** The time of day advances by this many times each overtime, so that a dead process's claim expires. */
+const OVERTIME_CLOCK_RATE = 3600;
+/** Overtime ends after so many commands, or after so many ms without one. */
+const MAX_OVERTIME_COMMANDS = 500;
+const MAX_IDLE_OVERTIME = 8000;
+/** The notices of a member that are the machine's fault, with their rules. */
+const ALARMS: Readonly<Record<string, string>> = { corrupt: "agreement", "migration-failed": "machines run" };
 
-export async function runPlan(simulation: Simulation, plan: Plan): Promise<RunResult> {
-  const run = new Run(simulation, plan);
-  const stopIntercepting = interceptOutsideReads();
-  try {
-    return await run.execute();
-  } finally {
-    stopIntercepting();
-  }
+export function runPlan(simulation: Simulation, plan: Plan): Promise<RunResult> {
+  return new Run(simulation, plan).execute();
 }
 
 class Run {
@@ -58,9 +66,15 @@ class Run {
   readonly #world: ReplicaWorld;
   readonly #clients: Clients;
   readonly #context: CheckContext;
-  readonly #calls: Map<number, Call>;
+  readonly #calls: CallTable;
+  readonly #inputs: Inputs;
+  readonly #programs: Programs;
+  /** Those of each member's latest process. */
+  readonly #machines = new Map<number, ObservedMachine>();
+  readonly #liveStates = new Map<number, unknown>();
   /** A member has a state, so the log has decided the first version. */
   #isFounded = false;
+  #lastUpgradeAt: number | undefined;
   readonly #taken: Step[] = [];
   readonly #moments: Moment[] = [];
 
@@ -68,25 +82,27 @@ class Run {
     private readonly simulation: Simulation,
     private readonly plan: Plan,
   ) {
-    const { duration, injections, settings, steps } = plan;
-    const report = ({ rule, text }: Finding) => this.#world.violate(rule, text);
+    const { duration, injections, settings } = plan;
+    const report = (finding: Finding | undefined) => finding && this.#world.violate(finding.rule, finding.text);
     const history = new History(report);
     this.#script = new Script(injections && { injections, end: { steps: 0, at: duration * MICROSECONDS } });
     this.#world = new ReplicaWorld(settings, (process) => this.#programOf(process), this.#script);
     this.#clients = new Clients(this.#world, history, report, plan.padding);
-    this.#calls = new Map(steps.filter(isCall).map((call) => [call.id, call]));
+    this.#calls = new CallTable(settings.seed, this.#world);
+    this.#inputs = new Inputs(simulation);
+    this.#programs = new Programs(simulation, this.#world);
     this.#context = {
       simulation,
       history,
-      seed: settings.seed,
       calls: this.#calls,
       report,
       isBroken: () => this.#world.violation !== undefined,
       track: (result) => this.#world.realWork.track(result),
-      observed: (member, observation) => {
+      observed: (moment, live) => {
+        this.#liveStates.set(moment.member, live);
         // Of the models, only the last state counts.
         if (this.#moments.at(-1)?.member === 0) this.#moments.pop();
-        this.#moments.push({ ...observation, member, at: this.#world.milliseconds });
+        this.#moments.push({ ...moment, at: this.#world.milliseconds });
       },
       queried: (response) => this.#clients.queried(response),
     };
@@ -97,49 +113,116 @@ class Run {
     // From here on this is a microtask, as the world's steps require.
     await Promise.resolve();
     try {
-      await this.#live();
-    } catch (error) {
-      world.violate("machines run", `the machine throws outside a command: ${reasonOf(error)}`);
+      await this.#live().catch((error: unknown) => {
+        if (error instanceof GeneratorError) throw error;
+        world.violate("machines run", `the machine throws outside a command: ${reasonOf(error)}`);
+      });
+      return this.#result();
+    } finally {
+      await world.close();
     }
-    const result = this.#result();
-    await world.close();
-    return result;
   }
 
   async #live(): Promise<void> {
-    const { previous } = this.simulation;
-    const { isBroken } = this.#context;
     const [world, clients] = [this.#world, this.#clients];
     world.begin();
     for (const step of this.plan.steps)
       world.queue.at(step.at * MICROSECONDS, EventLabel.CLIENT, 0, () => this.#take(step));
     while (world.milliseconds <= this.plan.duration && (await world.step()));
-    if (isBroken()) return;
-    if (previous !== undefined) for (const host of world.hosts) host.upgrade();
-    if ((await world.finish(() => clients.pending())) === undefined) return;
+    world.calm();
+    while (!this.#context.isBroken() && this.#programs.needsTime && (await world.step()));
+    if (this.#context.isBroken()) return;
+    if (this.simulation.previous !== undefined) {
+      const old = world.hosts.filter(({ isUpgraded, state }) => !isUpgraded && state !== "retired");
+      for (const host of old) host.upgrade();
+      if (old.length > 0) this.#lastUpgradeAt = world.milliseconds;
+    }
+    if (!(await this.#comeToRest())) return;
     this.#queryAllMembers();
-    if ((await world.finish(() => clients.pending())) === undefined) return;
+    if (!(await this.#comeToRest())) return;
     clients.checkRefused();
+    await this.#checkEnd();
     await runModels(this.#context, clients.responses);
+  }
+
+  /** @returns false if a rule was broken first */
+  async #comeToRest(): Promise<boolean> {
+    const { version } = this.simulation.machine;
+    const upgrading = () =>
+      (this.#world.leader()?.version ?? version) === version ? undefined : `version ${version} is not active`;
+    this.#programs.hold();
+    return (
+      (await this.#world.finish(() => this.#clients.pending() ?? this.#programs.pending() ?? upgrading())) !== undefined
+    );
+  }
+
+  /** A condition such as "every mail is sent" may only need time. */
+  async #checkEnd(): Promise<void> {
+    const world = this.#world;
+    const { commands } = this.#context.history;
+    const limit = commands.length + MAX_OVERTIME_COMMANDS;
+    let finding = await this.#checkAtEnd();
+    for (const ms of this.plan.overtimes) {
+      if (finding === undefined) return;
+      if (this.simulation.faults.has("clock")) for (const host of world.hosts) host.skew += ms * OVERTIME_CLOCK_RATE;
+      const before = commands.length;
+      this.#calls.allowMoreTimers();
+      this.#programs.release();
+      for (const end = world.milliseconds + ms; world.milliseconds < end && (await world.step()); );
+      if (this.#context.isBroken() || !(await this.#comeToRest())) return;
+      finding = await this.#checkAtEnd();
+      const isIdle = ms >= MAX_IDLE_OVERTIME && commands.length === before && !this.#programs.hasSleepers;
+      if (isIdle || commands.length > limit) break;
+    }
+    this.#context.report(finding);
+  }
+
+  async #checkAtEnd(): Promise<Finding | undefined> {
+    const { atEnd } = this.simulation;
+    const { outside } = this.#programs;
+    const leader = this.#machines.get(this.#world.leaderId() ?? 0);
+    const breach = atEnd.length > 0 ? await findBreach(atEnd, leader?.stateForConditions(), outside, true) : undefined;
+    if (breach === undefined) return undefined;
+    const values = Object.entries({ state: this.#moments.at(-1)?.shown(), outside });
+    const details = values.flatMap(([name, value]) => (value === undefined ? [] : `${name}: ${show(value)}`));
+    const lines = [
+      `"${breach.name}" does not hold at the end.`,
+      ...(breach.reason === undefined ? [] : [breach.reason]),
+      ...details,
+    ];
+    return { rule: `atEnd "${breach.name}"`, text: lines.join("\n  ") };
   }
 
   #programOf(process: MemberProcess): Program {
     const { machine, previous } = this.simulation;
-    const checked = new ObservedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
-    const replaced = (index: number, state: unknown, version: number) => {
+    const observed = new ObservedMachine(process.isUpgraded ? machine : (previous ?? machine), process, this.#context);
+    this.#machines.set(process.id, observed);
+    const replaced = (index: number, _: unknown, version: number) => {
       this.#isFounded = true;
-      void checked.replaced(index, state, version);
+      void observed.replaced(index, version);
     };
-    return { machine: checked.machine, observer: { replaced } };
+    const started: Program["started"] = (replica, runtime) => {
+      replica.on("notice", ({ kind, message }) => {
+        const rule = ALARMS[kind];
+        if (rule !== undefined && process.isAlive()) this.#world.violate(rule, message);
+      });
+      // The program is written for the present machine.
+      if (previous === undefined || process.isUpgraded) this.#programs.start(process, replica, runtime);
+    };
+    return { machine: observed.machine, observer: { replaced }, started };
   }
 
   #take(step: Step): void {
     const world = this.#world;
     // A new member would found the cluster with its version, and the others rightly stop. That is no rolling upgrade.
     if (step.kind === "upgrade" && !this.#isFounded) return;
-    this.#taken.push(step);
     if (isCall(step)) {
-      world.spawn(this.#clients.call(step));
+      world.spawn(this.#call(this.#inputs.resolve(step, this.#timeOfDay())));
+      return;
+    }
+    this.#taken.push(step);
+    if (step.kind === "aimed") {
+      this.#programs.arm(step);
       return;
     }
     world.probe(step.kind);
@@ -148,16 +231,26 @@ class Run {
     else for (const host of world.hosts) if (step.member === 0 || step.member === host.id) host.skew += step.ms;
   }
 
+  async #call(call: ClientCall | undefined): Promise<void> {
+    if (call === undefined) return;
+    this.#taken.push(this.#calls.add(call));
+    const outcome = await this.#clients.call(call);
+    if (outcome !== undefined) this.#inputs.completed(call, outcome);
+  }
+
+  /** No later command gets an earlier `context.now`, unless a clock jumps back. */
+  #timeOfDay(): number {
+    const { members, milliseconds } = this.#world;
+    const slowest = EPOCH + milliseconds + Math.min(...members.map(({ skew }) => skew));
+    return Math.max(slowest, this.#context.history.commands.at(-1)?.now ?? 0);
+  }
+
   /** A store that cannot be compared shows its contents in its responses. */
   #queryAllMembers(): void {
-    const queries = this.plan.steps.filter(isCall).filter(({ kind }) => kind === "query");
-    let id = Math.max(0, ...this.#calls.keys());
+    const queries = this.#taken.filter(isCall).filter(({ kind }) => kind === "query");
     for (const query of queries.slice(-FINAL_QUERIES)) {
-      for (const member of this.#world.members.keys()) {
-        const call = { ...query, id: ++id, member };
-        this.#calls.set(id, call);
-        this.#world.spawn(this.#clients.call(call));
-      }
+      for (const member of this.#world.members.keys())
+        this.#world.spawn(this.#clients.call(this.#calls.add({ ...query, id: this.#calls.nextQueryId(), member })));
     }
   }
 
@@ -171,7 +264,11 @@ class Run {
       members: this.#clients.members,
       responses: this.#clients.latestResponses,
       moments: this.#moments,
-      queries: this.#clients.responses.length,
+      liveStates: [...this.#liveStates.values()],
+      completions: this.#clients.responses,
+      timers: this.#calls.timers,
+      lastUpgradeAt: this.#lastUpgradeAt,
+      programs: this.#programs,
       events: steps,
       storeCalls: this.#world.realWork.count,
       virtualMs: milliseconds,

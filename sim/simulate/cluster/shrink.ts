@@ -1,10 +1,22 @@
-/** Makes a failing run as small as possible: first without faults, then with fewer kinds of them, then step by step. */
+/**
+ * Makes a failing cluster run as small as possible. A failure that needs no cluster becomes a solo run. Any other is tried without faults,
+ * with fewer members and kinds of faults, and then step by step.
+ */
 
-import { DeltaDebugging, runSearchAsync, type Search } from "../../base/delta-debugging.js";
+import { runSearchAsync, type Search } from "../../base/delta-debugging.js";
 import type { Injection } from "../../host-world/kernel/script.js";
+import type { Call } from "../calls.js";
+import { findCause } from "../checks/cause.js";
+import type { Finding } from "../checks/finding.js";
 import { findSharedObject, SHARING_RULE } from "../checks/shared-objects.js";
+import { EPOCH } from "../environment/environment.js";
+import { InputShrinker } from "../input-shrinker.js";
 import type { Simulation } from "../options.js";
-import { FIRST_CALL, isCall, type Plan, type Step } from "./plan.js";
+import type { FailedRun } from "../report.js";
+import { audit, explainSolo } from "../solo/shrink.js";
+import { SETUP_INDEX, type SoloStep } from "../solo/steps.js";
+import { type ClientCall, FIRST_CALL, isCall, msOf, type Plan, type Step } from "./plan.js";
+import { describeCluster } from "./report.js";
 import { type RunResult, runPlan } from "./run.js";
 
 /** Events of all replays together: some seconds. */
@@ -18,6 +30,10 @@ const MAX_PAIRED = 8;
 const SPACING = 10;
 /** Commands in a batch. A shared variable shows only if a batch reads it before it sets it, so several borders are tried. */
 const SMALL_BATCHES = [2, 3, 4, 5];
+/** Numbers of overtimes that are tried before all of them. */
+const SHORT_OVERTIMES = [0, 3];
+/** The precision with which the end of a run is moved, in ms. */
+const MIN_CUT = 10;
 
 interface Candidate {
   readonly plan: Required<Plan>;
@@ -28,31 +44,84 @@ interface Candidate {
 
 type Part = Step | Injection;
 
-export async function shrinkRun(simulation: Simulation, failed: RunResult): Promise<RunResult> {
-  const states = new Map(failed.moments.map(({ live, member }) => [member, live]));
-  const sharedObject = failed.finding && findSharedObject(failed.finding, [...states.values()]);
-  if (sharedObject === undefined) return shrink(simulation, failed);
-  const stricter = { ...simulation, sharedObject };
-  const again = await runPlan(stricter, failed.plan);
-  return again.finding?.rule === SHARING_RULE ? shrink(stricter, again) : shrink(simulation, failed);
+interface Shrunk {
+  readonly result: RunResult;
+  readonly isCutShort: boolean;
 }
 
-async function shrink(simulation: Simulation, failed: RunResult): Promise<RunResult> {
-  const shrinker = new Shrinker(candidateOf(failed), { maxCost: MAX_EVENTS, maxPaired: MAX_PAIRED });
+export async function explainCluster(simulation: Simulation, failed: RunResult): Promise<FailedRun> {
+  const sharedObject = findSharedObject(failed.finding as Finding, failed.liveStates);
+  if (sharedObject !== undefined && simulation.sharedObject === undefined) {
+    const stricter = { ...simulation, sharedObject };
+    const again = await runPlan(stricter, failed.plan);
+    if (again.finding?.rule === SHARING_RULE) return explainCluster(stricter, again);
+  }
+  // Without the program around them, its calls would not show its bug.
+  const alone =
+    failed.programs.calls.length === 0 ? await audit(simulation, soloStepsOf(simulation, failed)) : undefined;
+  if (alone !== undefined && alone.finding?.rule === failed.finding?.rule)
+    return (await explainSolo(simulation, alone, "audit")) as FailedRun;
+  const { isCutShort, result } = await shrinkWithLessOvertime(simulation, failed);
+  const finding = await findCause(simulation, result.finding as Finding, (varied) => runPlan(varied, result.plan));
+  return { ...describeCluster(result), finding, isCutShort };
+}
+
+/** The calls in the order in which they took effect. */
+function soloStepsOf({ machine, previous }: Simulation, { completions, history }: RunResult): SoloStep[] {
+  const steps: SoloStep[] = [];
+  const { commands } = history;
+  const upgradeAt = previous === undefined ? -1 : commands.findLastIndex(({ code }) => code !== machine) + 1;
+  let [now, index] = [commands[0]?.now ?? EPOCH, SETUP_INDEX];
+  for (let position = 0; ; position++) {
+    if (position === upgradeAt) steps.push({ kind: "upgrade", now, index: ++index });
+    for (const query of completions)
+      if (query.position === position) steps.push({ ...query.call, now, index: ++index });
+    const command = commands[position];
+    if (command === undefined) return steps;
+    [now, index] = [command.now, Math.max(index + 1, command.index)];
+    steps.push({ ...command.call, now, index });
+  }
+}
+
+/** Overtime makes each replay long. So it is cut, provided that the shrunk run fails with all of it, too. */
+async function shrinkWithLessOvertime(simulation: Simulation, failed: RunResult): Promise<Shrunk> {
+  const { overtimes } = failed.plan;
+  const { rule } = failed.finding as Finding;
+  for (const count of rule.startsWith("atEnd") ? SHORT_OVERTIMES : []) {
+    const shorter = await runPlan(simulation, { ...failed.plan, overtimes: overtimes.slice(0, count) });
+    if (shorter.finding?.rule !== rule) continue;
+    const shrunk = await shrink(simulation, shorter);
+    if ((await runPlan(simulation, { ...shrunk.result.plan, overtimes })).finding?.rule === rule) return shrunk;
+  }
+  return shrink(simulation, failed);
+}
+
+async function shrink(simulation: Simulation, failed: RunResult): Promise<Shrunk> {
+  const shrinker = new Shrinker(candidateOf(failed), simulation.program !== undefined);
   await runSearchAsync(shrinker.search(), async ({ plan }) => {
     const result = await runPlan(simulation, plan);
     return { trace: candidateOf(result), cost: result.events + result.storeCalls * STORE_CALL_COST + REPLAY_COST };
   });
-  return shrinker.result.trace.result ?? failed;
+  return { result: shrinker.result.trace.result ?? failed, isCutShort: shrinker.isCutShort };
 }
 
 function candidateOf(result: RunResult): Candidate {
   return { plan: result.plan, rule: result.finding?.rule ?? null, result };
 }
 
-class Shrinker extends DeltaDebugging<Candidate, Part> {
+class Shrinker extends InputShrinker<Candidate, Part> {
+  constructor(
+    start: Candidate,
+    private readonly hasProgram: boolean,
+  ) {
+    super(start, { maxCost: MAX_EVENTS, maxPaired: MAX_PAIRED });
+  }
+
   *search(): Search<Candidate> {
+    yield* this.leaveOut((part) => "kind" in part);
     yield* this.#withoutFaults();
+    yield* this.#endEarlier();
+    yield* this.#withFewerMembers();
     for (const kind of new Set(this.partsOf(this.trace).map(kindOf)))
       yield* this.leaveOut((part) => kindOf(part) !== kind);
     // A snapshot after every entry needs no commands that only fill the log.
@@ -62,6 +131,15 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
     yield* this.#withoutFaults();
     yield* this.leaveOutNeedless();
     if (this.trace.plan.settings.snapshotEntries > 0) yield* this.#withSnapshots(0);
+    yield* this.#withFewerMembers();
+    yield* this.#beginEarlier();
+    yield* this.#endEarlier();
+    yield* this.simplifyInputs();
+    yield* this.leaveOutNeedless();
+  }
+
+  protected callOf(part: Part): Call | undefined {
+    return "kind" in part && isCall(part) ? part : undefined;
   }
 
   protected partsOf({ plan }: Candidate): readonly Part[] {
@@ -70,9 +148,9 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
 
   protected withParts(parts: readonly Part[]): Candidate {
     const steps = parts.filter((part): part is Step => "kind" in part);
-    const injections = parts.filter((part): part is Injection => "fault" in part);
+    const injections = parts.filter((part): part is Injection => !("kind" in part));
     // A fault in a message or a disk call comes when that does, which may be later than it did.
-    const duration = injections.length > 0 ? this.trace.plan.duration : (steps.at(-1)?.at ?? 0);
+    const duration = injections.length > 0 || this.hasProgram ? this.trace.plan.duration : (steps.at(-1)?.at ?? 0);
     const padding = injections.length > 0 ? this.trace.plan.padding : 0;
     return { plan: { ...this.trace.plan, steps, injections, duration, padding }, rule: null };
   }
@@ -80,9 +158,9 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
   /** Tries the commands one after the other in the order of the log, with their times of day, and then the queries too. */
   *#withoutFaults(): Search<Candidate> {
     const { plan, result } = this.trace;
-    const applied = result?.history.commands ?? [];
+    const applied = result?.history.commands.filter(({ call }) => "at" in call) ?? [];
     const others = plan.steps.filter((step) => step.kind === "query" || step.kind === "upgrade");
-    const inOrder = [...applied.map(({ call }) => call), ...others];
+    const inOrder = [...applied.map(({ call }) => call as ClientCall), ...others];
     const spaced = inOrder.map((step, at) => ({
       ...step,
       at: FIRST_CALL + at * SPACING,
@@ -107,6 +185,29 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
     }
   }
 
+  *#withFewerMembers(): Search<Candidate> {
+    const { plan } = this.trace;
+    for (let members = 1; members < plan.settings.members; members++)
+      if (yield* this.accepts({ plan: { ...plan, settings: { ...plan.settings, members } }, rule: null })) return;
+  }
+
+  /** A program makes its own calls, so only a shorter run has fewer of them. */
+  *#endEarlier(): Search<Candidate> {
+    for (let cut = this.trace.plan.duration >> 1; this.hasProgram && cut >= MIN_CUT; cut >>= 1) {
+      const { plan } = this.trace;
+      const duration = Math.max(0, plan.duration - cut);
+      const steps = plan.steps.filter(({ at }) => at <= duration);
+      yield* this.accepts({ plan: { ...plan, steps, duration }, rule: null });
+    }
+  }
+
+  *#beginEarlier(): Search<Candidate> {
+    const { injections, steps } = this.trace.plan;
+    const first = this.hasProgram && injections.length === 0 ? (steps[0]?.at ?? 0) : 0;
+    for (let start = 0; start < Math.min(first, 2 * FIRST_CALL); start += FIRST_CALL / 5)
+      if (yield* this.accepts(this.withParts(steps.map((step) => ({ ...step, at: step.at - first + start }))))) return;
+  }
+
   *#withSnapshots(snapshotEntries: number): Search<Candidate, boolean> {
     const { plan } = this.trace;
     return yield* this.accepts({ plan: { ...plan, settings: { ...plan.settings, snapshotEntries } }, rule: null });
@@ -114,11 +215,6 @@ class Shrinker extends DeltaDebugging<Candidate, Part> {
 }
 
 function kindOf(part: Part): string {
-  if ("fault" in part) return part.fault;
+  if (!("kind" in part)) return part.fault;
   return isCall(part) ? `${part.kind} ${part.name}` : part.kind;
-}
-
-/** When a part happens, in ms. */
-export function msOf(part: Part): number {
-  return "fault" in part ? part.at / 1000 : part.at;
 }

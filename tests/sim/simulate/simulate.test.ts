@@ -174,7 +174,7 @@ it.each<[object, string]>([
   [{ generate: { note: () => crypto.randomUUID() } }, "generate.note reads crypto.randomUUID()"],
   [{ generate: { add: () => 1 }, invariant: {} }, "has no field invariant"],
   [{ generate: { add: () => 1 }, faults: ["crash"] }, 'there is no fault "crash": choose among'],
-  [{ generate: { add: () => 1 }, upgradeFrom: counter }, "in a version below 1"],
+  [{ generate: { add: () => 1 }, upgradeFrom: { ...counter, version: 2 } }, "in a version up to 1"],
 ])("bad options are refused: %#", async (options, message) => {
   await expect(simulate(counter, options as never)).rejects.toThrow(message);
 });

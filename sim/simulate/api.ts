@@ -1,0 +1,128 @@
+/** The options of `simulate`, as a test sees them. Their types follow from the machine's definition. */
+
+import type { Machine } from "../../host/machine/machine.js";
+import type { Replica } from "../../host/replica/api.js";
+import type { Random } from "../base/random.js";
+import type { Setting } from "./environment/environment.js";
+
+type AnyHandlers = Readonly<Record<string, (state: never, input: unknown) => unknown>>;
+type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => unknown
+  ? Rest extends readonly []
+    ? unknown
+    : Rest[0]
+  : never;
+type ResultOf<Handler> = Handler extends (...args: never) => infer Result ? Awaited<Result> : never;
+
+/** An arbitrary of fast-check. */
+export interface Arbitrary<Input> {
+  generate(random: never, biasFactor: number | undefined): { readonly value: Input };
+}
+
+/** Makes an input. It must draw only from `random`, so that a seed gives the same run. */
+export type Generator<Input> = ((random: Random) => Input) | Arbitrary<Input>;
+
+/** The run so far. If no earlier call has what a generator asks for, the generator ends and its call is left out. */
+export interface Past<Handlers = AnyHandlers> {
+  /** The time of day, in ms since 1970. */
+  readonly now: number;
+  /**
+   * The result of an earlier call, mostly a recent one. Each use picks anew.
+   * @example finish: (random, past) => past.result("take").id
+   */
+  result<Name extends keyof Handlers & string>(name: Name): NonNullable<ResultOf<Handlers[Name]>>;
+  /**
+   * The input of an earlier call that did not throw.
+   * @example cancel: (random, past) => past.input("book").seat
+   */
+  input<Name extends keyof Handlers & string>(name: Name): NonNullable<InputOf<Handlers[Name]>>;
+}
+
+type Generators<Handlers, All> = {
+  readonly [Name in keyof Handlers]?:
+    | ((random: Random, past: Past<All>) => InputOf<Handlers[Name]>)
+    | Arbitrary<InputOf<Handlers[Name]>>;
+};
+
+/** The command or query that has just run. Its `name` narrows the other fields. */
+export type MachineStep<Handlers = AnyHandlers> = {
+  [Name in keyof Handlers & string]: {
+    readonly name: Name;
+    readonly input: InputOf<Handlers[Name]>;
+    /** Undefined if it threw. */
+    readonly result: ResultOf<Handlers[Name]> | undefined;
+    readonly error: unknown;
+    /** `context.now` of the last command. */
+    readonly now: number;
+  };
+}[keyof Handlers & string];
+
+/** `step` is undefined for the first state, and for a migrated one. */
+type Conditions<State, Step> = Readonly<Record<string, (state: State, step: Step | undefined) => unknown>>;
+
+/** One call of an example. The fields after `input` give its context. */
+export interface ExampleCall {
+  readonly name: string;
+  readonly input?: unknown;
+  /** An ISO 8601 time. Default: that of the call before, and at first 2030-01-01. */
+  readonly now?: string;
+  /** Default: one more than that of the step before. */
+  readonly index?: number;
+  /** Seeds `context.random()`. Default: the position in the example. */
+  readonly seed?: number;
+  /** "timer": it runs only if it is due. "query": for a query with the name of a command. */
+  readonly kind?: "timer" | "query";
+}
+
+/** The steps of a solo run, or the seed of a cluster run. */
+export type Example = readonly (ExampleCall | "upgrade")[] | { readonly seed: number };
+
+export interface ProgramContext<Outside = unknown> {
+  /** The world that all processes of the run share. */
+  readonly outside: Outside;
+  /** Another sequence in each process. */
+  readonly random: Random;
+  /** Waits in virtual time. The process may pause or die meanwhile. */
+  sleep(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
+}
+
+export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown> {
+  /** The inputs, by name of the command or query. Only those that are named here are called. A typed `.wasm` machine has a default. */
+  readonly generate?: (Generators<C, C & Q> & Generators<Q, C & Q>) | undefined;
+  /** Conditions by name. Each must hold at first and after every call. It fails by returning false or by throwing. */
+  readonly invariants?: Conditions<State, MachineStep<C> | MachineStep<Q>>;
+  /** Conditions by name. Each must be true at least once in all runs, which shows that the generators reach it. */
+  readonly sometimes?: Conditions<State, MachineStep<C> | MachineStep<Q>>;
+  /** Runs that failures have printed. They come first. */
+  readonly examples?: readonly Example[];
+  /** Makes the world that all processes of a cluster run share. */
+  readonly outside?: () => Outside;
+  /** Runs in each process of a cluster run, and pauses and dies with it. */
+  readonly program?: (
+    replica: Replica<{ readonly commands: C; readonly queries: Q }>,
+    context: ProgramContext<Outside>,
+  ) => unknown;
+  /** Conditions by name. Each must hold at the end of a cluster run, when the faults have stopped. */
+  readonly atEnd?: Readonly<Record<string, (state: State, outside: Outside) => unknown>>;
+  /**
+   * Returns the state as plain data, which is how a failure shows it. Members of a durable machine are compared by it. A state in memory
+   * is always compared whole.
+   */
+  readonly view?: (state: State) => unknown;
+  /** Decides all runs. Default 1. */
+  readonly seed?: number;
+  /**
+   * The number of cluster runs; each brings a share of solo runs. Default: as many as fit `seconds`; without that 20, and more until every
+   * kind of fault has occurred.
+   */
+  readonly runs?: number;
+  /** A budget of real time: no run starts after it. */
+  readonly seconds?: number;
+  /** The size of the cluster, 1 to 7. Default: mostly 3, sometimes 5. */
+  readonly members?: number;
+  /** "all", "none", or names with commas between, each perhaps with a factor: "power,partition:3". Default "all". */
+  readonly faults?: string | readonly string[];
+  /** Settings that your real members all share, so that the simulated ones do too. */
+  readonly alike?: readonly Setting[];
+  /** The machine before an upgrade or an edit. Runs start with it. */
+  readonly upgradeFrom?: Pick<Machine, "name" | "version">;
+}

@@ -1,0 +1,77 @@
+/** A call of a command or a query, as solo runs and cluster runs both have it. */
+
+import { copyData } from "../../host/machine/codec.js";
+import type { Outcome } from "../../host/replica/state/outcome.js";
+import { Random } from "../base/random.js";
+
+/** How a generator made an input. Shrinking edits this and asks the generator again, so it gets only inputs that the generator can make. */
+export interface Recipe {
+  /** The generator's random choices. */
+  readonly draws: readonly number[];
+  /** The ids of the earlier calls whose results or inputs it took. */
+  readonly links: readonly number[];
+  /** The input must be made again when the call runs: it depends on the past, or the recipe was edited. */
+  readonly isOpen: boolean;
+}
+
+export interface Call {
+  readonly kind: "command" | "query";
+  /** Unique in a run. */
+  readonly id: number;
+  readonly name: string;
+  /** Before the machine's schema has seen it. */
+  readonly input: unknown;
+  /** 32 bits. It seeds `context.random()`, so the call draws the same numbers when others are removed. */
+  readonly seed: number;
+  /** Undefined for the calls of timers, programs and examples. */
+  readonly recipe?: Recipe | undefined;
+  /** The machine's `due` has asked for it. */
+  readonly isTimer?: boolean;
+}
+
+/** A deeper value goes through the codec, which also refuses a cycle. */
+const MAX_QUICK_DEPTH = 12;
+const NOT_QUICK = Symbol("needs the codec");
+
+/** Such as `command "push"`. */
+export function subjectOf({ kind, name }: Pick<Call, "kind" | "name">): string {
+  return `${kind} "${name}"`;
+}
+
+/** `context.random` of a call. Most commands draw nothing. */
+export function lazyRandom(seed: number, onFirstDraw?: () => void): () => number {
+  let random: Random | undefined;
+  return () => {
+    if (random === undefined) onFirstDraw?.();
+    random ??= new Random(seed);
+    return random.float();
+  };
+}
+
+export function resultOf(outcome: Outcome): unknown {
+  return "result" in outcome ? outcome.result : undefined;
+}
+
+/**
+ * Copies an input or a result. The usual shapes skip the codec, which would take most of a solo run's time.
+ * @throws {DataError}
+ */
+export function copyValue(value: unknown, subject = "", root = "input"): unknown {
+  try {
+    return quickCopy(value, MAX_QUICK_DEPTH);
+  } catch {
+    return copyData(value, subject, root);
+  }
+}
+
+function quickCopy(value: unknown, depth: number): unknown {
+  if (typeof value === "function" || typeof value === "symbol" || depth === 0) throw NOT_QUICK;
+  if (typeof value !== "object" || value === null) return value;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === Array.prototype) return (value as unknown[]).map((item) => quickCopy(item, depth - 1));
+  if (prototype === Date.prototype) return new Date((value as Date).getTime());
+  if (prototype !== Object.prototype) throw NOT_QUICK;
+  const copy: Record<string, unknown> = { ...value };
+  for (const key in copy) copy[key] = quickCopy(copy[key], depth - 1);
+  return copy;
+}

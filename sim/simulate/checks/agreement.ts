@@ -1,0 +1,87 @@
+/** Compares two executions of the same step. */
+
+import type { Machine } from "../../../host/machine/machine.js";
+import { decodeOutcome, encodeError, type Outcome } from "../../../host/replica/state/outcome.js";
+import { type Difference, findStateDifference, show } from "./difference.js";
+import type { Finding } from "./finding.js";
+
+/** A copy of the machine: a member's process, or the model. */
+export interface Runner {
+  /** "member 2", or "the model". */
+  readonly name: string;
+  /** How it came by its state, unless it has applied every command: "restored a snapshot". */
+  readonly origin: string | undefined;
+  /** Completes a sentence about it, if its origin suggests why it differs. */
+  readonly diagnosis?: string;
+}
+
+export interface Execution {
+  readonly runner: Runner;
+  readonly code: Machine;
+  readonly outcome: Outcome;
+  /** The state afterwards; undefined if it is not compared. */
+  readonly state?: unknown;
+}
+
+const VERSIONS_DIFFER = "the two versions treat it differently, so the new one needs the old one as previous";
+const NEEDS_VERSION = "raise the version, and give the old machine as previous";
+
+/** @param subject such as `command "push"` */
+export function checkAgreement(subject: string, first: Execution, second: Execution): Finding | undefined {
+  const inState = first.state === undefined ? undefined : findStateDifference(first.state, second.state);
+  const difference = inState ?? differenceOfOutcomes(first.outcome, second.outcome);
+  if (difference === undefined) return undefined;
+  const effect = inState === undefined ? "gives different results" : "leaves different states";
+  const edited =
+    first.code.version === second.code.version
+      ? `the edited code treats it differently, so ${NEEDS_VERSION}`
+      : VERSIONS_DIFFER;
+  const cause = first.code === second.code ? causeOf(first.runner, second.runner) : edited;
+  const details = line(inState === undefined ? "" : "state", difference, first.runner, second.runner);
+  return { rule: "agreement", text: `${subject} ${effect}: ${cause}.${details}` };
+}
+
+export function lacksCommand(name: string): Finding {
+  return {
+    rule: "agreement",
+    text: `the old log has the command "${name}", which the new code lacks: keep it, or ${NEEDS_VERSION}.`,
+  };
+}
+
+/** An error is compared by its name, its message and its fields. */
+export function differenceOfOutcomes(one: Outcome, other: Outcome): Difference | undefined {
+  if ("result" in one && "result" in other && Object.is(one.result, other.result)) return undefined;
+  if ("result" in one !== "result" in other)
+    return { path: "outcome", one: showOutcome(one), other: showOutcome(other) };
+  const difference = findStateDifference(comparable(one), comparable(other));
+  return difference && { ...difference, path: difference.path.slice(".".length) };
+}
+
+function comparable(outcome: Outcome): Outcome {
+  if ("result" in outcome) return outcome;
+  const { error } = decodeOutcome(encodeError(outcome.error)) as { error: unknown };
+  return { error: error instanceof Error ? { ...error, name: error.name, message: error.message } : error };
+}
+
+export function showOutcome(outcome: Outcome): string {
+  if ("result" in outcome) return show(outcome.result);
+  return `throws ${outcome.error instanceof Error ? String(outcome.error) : show(outcome.error)}`;
+}
+
+/** The line of a difference, such as `state.jobs[3].token: 0.12 on member 1, 0.77 on member 2`. */
+export function line(root: string, { one, other, path }: Difference, first: Runner, second: Runner): string {
+  const again = first.name === second.name ? " later" : "";
+  const note = /\.keys\(\)\[\d+\]$/.test(path) ? " (the order of a Map or a Set counts)" : "";
+  return `\n  ${root}${path}: ${one} on ${first.name}, ${other} on ${second.name}${again}${note}`;
+}
+
+export function describe({ name, origin }: Runner): string {
+  return origin === undefined ? name : `${name}, which ${origin},`;
+}
+
+/** The likely cause of a difference between two runners. */
+export function causeOf(first: Runner, second: Runner): string {
+  const restored = [second, first].find(({ origin }) => origin !== undefined);
+  if (restored === undefined) return "it depends on something outside the state, such as a variable of the module";
+  return `${describe(restored)} ${restored.diagnosis ?? "does not go on like one that applied every command"}`;
+}

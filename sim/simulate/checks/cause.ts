@@ -1,0 +1,81 @@
+/**
+ * Finds the read that makes members disagree. Code may read much that has no effect, such as the time of a log line. So the run is repeated
+ * with members that differ in nothing, then in one aspect, and then only at one place in the code.
+ */
+
+import { inspect } from "node:util";
+import type { Aspect, Read } from "../environment/environment.js";
+import { framesOf } from "../environment/frames.js";
+import type { Simulation } from "../options.js";
+import type { Finding } from "./finding.js";
+
+export const DISAGREEMENTS = ["agreement", "digests"];
+/** Each place takes a replay. */
+const MAX_PLACES = 16;
+/** A shorter value could be in a state by chance. */
+const MIN_DISTINCT_LENGTH = 7;
+
+const HINTS: Readonly<Record<Aspect, string>> = {
+  clock: "use context.now, or pass the time in the input",
+  random: "use context.random(), or pass the value in the input",
+  process: "pass the value in the input",
+  timeZone: "use UTC, or name a time zone",
+  locale: "name a locale",
+  rowOrder: "add an ORDER BY that leaves no ties",
+};
+
+/** @returns the finding with its cause, if that is a read */
+export async function findCause(
+  simulation: Simulation,
+  finding: Finding,
+  replay: (experiment: Simulation) => Promise<{ readonly finding: Finding | undefined }>,
+): Promise<Finding> {
+  if (!DISAGREEMENTS.includes(finding.rule)) return finding;
+  const disagrees = async (varies: (read: Read) => boolean) =>
+    (await replay({ ...simulation, varies })).finding?.rule === finding.rule;
+  const places = new Map<string, Read>();
+  const collect = (read: Read) => {
+    places.set(placeOf(read), read);
+    return false;
+  };
+  if (await disagrees(collect)) return finding;
+  const reads = [...places.values()].reverse();
+  for (const aspect of new Set(reads.map((read) => read.aspect))) {
+    if (!(await disagrees((read) => read.aspect === aspect))) continue;
+    const suspects = reads.filter((read) => read.aspect === aspect);
+    for (const suspect of suspects.slice(0, MAX_PLACES))
+      if (await disagrees((read) => placeOf(read) === placeOf(suspect))) return blame(suspect, finding);
+    return blame(suspects[0] as Read, finding);
+  }
+  return finding;
+}
+
+/**
+ * Simulated members share the machine's module. If that keeps a value from its first read, they agree, and real members do not.
+ * @param reads of a call in which a later member has read less
+ * @param effects the call's state and outcome
+ */
+export function checkCachedReads(reads: readonly Read[], effects: unknown): Finding | undefined {
+  const distinct = reads.filter(({ value = "" }) => String(value).length >= MIN_DISTINCT_LENGTH);
+  if (distinct.length === 0) return undefined;
+  const text = inspect(effects, { depth: null, maxArrayLength: null, maxStringLength: null });
+  const formsOf = ({ aspect, value }: Read) => {
+    if (value instanceof Uint8Array) return [Buffer.from(value).toString("hex")];
+    return aspect === "clock" ? [String(value), new Date(Number(value)).toISOString()] : [String(value)];
+  };
+  const read = distinct.find((each) => formsOf(each).some((form) => text.includes(form)));
+  return read && blame(read, { text: "\n  The module keeps the value, and it reaches the state or the result." });
+}
+
+function placeOf({ caller, source, trace }: Read): string {
+  return `${caller} ${source}${framesOf(trace)}`;
+}
+
+function blame({ aspect, caller, source, trace }: Read, { text }: Pick<Finding, "text">): Finding {
+  const frames = aspect === "rowOrder" ? "" : framesOf(trace);
+  const details = text.replace(/^.*/, "");
+  return {
+    rule: "determinism",
+    text: `${caller} reads ${source}, which differs from member to member: ${HINTS[aspect]}.${frames}${details}`,
+  };
+}

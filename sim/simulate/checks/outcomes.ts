@@ -1,0 +1,41 @@
+/** The rules for the outcome of one call. */
+
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import { type Call, subjectOf } from "../calls.js";
+import { isEngineError } from "../environment/engine-errors.js";
+import { framesOf } from "../environment/frames.js";
+import { showOutcome } from "./agreement.js";
+import type { Coverage } from "./coverage.js";
+import type { Finding } from "./finding.js";
+import { dataProblemOf } from "./states.js";
+
+/**
+ * Notes whether a call has succeeded, and refuses an error of the engine.
+ * @param outcome with the error itself, not a copy
+ */
+export function checkOutcome({ calls }: Coverage, call: Call, outcome: Outcome): Finding | undefined {
+  if ("result" in outcome) {
+    if (calls.size > 0) calls.delete(call.name);
+    return undefined;
+  }
+  if (calls.has(call.name)) calls.set(call.name, `the last call ${showOutcome(outcome)}`);
+  if (call.kind === "query" && /^attempt to write a readonly database/.test(Object(outcome.error).message))
+    return {
+      rule: "queries change nothing",
+      text: `${subjectOf(call)} changes the state, which only a command may do.${framesOf(outcome.error)}`,
+    };
+  if (!isEngineError(outcome.error)) return undefined;
+  const hint = "The engine raised this error. To refuse an input, check it and throw an error of your own.";
+  return {
+    rule: "errors are deliberate",
+    text: `${subjectOf(call)} ${showOutcome(outcome)}.${framesOf(outcome.error)}\n  ${hint}`,
+  };
+}
+
+export function returnsPromise(call: Call): Finding {
+  return { rule: "plain data", text: `${subjectOf(call)} returns a promise, and must have finished when it returns.` };
+}
+
+export function returnsNoData(call: Call, error: unknown): Finding {
+  return { rule: "plain data", text: `${subjectOf(call)} returns what cannot be replicated: ${dataProblemOf(error)}.` };
+}

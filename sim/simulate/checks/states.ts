@@ -1,0 +1,56 @@
+/** The rules for one state, and its copies. */
+
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { checkState } from "../../../host/machine/state-codec.js";
+import { type Call, subjectOf } from "../calls.js";
+import type { Simulation } from "../options.js";
+import { changeLine, findStateDifference } from "./difference.js";
+import type { Finding } from "./finding.js";
+
+/** @param where such as `after command "push"` */
+export function checkPlainData(state: unknown, where: string): Finding | undefined {
+  try {
+    for (const _ of checkState(state, ""));
+    return undefined;
+  } catch (error) {
+    return { rule: "plain data", text: `${where}, a snapshot cannot hold the state: ${dataProblemOf(error)}.` };
+  }
+}
+
+export function checkUnchanged(query: Call, before: unknown, after: unknown): Finding | undefined {
+  const difference = findStateDifference(before, after);
+  if (difference === undefined) return undefined;
+  return {
+    rule: "queries change nothing",
+    text: `${subjectOf(query)} changes the state, which only a command may do.\n${changeLine(difference)}`,
+  };
+}
+
+/** A state that is not plain data cannot be copied, and is reported. */
+export function copyState(state: unknown): unknown {
+  try {
+    return structuredClone(state);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * A state as a failure shows it. A state in memory is compared whole, and its view only shows it.
+ * @param compared of a durable machine, the view already
+ */
+export function shownState({ view }: Simulation, compared: unknown, isDurable: boolean): unknown {
+  if (isDurable || view === undefined || compared === undefined) return compared;
+  try {
+    return view(copyState(compared));
+  } catch (error) {
+    return `view() throws: ${reasonOf(error)}`;
+  }
+}
+
+/** The part of a DataError's message that names the path and the problem. */
+export function dataProblemOf(error: unknown): string {
+  return reasonOf(error)
+    .replace(/^.*?: (?=state|result)/, "")
+    .replace(/\. Only plain data.*/, "");
+}

@@ -1,0 +1,264 @@
+/**
+ * The user's program in one process. It gets the real replica behind a facade, and virtual clocks and timers. Whenever it waits, it goes on
+ * in an event of its process. So it pauses and dies with that process, and a fault can be aimed between any two of its steps.
+ */
+
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import type { MemberRuntime } from "../../../host/member/runtime.js";
+import { OutcomeUnknownError, RaftError } from "../../../host/node/errors.js";
+import type { LeaderWork } from "../../../host/replica/cluster/leadership.js";
+import type { ChangeEvent, ReplicaEvents } from "../../../host/replica/events.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import type { Random } from "../../base/random.js";
+import type { MemberProcess } from "../../host-world/replicas/context.js";
+import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
+import type { ProgramContext, SimulateOptions } from "../api.js";
+import { type Call, copyValue, subjectOf } from "../calls.js";
+import { type Environment, withinAsync } from "../environment/environment.js";
+import { framesOf } from "../environment/frames.js";
+import { delay } from "../environment/timers.js";
+import { settle } from "../maybe-async.js";
+import { unseal } from "./envelope.js";
+
+export type AwaitPoint = "call" | "response" | "sleep";
+
+export interface ProgramCall extends Pick<Call, "kind" | "name" | "input"> {
+  readonly at: number;
+  readonly member: number;
+  /** As the program got it. */
+  outcome?: Outcome;
+}
+
+/** The run around a process. */
+export interface ProgramWorld {
+  readonly world: ReplicaWorld;
+  readonly outside: unknown;
+  readonly calls: ProgramCall[];
+  readonly isHeld: boolean;
+  /**
+   * Gives the aimed faults a chance.
+   * @returns whether the outcome of the command must stay unknown
+   */
+  strike(replica: RunningReplica, point: AwaitPoint, isCommand: boolean): boolean;
+  kill(id: number): void;
+}
+
+interface Parts {
+  readonly member: MemberProcess;
+  readonly replica: RunningReplica;
+  readonly runtime: MemberRuntime;
+  readonly random: Random;
+}
+
+type Listener = (event: unknown) => unknown;
+
+/** Faults cause these. If a program lets one through, its process ends and is started again, as a real one would be. */
+const ERRORS_OF_FAULTS = ["OutcomeUnknownError", "NotAppliedError", "StoppedError"];
+/** Each call makes later responses of the run slower by so many ms. That bounds the calls of a program that never sleeps. */
+const SLOWDOWN = 0.02;
+/** A held program may make so many calls on its way to a sleep. */
+const MAX_HELD_CALLS = 20;
+const LONG_SLEEP = 1000;
+
+export class ProgramProcess implements Environment {
+  readonly id: number;
+  /** The long sleeps that have ended. */
+  longSleeps = 0;
+  /** The long sleeps in progress. */
+  readonly #wakings = new Set<{ readonly at: number }>();
+  readonly #held: (() => void)[] = [];
+  readonly #listeners = new WeakMap<Listener, Listener>();
+  #heldCalls = 0;
+  #openCalls = 0;
+
+  constructor(
+    private readonly programs: ProgramWorld,
+    private readonly parts: Parts,
+  ) {
+    this.id = parts.member.id;
+  }
+
+  get isBusy(): boolean {
+    return this.#openCalls > 0 && this.parts.member.isAlive();
+  }
+
+  wakesBefore(ms: number): boolean {
+    return this.parts.member.isAlive() && [...this.#wakings].some(({ at }) => at < ms);
+  }
+
+  run(program: NonNullable<SimulateOptions["program"]>): void {
+    const context: ProgramContext = {
+      outside: this.programs.outside,
+      random: this.parts.random,
+      sleep: (ms, options) => delay(this.after.bind(this), ms, undefined, options),
+    };
+    this.parts.runtime.after(0, () => this.#enter(() => program(this.#facade() as never, context)));
+  }
+
+  resume(): void {
+    this.#heldCalls = 0;
+    for (const task of this.#held.splice(0)) this.parts.runtime.after(0, task);
+  }
+
+  // Environment
+
+  timeOfDay(): number {
+    return this.parts.runtime.timeOfDay();
+  }
+
+  monotonicTime(): number {
+    return this.parts.runtime.now();
+  }
+
+  random<Value>(_: string, convert: (fraction: number, more: Random) => Value): Value {
+    return convert(this.parts.random.float(), this.parts.random);
+  }
+
+  identity<Value>(_: string, convert: (member: number) => Value): Value {
+    return convert(this.id);
+  }
+
+  setting(): undefined {}
+
+  after(ms: number, task: () => void): () => void {
+    const { programs } = this;
+    const waking = { at: programs.world.milliseconds + ms };
+    let isOn = true;
+    const wake = () => {
+      if (isOn) this.#enter(task);
+    };
+    if (ms >= LONG_SLEEP) this.#wakings.add(waking);
+    const cancel = this.parts.runtime.after(Math.max(1, ms || 0), () => {
+      if (this.#wakings.delete(waking)) this.longSleeps++;
+      // After a pause here, the program goes on before its replica has heard any news.
+      programs.strike(this.parts.replica, "sleep", false);
+      if (programs.isHeld) this.#held.push(wake);
+      else this.parts.runtime.after(0, wake);
+    });
+    return () => {
+      isOn = false;
+      this.#wakings.delete(waking);
+      cancel();
+    };
+  }
+
+  /** Runs code of the program whose error nothing else would catch. */
+  #enter(code: () => unknown): void {
+    if (!this.parts.member.isAlive()) return;
+    void settle(
+      () => withinAsync(this, code),
+      (outcome) => "error" in outcome && this.#fail(outcome.error),
+    );
+  }
+
+  #fail(error: unknown): void {
+    const { programs } = this;
+    if (!this.parts.member.isAlive()) return;
+    if (error instanceof RaftError && ERRORS_OF_FAULTS.includes(error.name)) programs.kill(this.id);
+    else
+      programs.world.violate(
+        "program",
+        `the program of member ${this.id} throws: ${reasonOf(error)}${framesOf(error)}`,
+      );
+  }
+
+  #facade(): object {
+    const { member, replica } = this.parts;
+    const callers = (kind: Call["kind"], real: object) =>
+      Object.fromEntries(
+        Object.entries(real).map(([name, caller]) => [
+          name,
+          (input: unknown, options: unknown) => this.#call({ kind, name, input }, (copy) => caller(copy, options)),
+        ]),
+      );
+    const refuse = (name: string) => () => {
+      throw new TypeError(`a simulated program cannot call ${name}(): the simulator operates the members`);
+    };
+    const own = {
+      commands: callers("command", replica.commands),
+      queries: callers("query", replica.queries),
+      on: (name: keyof ReplicaEvents, listener: Listener) => replica.on(name, this.#listenerFor(listener)),
+      off: (name: keyof ReplicaEvents, listener: Listener) => replica.off(name, this.#listenerFor(listener)),
+      whileLeader: (work: LeaderWork, options?: { readonly signal?: AbortSignal }) =>
+        this.#watched(
+          replica.whileLeader((...args) => member.isAlive() && withinAsync(this, () => work(...args)), options),
+        ),
+      stop: refuse("stop"),
+      leave: refuse("leave"),
+      backup: refuse("backup"),
+    };
+    return new Proxy(own, {
+      get(_, key) {
+        const value: unknown = Reflect.get(Object.hasOwn(own, key) ? own : replica, key);
+        return typeof value === "function" ? value.bind(replica) : value;
+      },
+    });
+  }
+
+  #listenerFor(listener: Listener): Listener {
+    const unsealed = (event: ChangeEvent) =>
+      event.command === undefined ? event : { ...event, input: unseal(event.input).input };
+    const wrapped =
+      this.#listeners.get(listener) ?? ((event) => this.#enter(() => listener(unsealed(event as ChangeEvent))));
+    this.#listeners.set(listener, wrapped);
+    return wrapped;
+  }
+
+  /** A rejection that the program does not wait for would end the test's process. It ends the simulated one instead. */
+  #watched(promise: Promise<unknown>): Promise<unknown> {
+    const watched = new WatchedPromise<unknown>((resolve) => resolve(promise));
+    watched.catch((error) => this.parts.runtime.after(0, () => watched.isAwaited || this.#fail(error)));
+    watched.isAwaited = false;
+    return watched;
+  }
+
+  #call(made: Pick<Call, "kind" | "name" | "input">, submit: (input: unknown) => Promise<unknown>): Promise<unknown> {
+    const { programs } = this;
+    const { replica, runtime } = this.parts;
+    const wait = (ms: number) => new Promise<void>((resolve) => runtime.after(ms, resolve));
+    /** The wait lets a pause or a kill take effect. */
+    const isUnknownAfter = async (point: AwaitPoint) => {
+      const isUnknown = programs.strike(replica, point, made.kind === "command");
+      await wait(0);
+      return isUnknown;
+    };
+    const unknown = () => ({ error: new OutcomeUnknownError(`${subjectOf(made)} may or may not take effect`) });
+    const exchange = async () => {
+      const input = copyValue(made.input, subjectOf(made));
+      if (programs.isHeld && ++this.#heldCalls > MAX_HELD_CALLS)
+        await new Promise<void>((wake) => this.#held.push(wake));
+      const call: ProgramCall = { ...made, input, at: programs.world.milliseconds, member: this.id };
+      programs.calls.push(call);
+      this.#openCalls++;
+      // The program's synchronous code ends before a fault can strike.
+      await wait(0);
+      const outcome = (await isUnknownAfter("call"))
+        ? unknown()
+        : await settle(
+            () => submit(input),
+            (settled) => settled,
+          );
+      await wait(programs.calls.length * SLOWDOWN);
+      call.outcome = "result" in outcome && (await isUnknownAfter("response")) ? unknown() : outcome;
+      this.#openCalls--;
+      if ("error" in call.outcome) throw call.outcome.error;
+      return copyValue(call.outcome.result);
+    };
+    // The replica and its store must not inherit the program's timers.
+    return withinAsync(undefined, () => this.#watched(exchange()));
+  }
+}
+
+/** Knows whether any code waits for it. `await` calls the `then` of a subclass. */
+class WatchedPromise<Value> extends Promise<Value> {
+  isAwaited = false;
+
+  override then<Next = Value, Caught = never>(
+    onValue?: ((value: Value) => Next | PromiseLike<Next>) | null,
+    onError?: ((error: unknown) => Caught | PromiseLike<Caught>) | null,
+  ): Promise<Next | Caught> {
+    this.isAwaited = true;
+    return super.then(onValue, onError);
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Tells the errors that an engine raises from those that code throws on purpose. Code calls a constructor, and the engine does not. But an
+ * error may have been made before the run, so its message must also be one of an engine. In doubt, an error is deliberate.
+ */
+
+import type { Patches } from "./patches.js";
+
+const MESSAGES: Readonly<Record<string, RegExp>> = {
+  ReferenceError: /is not defined|before initialization|super constructor/,
+  TypeError: new RegExp(
+    [
+      "^Cannot (read|set|destructure|convert|mix|assign|add|create|delete|define|redefine|use)",
+      "is not (a function|a constructor|(async )?iterable|an (entry )?object|callable|extensible)",
+      "^(Assignment to constant|Reduce of empty|Converting circular|Do not know how|Invalid value used)",
+      "incompatible receiver|called on (null|non-object)|(requires|without) 'new'|comparison function must",
+      "^SQLite3 can only bind|cannot be bound to SQLite|^This statement does not return",
+    ].join("|"),
+  ),
+  RangeError: new RegExp(
+    [
+      "^Invalid (time value|(typed )?array length|string length|count value|code point)",
+      "^(Maximum call stack|Division by zero)|cannot be converted to a BigInt|argument must be between",
+      "^[Oo]ffset is out|^Too (few|many) parameter values|^Missing named parameter",
+    ].join("|"),
+  ),
+};
+/** A statement that can never run, as opposed to a constraint that refuses an input. */
+const BAD_SQL = /^no such (table|column|function)|has no column named|^near .*: syntax error|^ambiguous column/;
+
+const constructed = new WeakSet<object>();
+
+export function patchErrors(patches: Patches): void {
+  for (const name of Object.keys(MESSAGES)) {
+    patches.class(globalThis, name, (_, args, real) => {
+      const error = real(...args) as Error;
+      constructed.add(error);
+      return error;
+    });
+  }
+}
+
+export function isEngineError(error: unknown): boolean {
+  if (typeof error !== "object" || error === null || constructed.has(error)) return false;
+  const { cause, code, message } = error as Error & { readonly code?: unknown };
+  if (cause instanceof WebAssembly.RuntimeError || code === "ERR_INVALID_ARG_TYPE") return true;
+  if (code === "SQLITE_ERROR" || code === "ERR_SQLITE_ERROR") return BAD_SQL.test(message);
+  return MESSAGES[error.constructor?.name]?.test(message) === true;
+}

@@ -1,0 +1,25 @@
+/** Finds the user's code in a stack trace. */
+
+/** Enough to get through a library to its caller. */
+const TRACE_DEPTH = 30;
+const SIMULATOR = /sim[\\/]simulate[\\/](checks|cluster|environment|solo)[\\/]/;
+const FRAME_IN_FILE = /^\s+at (?!(.* \()?node:).*:\d+:\d+\)?$/;
+
+export function captureTrace(): Error {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = TRACE_DEPTH;
+  const trace = new Error();
+  Error.stackTraceLimit = stackTraceLimit;
+  return trace;
+}
+
+/** The innermost frame of the simulated code, and if that is a library's, the frame that called the library. Each begins a new line. */
+export function framesOf(error: unknown): string {
+  const frames: string[] = [];
+  for (const line of String((error as Error | undefined)?.stack).split("\n")) {
+    if (!FRAME_IN_FILE.test(line)) continue;
+    if (!SIMULATOR.test(line)) frames.push(`\n  ${line.trim()}`);
+    else if (frames.length > 0) break;
+  }
+  return [...new Set([frames[0], frames.find((frame) => !frame.includes("node_modules"))])].join("");
+}

@@ -1,0 +1,44 @@
+/** Runs a function of a machine in a member's environment. */
+
+import { types } from "node:util";
+import type { CommandContext, Machine, MaybePromise } from "../../../host/machine/machine.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import type { Call } from "../calls.js";
+import { settle } from "../maybe-async.js";
+import { type Environment, within, withinAsync } from "./environment.js";
+import { isConnection, overrideFunctions, setRowOrder } from "./sqlite.js";
+
+type Handler = (state: unknown, input: unknown, context?: CommandContext) => unknown;
+
+export function handlersOf(machine: Machine, kind: Call["kind"]): Readonly<Record<string, Handler>> {
+  return (kind === "command" ? machine.commands : machine.queries) as Record<string, Handler>;
+}
+
+/** Runs a command or a query that the machine has. The outcome is no copy. */
+export function invoke(
+  machine: Machine,
+  { kind, name }: Pick<Call, "kind" | "name">,
+  environment: Environment,
+  args: Parameters<Handler>,
+): MaybePromise<Outcome> {
+  const handlers = handlersOf(machine, kind);
+  const handler = handlers[name] as Handler;
+  const [state] = args;
+  const db = isConnection(state) ? state : undefined;
+  if (db !== undefined) overrideFunctions(db);
+  const resetRowOrder = db && setRowOrder(db, environment);
+  const enter = types.isAsyncFunction(handler) ? withinAsync : within;
+  return settle(
+    () => enter(environment, () => handler.apply(handlers, args)),
+    (outcome) => {
+      resetRowOrder?.();
+      return outcome;
+    },
+  );
+}
+
+/** Runs `initial` or `migrate`. Rows keep their usual order, because a migration that rebuilds a table copies it in that order. */
+export function invokeSetup<Result>(environment: Environment, state: unknown, setup: () => Result): Result {
+  if (isConnection(state)) overrideFunctions(state);
+  return within(environment, setup);
+}

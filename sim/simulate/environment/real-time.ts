@@ -1,0 +1,52 @@
+/** Real time and real timers, also while a test runner fakes them. */
+
+import timers, * as timerExports from "node:timers";
+import promises, * as promiseExports from "node:timers/promises";
+import { MessageChannel } from "node:worker_threads";
+import type { Patches } from "./patches.js";
+
+/** A fake `Date` extends the real one, or returns its instances. */
+export const RealDate = ((): DateConstructor => {
+  let prototype: object = new Date(0);
+  while (!Object.hasOwn(prototype, "getTime")) prototype = Object.getPrototypeOf(prototype);
+  return prototype.constructor as DateConstructor;
+})();
+
+/** The fakes of Jest, Vitest and Sinon carry their clock. */
+const isFake = (timer: object) => "clock" in timer;
+const timersOf = (exports: object) => Object.entries(exports).filter(([name]) => /^(set|clear)/.test(name));
+const [TIMERS, PROMISES] = [timersOf(timerExports), timersOf(promiseExports)];
+const NEXT_TICK = isFake(process.nextTick)
+  ? (task: (...args: unknown[]) => void, ...args: unknown[]) => void yieldToEventLoop().then(() => task(...args))
+  : process.nextTick;
+
+/** The simulator and durable stores need timers that fire, and dates that are plain data. */
+export function suspendFakeTimers(patches: Patches): void {
+  for (const [name, timer] of TIMERS) for (const owner of [globalThis, timers]) patches.set(owner, name, timer);
+  for (const [name, timer] of PROMISES) patches.set(promises, name, timer);
+  patches.set(globalThis, "Date", RealDate);
+  if (isFake(process.nextTick)) patches.set(process, "nextTick", NEXT_TICK);
+  if (isFake(queueMicrotask))
+    patches.set(globalThis, "queueMicrotask", (task: () => void) => void Promise.resolve().then(task));
+}
+
+/** Lets the process handle its timers and messages. */
+export function yieldToEventLoop(): Promise<void> {
+  const { port1 } = new MessageChannel();
+  return new Promise((resolve) => port1.once("close", () => resolve()).close());
+}
+
+/** In ms. No test runner fakes this clock. */
+export function realTime(): number {
+  return process.uptime() * 1000;
+}
+
+/** Measures work in ms. Time in which other processes have the CPU does not count, so a busy computer finds the same bugs. */
+export function startStopwatch(): () => number {
+  const [start, usage] = [realTime(), process.cpuUsage()];
+  return () => {
+    const { system, user } = process.cpuUsage(usage);
+    // The usage includes other threads.
+    return Math.min(realTime() - start, (system + user) / 1000);
+  };
+}

@@ -1,0 +1,92 @@
+/** The entries of the option `examples`: printed from the steps of a solo run, and read back as the same steps. */
+
+import { inspect } from "node:util";
+import { expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
+import { expectKnownFields, type Machine } from "../../host/machine/machine.js";
+import { dataKindOf } from "../../host/machine/plain-data.js";
+import type { Example, ExampleCall } from "./api.js";
+import { copyValue } from "./calls.js";
+import { isObject, propertyStep } from "./checks/difference.js";
+import { EPOCH } from "./environment/environment.js";
+import { SETUP_INDEX, type SoloStep } from "./solo/steps.js";
+
+const FIELDS = ["name", "input", "now", "index", "seed", "kind"];
+const HINT = "give an entry that a failure has printed";
+
+/**
+ * @param what such as "examples[2]"
+ * @returns the steps of a solo run, or the seed of a cluster run
+ * @throws {TypeError | RangeError}
+ */
+export function readExample(
+  what: string,
+  example: Example,
+  machine: Machine,
+  previous: Machine | undefined,
+): SoloStep[] | number {
+  if (!Array.isArray(example)) {
+    if (!isObject(example) || !("seed" in example) || "name" in example)
+      throw new TypeError(`${what} is ${kindOf(example)}: ${HINT}, which is a list of calls or { seed }`);
+    expectWhole(`${what}.seed`, example.seed, 0, Number.MAX_SAFE_INTEGER);
+    return example.seed;
+  }
+  const upgradeAt = example.indexOf("upgrade");
+  if (upgradeAt >= 0 && previous === undefined) throw new TypeError(`${what} has an upgrade: give upgradeFrom`);
+  let [now, index] = [EPOCH, SETUP_INDEX];
+  return example.map((call: ExampleCall, id): SoloStep => {
+    if (id === upgradeAt) return { kind: "upgrade", now, index: ++index };
+    const where = `${what}[${id}]`;
+    expectObject(where, call);
+    expectKnownFields(where, call, FIELDS);
+    const { commands, queries } = id < upgradeAt ? (previous ?? machine) : machine;
+    const { name, seed = id } = call;
+    const kind = call.kind !== "query" && Object.hasOwn(commands, name) ? "command" : "query";
+    if (kind === "query" && !Object.hasOwn(queries, name))
+      throw new TypeError(`${where}.name is ${kindOf(name)}, which is no command or query of "${machine.name}"`);
+    const time = call.now === undefined ? now : new Date(call.now).getTime();
+    if (!(time >= (id === 0 ? 0 : now)))
+      throw new RangeError(`${where}.now is ${kindOf(call.now)}: give an ISO 8601 time that does not go back`);
+    if (call.index !== undefined) expectWhole(`${where}.index`, call.index, index + 1, Number.MAX_SAFE_INTEGER);
+    expectWhole(`${where}.seed`, seed, 0, 2 ** 32 - 1);
+    [now, index] = [time, call.index ?? index + 1];
+    return { kind, id, name, input: copyValue(call.input, where), seed, now, index, isTimer: call.kind === "timer" };
+  });
+}
+
+/** @param usesSeed whether a step has drawn random numbers */
+export function printExample(
+  steps: readonly SoloStep[],
+  { commands }: Machine,
+  usesSeed: (step: SoloStep) => boolean,
+): string {
+  let now = EPOCH;
+  const entries = steps.map((step, at): ExampleCall | "upgrade" => {
+    if (step.kind === "upgrade") return step.kind;
+    const isLater = step.now !== now;
+    now = step.now;
+    return {
+      name: step.name,
+      ...(step.input !== undefined && { input: step.input }),
+      ...(isLater && { now: new Date(now).toISOString() }),
+      ...(step.index !== (steps[at - 1]?.index ?? SETUP_INDEX) + 1 && { index: step.index }),
+      ...(step.seed !== at && usesSeed(step) && { seed: step.seed }),
+      ...(step.isTimer === true && { kind: "timer" }),
+      ...(step.kind === "query" && Object.hasOwn(commands, step.name) && { kind: "query" }),
+    };
+  });
+  return sourceOf(entries);
+}
+
+/** Plain data as JavaScript. */
+function sourceOf(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (!isObject(value)) return inspect(value);
+  const kind = dataKindOf(value);
+  if (kind === "Array") return `[${(value as unknown[]).map(sourceOf).join(", ")}]`;
+  if (kind === "Date") return `new Date(${Number(value)})`;
+  if (kind !== "Object") return `new ${kind}(${sourceOf([...(value as Iterable<unknown>)])})`;
+  // Only a computed key makes __proto__ a property.
+  const keyOf = (key: string) => (key === "__proto__" ? `["${key}"]` : propertyStep(key).replace(/^\./, ""));
+  const fields = Object.entries(value).map(([key, item]) => `${keyOf(key)}: ${sourceOf(item)}`);
+  return fields.length === 0 ? "{}" : `{ ${fields.join(", ")} }`;
+}

@@ -1,0 +1,99 @@
+/** A machine's store without a replica around it, for solo runs and for the model of a cluster run. */
+
+import { TimeSlicer } from "../../host/base/time-slicer.js";
+import type { Machine, MaybePromise, StateStore } from "../../host/machine/machine.js";
+import { isSqliteError } from "../../host/machine/store-errors.js";
+import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
+import { andThen, settle } from "./maybe-async.js";
+
+export class LoneStore {
+  directory = new MachineDirectory();
+  isDurable = false;
+  #store: StateStore | undefined;
+
+  constructor(private readonly id: number) {}
+
+  get state(): unknown {
+    return this.#store?.state;
+  }
+
+  /** Opens the store, or reopens it from its files. */
+  async open(machine: Machine): Promise<StateStore> {
+    await this.#close();
+    // With a clock that stands still, there is always time.
+    const slicer = new TimeSlicer(setImmediate, () => 0);
+    this.#store = await machine.openStore({ id: this.id, directory: async () => this.directory.open(), slicer });
+    this.isDurable = this.#store.durability !== undefined;
+    return this.#store;
+  }
+
+  /**
+   * Runs a command.
+   * @returns the error of a commit that the store has refused, which is then the command's outcome
+   */
+  change(index: number, apply: () => MaybePromise<void>): MaybePromise<{ readonly error: unknown } | undefined> {
+    const durability = this.#store?.durability;
+    if (durability === undefined) return andThen(apply(), () => undefined);
+    return settle(
+      () => durability.transaction(index, apply),
+      (commit) => {
+        if ("result" in commit) return undefined;
+        const { error } = commit;
+        if (durability.isolation === undefined || !isSqliteError(error) || durability.isFatal(error)) throw error;
+        return andThen(
+          durability.transaction(index, () => undefined),
+          () => commit,
+        );
+      },
+    );
+  }
+
+  /** Runs a query. */
+  read(query: () => MaybePromise<void>): unknown {
+    const isolation = this.#store?.durability?.isolation;
+    return isolation === undefined ? query() : isolation.read(query);
+  }
+
+  /** Runs `initial` or `migrate`, which may return another state. */
+  replace(index: number, make: (state: unknown) => unknown, kind?: "migration"): unknown {
+    const store = this.#store as StateStore;
+    const keep = (state: unknown) => {
+      store.state = state ?? store.state;
+    };
+    const apply = () => andThen(make(store.state), keep);
+    return store.durability === undefined ? apply() : store.durability.transaction(index, apply, kind);
+  }
+
+  /** Restores a snapshot of the store in a new directory. */
+  async moveBySnapshot(machine: Machine): Promise<StateStore> {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of (this.#store as StateStore).snapshot(() => undefined)) pieces.push(new Uint8Array(piece));
+    await this.discard();
+    const store = await this.open(machine);
+    async function* stream() {
+      yield* pieces;
+    }
+    await store.restore(stream());
+    return store;
+  }
+
+  isFatal(error: unknown): boolean {
+    return this.#store?.durability?.isFatal(error) === true;
+  }
+
+  /** Closes the store, and removes its files. */
+  async discard(): Promise<void> {
+    try {
+      await this.#close();
+    } finally {
+      this.directory.remove();
+      this.directory = new MachineDirectory();
+    }
+  }
+
+  async #close(): Promise<void> {
+    const store = this.#store;
+    this.#store = undefined;
+    await store?.close?.();
+  }
+}

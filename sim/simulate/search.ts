@@ -1,0 +1,88 @@
+/** The runs of one simulation: examples, solo runs and cluster runs. A test and a worker of the command line both use it. */
+
+import { drawPlan } from "./cluster/plan.js";
+import { runPlan } from "./cluster/run.js";
+import { explainCluster } from "./cluster/shrink.js";
+import { yieldToEventLoop } from "./environment/real-time.js";
+import { intercepted } from "./environment/sources.js";
+import { type Failure, failureOf } from "./failure.js";
+import type { Simulation } from "./options.js";
+import type { FailedRun } from "./report.js";
+import { SoloSearch } from "./solo/search.js";
+import { audit, reportSolo } from "./solo/shrink.js";
+import { addSummary, emptySummary, type SimulationSummary } from "./summary.js";
+
+/** Each cluster run brings a share of solo runs. The first shares are all spent before the first cluster run. */
+const SHARE = { cost: 10_000, ms: 125 };
+const EARLY_SHARES = 20;
+/** Of a budget of time, the early shares take at most this part. */
+const EARLY_PART = 0.5;
+
+export class Search {
+  readonly #solo: SoloSearch;
+  #clusterRuns = 0;
+
+  constructor(private readonly simulation: Simulation) {
+    this.#solo = new SoloSearch(simulation);
+  }
+
+  /** @param seed the one that a failure names; any seed repeats an example */
+  async runExamples(seed: number): Promise<Failure | undefined> {
+    const { simulation } = this;
+    for (const [at, example] of simulation.examples.entries()) {
+      const run = await inTurn(async () => {
+        if (typeof example === "number") return this.#runCluster(example, emptySummary());
+        const result = await audit(simulation, example);
+        return result.finding && reportSolo(simulation, result);
+      });
+      if (run !== undefined)
+        return failureOf(simulation.machine.name, seed, { ...run, setting: `${run.setting}, in examples[${at}]` });
+    }
+    return undefined;
+  }
+
+  /** @param limits of the whole simulation */
+  runEarlySolos(
+    seed: number,
+    limits: { runs: number; ms: number },
+    summary: SimulationSummary,
+  ): Promise<Failure | undefined> {
+    const cost = Math.min(limits.runs, EARLY_SHARES) * SHARE.cost;
+    return this.#runSolos(seed, { cost, ms: Math.min(limits.ms * EARLY_PART, EARLY_SHARES * SHARE.ms) }, summary);
+  }
+
+  /** Does the cluster run of a seed. */
+  async run(seed: number, summary: SimulationSummary): Promise<Failure | undefined> {
+    const failure = ++this.#clusterRuns > EARLY_SHARES ? await this.#runSolos(seed, SHARE, summary) : undefined;
+    if (failure !== undefined) return failure;
+    const run = await inTurn(() => this.#runCluster(seed, summary));
+    return run && failureOf(this.simulation.machine.name, seed, run);
+  }
+
+  async #runSolos(seed: number, budget: typeof SHARE, summary: SimulationSummary): Promise<Failure | undefined> {
+    const found = await inTurn(() => this.#solo.search(seed, budget, summary));
+    return found && failureOf(this.simulation.machine.name, found.seed, found.run);
+  }
+
+  async #runCluster(seed: number, summary: SimulationSummary): Promise<FailedRun | undefined> {
+    const result = await runPlan(this.simulation, drawPlan(this.simulation, seed));
+    const { completions, counts, digest, finding, history, virtualMs } = result;
+    addSummary(summary, {
+      ...emptySummary(),
+      runs: 1,
+      commands: history.commands.length,
+      errors: history.commands.filter(({ outcome }) => "error" in outcome).length,
+      queries: completions.length,
+      virtualSeconds: virtualMs / 1000,
+      counts,
+      digest,
+    });
+    return finding && explainCluster(this.simulation, result);
+  }
+}
+
+/** A run lets nothing else happen in the process. Between two, the test runner's timers and messages can. */
+async function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  await yieldToEventLoop();
+  return intercepted(work);
+}

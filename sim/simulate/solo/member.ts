@@ -1,0 +1,135 @@
+/** One copy of a machine in a solo run: a store, and the code that runs on it. */
+
+import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import { copyValue, lazyRandom, subjectOf } from "../calls.js";
+import type { Runner } from "../checks/agreement.js";
+import type { Finding } from "../checks/finding.js";
+import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
+import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read } from "../environment/environment.js";
+import { invoke, invokeSetup } from "../environment/invoke.js";
+import { dumpTables, isConnection } from "../environment/sqlite.js";
+import { LoneStore } from "../lone-store.js";
+import { andThen } from "../maybe-async.js";
+import type { Simulation } from "../options.js";
+import { SETUP_INDEX, type SoloCall, type Upgrade } from "./steps.js";
+
+/** The effects of a step, apart from the state. */
+export interface Effect {
+  /** With a copy of the result. */
+  outcome: Outcome;
+  readonly reads: readonly Read[];
+  /** It called `context.random()`. */
+  hasDrawn: boolean;
+  finding: Finding | undefined;
+}
+
+/** Two further members have the environment of the first, and come by their states in another way. */
+export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
+export const RESTORING_MEMBER = PROFILE_COUNT + 2;
+const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
+  [REPLAYING_MEMBER]: {
+    origin: "applied the old log with the new code",
+    diagnosis: "differs from one that migrated, so the new version needs the old one as previous",
+  },
+  [RESTORING_MEMBER]: {
+    origin: "restored a snapshot",
+    diagnosis:
+      "lacks something that a snapshot does not carry, such as a cache or a connection's PRAGMA: set it up when the store opens",
+  },
+};
+
+const NO_OUTCOME: Outcome = { result: undefined };
+
+/** The versions of a machine, oldest first. */
+export function versionsOf(machine: Machine): Machine[] {
+  return machine.previous === undefined ? [machine] : [...versionsOf(machine.previous), machine];
+}
+
+export class SoloMember {
+  readonly runner: Runner;
+  readonly store: LoneStore;
+
+  /** @param isTraced whether its reads get stack traces */
+  constructor(
+    private readonly simulation: Simulation,
+    readonly id: number,
+    public code: Machine,
+    private readonly isTraced: boolean,
+  ) {
+    this.runner = { name: `member ${id}`, origin: undefined, ...ORIGINS[id] };
+    this.store = new LoneStore(id);
+  }
+
+  async start(): Promise<Effect> {
+    const { code, store } = this;
+    const environment = this.#environment("initial()", EPOCH, 0);
+    await store.open(code);
+    await store.replace(SETUP_INDEX, (state) => invokeSetup(environment, state, () => code.initial?.(state)));
+    return effectIn(environment);
+  }
+
+  async upgrade({ index, now }: Upgrade): Promise<Effect> {
+    const { machine } = this.simulation;
+    const environment = this.#environment("migrate()", now, 0);
+    if (this.store.isDurable) await this.store.open(machine);
+    for (const next of versionsOf(machine)) {
+      const from = this.code.version;
+      if (next.version <= from) continue;
+      await this.store.replace(
+        index,
+        (state) => invokeSetup(environment, state, () => next.migrate?.(state, from)),
+        "migration",
+      );
+      this.code = next;
+    }
+    this.code = machine;
+    return effectIn(environment);
+  }
+
+  /** @param input as the machine's schema returned it */
+  call(call: SoloCall, input: unknown): MaybePromise<Effect> {
+    const { code, store } = this;
+    const { index, kind, now, seed } = call;
+    const environment = this.#environment(subjectOf(call), now, seed);
+    const effect = effectIn(environment);
+    const random = lazyRandom(seed, () => {
+      effect.hasDrawn = true;
+    });
+    const run = () => {
+      const context = kind === "command" ? { index, now, random } : undefined;
+      const ending = invoke(code, call, environment, [store.state, copyValue(input), context]);
+      if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
+      effect.finding = returnsPromise(call);
+    };
+    if (kind === "query") return andThen(store.read(run), () => effect);
+    return andThen(store.change(index, run), (refusal) => (refusal ? { ...effect, outcome: refusal } : effect));
+  }
+
+  /** The state as plain data, not a copy; undefined if it cannot be compared. */
+  view(): MaybePromise<unknown> {
+    const { isDurable, state } = this.store;
+    const { view } = this.simulation;
+    if (!isDurable) return state;
+    if (view !== undefined) return view(state);
+    return isConnection(state) ? dumpTables(state) : undefined;
+  }
+
+  #keep(call: SoloCall, outcome: Outcome, effect: Effect): void {
+    if ("error" in outcome && call.kind === "command" && this.store.isFatal(outcome.error)) throw outcome.error;
+    try {
+      effect.outcome = "error" in outcome ? outcome : { result: copyValue(outcome.result, call.name, "result") };
+    } catch (error) {
+      effect.finding = returnsNoData(call, error);
+    }
+  }
+
+  #environment(caller: string, now: number, seed: number): CallEnvironment {
+    const member = this.id > PROFILE_COUNT ? 1 : this.id;
+    return new CallEnvironment(this.simulation, { member, caller, now, seed, isTraced: this.isTraced });
+  }
+}
+
+function effectIn({ reads }: CallEnvironment): Effect {
+  return { outcome: NO_OUTCOME, reads, hasDrawn: false, finding: undefined };
+}

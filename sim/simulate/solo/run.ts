@@ -1,0 +1,298 @@
+/**
+ * One solo run: steps on one copy of the machine, without a cluster. Further copies may then take the same steps, each in another
+ * environment. They follow one after the other, so each meets the variables of the module as the one before has left them.
+ */
+
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { hashOf } from "../../../host/machine/equality.js";
+import { validateInput } from "../../../host/machine/inputs.js";
+import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
+import { subjectOf } from "../calls.js";
+import { checkAgreement, lacksCommand } from "../checks/agreement.js";
+import { checkCachedReads } from "../checks/cause.js";
+import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
+import type { Finding } from "../checks/finding.js";
+import { checkInitial } from "../checks/initial-state.js";
+import { checkOutcome } from "../checks/outcomes.js";
+import { checkSharing } from "../checks/shared-objects.js";
+import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
+import { CallEnvironment, EPOCH, PROFILE_COUNT, within } from "../environment/environment.js";
+import { framesOf } from "../environment/frames.js";
+import { handlersOf } from "../environment/invoke.js";
+import { GeneratorError, Inputs } from "../inputs.js";
+import { andThen, settle } from "../maybe-async.js";
+import type { Simulation } from "../options.js";
+import { type Effect, REPLAYING_MEMBER, RESTORING_MEMBER, SoloMember, versionsOf } from "./member.js";
+import type { StepSource } from "./sources.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
+
+/**
+ *              members   states are copied and compared    conditions get
+ *   fast       one       never                             the state itself
+ *   compared   several   as often as their size allows     nothing
+ *   audit      several   after every step                  a copy
+ */
+export type Mode = "fast" | "compared" | "audit";
+
+/** A step, as the first member took it. */
+export interface Taken {
+  /** Undefined for `initial`. */
+  readonly step: SoloStep | undefined;
+  /** As the machine's schema returned it. */
+  readonly input: unknown;
+  readonly effect: Effect;
+  readonly code: Machine;
+  /** A copy of the state afterwards, if one was made. */
+  state: unknown;
+}
+
+export interface SoloResult {
+  readonly finding: Finding | undefined;
+  /** Up to the finding. */
+  readonly taken: readonly Taken[];
+  /** The steps that repeat the run. */
+  readonly steps: readonly SoloStep[];
+  /** The member that disagrees with the first, and its last state. */
+  readonly dissenter: { readonly id: number; readonly state: unknown } | undefined;
+  /** The members' states in memory themselves. */
+  readonly liveStates: readonly unknown[];
+  readonly isDurable: boolean;
+  /** In calls of a fast run in memory. */
+  readonly cost: number;
+}
+
+/** Each step pays for copying so many words of state. A step that reads the environment may go into debt. */
+const WORDS_PER_STEP = 30;
+const MAX_DEBT = 5000;
+const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
+
+export function runSolo(simulation: Simulation, source: StepSource, mode: Mode): Promise<SoloResult> {
+  return new SoloRun(simulation, source, mode).execute();
+}
+
+/** Such as `command "push"`. */
+export function subjectOfStep({ code, step }: Taken): string {
+  if (step === undefined) return "initial()";
+  return step.kind === "upgrade" ? `the migration to version ${code.version}` : subjectOf(step);
+}
+
+function whereOf(taken: Taken): string {
+  return taken.step === undefined ? "before the first command" : `after ${subjectOfStep(taken)}`;
+}
+
+class SoloRun {
+  readonly #first: SoloMember;
+  readonly #inputs: Inputs;
+  readonly #taken: Taken[] = [];
+  readonly #liveStates: unknown[] = [];
+  #finding: Finding | undefined;
+  #dissenter: SoloResult["dissenter"];
+  /** The step that the first member has begun and not ended. */
+  #inFlight: SoloStep | undefined;
+  #lastCommandTime: number | undefined;
+  #credit = MAX_DEBT;
+  #cost = 0;
+
+  constructor(
+    private readonly simulation: Simulation,
+    private readonly source: StepSource,
+    private readonly mode: Mode,
+  ) {
+    const { machine, previous = machine } = simulation;
+    this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast");
+    this.#inputs = new Inputs(simulation);
+  }
+
+  async execute(): Promise<SoloResult> {
+    const { code, store } = this.#first;
+    await this.#use(this.#first, () => this.#lead());
+    // A disagreement may be the cause of a broken condition or an error, and then replaces it.
+    const isSymptom = this.#finding === undefined || /^(invariant|errors)/.test(this.#finding.rule);
+    for (const member of this.mode !== "fast" && isSymptom ? this.#others(code) : [])
+      if (this.#dissenter === undefined) await this.#use(member, () => this.#follow(member));
+    return {
+      finding: this.#finding,
+      taken: this.#taken,
+      steps: this.#steps(),
+      dissenter: this.#dissenter,
+      liveStates: this.#liveStates,
+      isDurable: store.isDurable,
+      cost: this.#cost,
+    };
+  }
+
+  async #use(member: SoloMember, work: () => Promise<void>): Promise<void> {
+    const { store } = member;
+    try {
+      await work();
+    } catch (error) {
+      if (error instanceof GeneratorError) throw error;
+      const what = this.#inFlight?.kind === "upgrade" ? "the migration throws" : "the machine throws outside a command";
+      this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
+    } finally {
+      const { start, step } = store.isDurable ? COSTS.durable : COSTS.inMemory;
+      this.#cost += start + step * this.#taken.length;
+      if (!store.isDurable) this.#liveStates.push(store.state);
+      await store.discard();
+    }
+  }
+
+  /** The loop awaits only promises, because a tick costs more than a small command. */
+  async #lead(): Promise<void> {
+    const member = this.#first;
+    const started = await member.start();
+    if (this.mode !== "fast" && !member.store.isDurable) this.#finding = checkInitial(member.code);
+    await this.#record(undefined, undefined, started);
+    const take = (step: SoloStep | undefined) => this.#take(step);
+    while (this.#finding === undefined && !this.source.isOver(member)) {
+      const taking = andThen(this.source.next(member, this.#inputs), take);
+      if (isPromise(taking)) await taking;
+    }
+    const last = this.#taken.at(-1) as Taken;
+    if (this.mode !== "fast" && last.state === undefined) await this.#capture(last);
+  }
+
+  #take(step: SoloStep | undefined): unknown {
+    const member = this.#first;
+    this.#inFlight = step;
+    if (step?.kind === "upgrade") return member.upgrade(step).then((effect) => this.#record(step, undefined, effect));
+    // An older version may lack it.
+    if (step === undefined || !Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return this.#skip();
+    if (member.code.inputs === undefined || step.isTimer === true) return this.#call(step, step.input);
+    const { name, now, seed } = step;
+    const environment = new CallEnvironment(this.simulation, { member: 1, caller: `inputs.${name}`, now, seed });
+    return settle(
+      () => within(environment, () => validateInput(member.code, name, step.input)),
+      (validation) => {
+        if ("result" in validation) return this.#call(step, validation.result);
+        checkOutcome(this.simulation.coverage, step, validation);
+        return this.#skip();
+      },
+    );
+  }
+
+  #skip(): void {
+    this.#inFlight = undefined;
+    this.#cost += COSTS.inMemory.step;
+  }
+
+  #call(call: SoloCall, input: unknown): unknown {
+    const { coverage, machine } = this.simulation;
+    if (call.kind === "command") this.#lastCommandTime = call.now;
+    return andThen(this.#first.call(call, input), (effect) => {
+      this.#inputs.completed(call, effect.outcome);
+      // The errors of the machine before an upgrade are history.
+      this.#finding =
+        effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
+      return this.#record(call, input, effect);
+    });
+  }
+
+  #record(step: SoloStep | undefined, input: unknown, effect: Effect): unknown {
+    const taken: Taken = { step, input, effect, code: this.#first.code, state: undefined };
+    this.#taken.push(taken);
+    this.#inFlight = undefined;
+    if (this.mode === "fast") return this.#checkConditions(taken);
+    if (this.mode === "audit") return andThen(this.#capture(taken), () => this.#checkConditions(taken));
+    this.#credit += WORDS_PER_STEP;
+    const isAffordable = this.#credit >= (effect.reads.length > 0 ? -MAX_DEBT : 0);
+    return isAffordable || step?.kind === "upgrade" ? this.#capture(taken) : undefined;
+  }
+
+  /** Checks the state after the last step, and keeps a copy. */
+  #capture(taken: Taken): unknown {
+    return andThen(this.#first.view(), (view) => {
+      if (view === undefined) return;
+      const { sharedObject } = this.simulation;
+      const before = this.#taken.at(-2)?.state;
+      this.#finding ??= checkPlainData(view, whereOf(taken));
+      this.#finding ??= sharedObject && checkSharing(view, sharedObject, whereOf(taken));
+      if (taken.step?.kind === "query" && before !== undefined)
+        this.#finding ??= checkUnchanged(taken.step, before, view);
+      taken.state = copyState(view);
+      const { words } = hashOf(taken.state);
+      this.#credit -= words;
+      this.#cost += COSTS.copy + words * COSTS.word;
+    });
+  }
+
+  #checkConditions(taken: Taken): unknown {
+    const { simulation } = this;
+    const { code, effect, input, step } = taken;
+    const { isDurable, state } = this.#first.store;
+    if (this.#finding !== undefined || code !== simulation.machine) return undefined;
+    const last =
+      step === undefined || step.kind === "upgrade"
+        ? undefined
+        : stepOf(step.name, input, effect.outcome, this.#lastCommandTime ?? step.now);
+    const given = isDurable || this.mode === "fast" ? state : copyState(state);
+    return andThen(checkConditions(simulation, given, last, isDurable), (breach) => {
+      this.#finding = breach && brokenInvariant(breach, whereOf(taken), shownState(simulation, taken.state, isDurable));
+    });
+  }
+
+  /** Without a read, one more member is enough. */
+  #others(code: Machine): SoloMember[] {
+    const { simulation } = this;
+    const count = this.#taken.some(({ effect }) => effect.reads.length > 0) ? PROFILE_COUNT - 1 : 1;
+    const others = Array.from({ length: count }, (_, at) => new SoloMember(simulation, 2 + at, code, false));
+    if (this.#first.store.isDurable) others.push(new SoloMember(simulation, RESTORING_MEMBER, code, false));
+    const standIn = versionsOf(simulation.machine).find(({ version }) => version >= code.version) ?? code;
+    // A replica refuses that itself, as a cluster run shows.
+    const migratesEarly =
+      this.#first.store.isDurable && standIn.version > code.version && standIn.migrate !== undefined;
+    if (standIn === code || migratesEarly) return others;
+    return [...others, new SoloMember(simulation, REPLAYING_MEMBER, standIn, false)];
+  }
+
+  async #follow(member: SoloMember): Promise<void> {
+    for (const [at, taken] of this.#taken.entries()) {
+      // These two places keep their meaning when the run is shrunk.
+      if (member.id === RESTORING_MEMBER && at > 0 && (at === 1 || at === this.#taken.length - 1)) {
+        this.#cost += COSTS.durable.start;
+        await member.store.moveBySnapshot(member.code);
+      }
+      const repeating = this.#repeat(member, taken);
+      const finding = isPromise(repeating) ? await repeating : repeating;
+      if (finding === undefined) continue;
+      this.#finding = finding;
+      this.#dissenter = { id: member.id, state: copyState(await member.view()) };
+      this.#taken.length = at + 1;
+    }
+  }
+
+  #repeat(member: SoloMember, taken: Taken): MaybePromise<Finding | undefined> {
+    const { code, input, step } = taken;
+    const compare = (effect: Effect) => this.#compare(member, taken, effect);
+    if (step === undefined) return member.start().then(compare);
+    if (step.kind === "upgrade") return member.upgrade(step).then(compare);
+    // Queries are not in the log, so new code may answer them differently.
+    if (step.kind === "query" && member.code !== code) return undefined;
+    if (!Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return lacksCommand(step.name);
+    return andThen(member.call(step, input), compare);
+  }
+
+  #compare(member: SoloMember, taken: Taken, { outcome, reads }: Effect): MaybePromise<Finding | undefined> {
+    const { code, effect } = taken;
+    const known = member.code.version === code.version ? taken.state : undefined;
+    return andThen(known === undefined ? undefined : member.view(), (state) => {
+      const first = { runner: this.#first.runner, code, outcome: effect.outcome, state: known };
+      const finding = checkAgreement(subjectOfStep(taken), first, {
+        runner: member.runner,
+        code: member.code,
+        outcome,
+        state,
+      });
+      if (finding !== undefined || reads.length >= effect.reads.length) return finding;
+      return checkCachedReads(effect.reads, [state, outcome]);
+    });
+  }
+
+  #steps(): SoloStep[] {
+    const steps = this.#taken.slice(1).map(({ step }) => step as SoloStep);
+    if (this.#inFlight !== undefined) steps.push(this.#inFlight);
+    if (!this.source.hasUpgrade || steps.some(({ kind }) => kind === "upgrade")) return steps;
+    const { index = SETUP_INDEX, now = EPOCH } = steps.at(-1) ?? {};
+    return [...steps, { kind: "upgrade", now, index: index + 1 }];
+  }
+}

@@ -1,0 +1,85 @@
+/** Draws solo runs within a budget, and decides which of them are worth a comparison of members. */
+
+import { Random } from "../../base/random.js";
+import { startStopwatch } from "../environment/real-time.js";
+import type { Simulation } from "../options.js";
+import type { FailedRun } from "../report.js";
+import { type Mode, runSolo, type SoloResult } from "./run.js";
+import { explainSolo } from "./shrink.js";
+import { DrawnSteps, ListedSteps } from "./sources.js";
+
+/** The first runs are all compared, up to this cost. Later, a variable of the module may have stopped changing. */
+const EARLY_COST = 20_000;
+/** After that, comparisons take at most this part of the cost. */
+const COMPARED_SHARE = 0.4;
+/** The first run may exceed the time limit by this factor, so that the seed of a failure repeats it on a slower computer. */
+const FIRST_RUN_GRACE = 5;
+
+export interface SoloTotals {
+  soloRuns: number;
+  soloCommands: number;
+}
+
+export class SoloSearch {
+  /** Each caller, with each source that it has read. */
+  readonly #knownReads = new Set<string>();
+  /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
+  #needsAudits = false;
+  #cost = 0;
+  #comparedCost = 0;
+
+  constructor(private readonly simulation: Simulation) {}
+
+  /**
+   * @param seed also that of the first run
+   * @param budget `cost` decides, so the runs are the same everywhere; `ms` only bounds a slow machine
+   */
+  async search(
+    seed: number,
+    budget: { readonly cost: number; readonly ms: number },
+    totals: SoloTotals,
+  ): Promise<{ readonly seed: number; readonly run: FailedRun } | undefined> {
+    const { generated, machine } = this.simulation;
+    const hasCalls = generated.length > 0 || machine.due !== undefined;
+    const [seeds, elapsed, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
+    for (let next = seed; ; next = seeds.next()) {
+      const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
+      const run = await this.#try(new DrawnSteps(this.simulation, next, () => elapsed() > limit), totals);
+      if (run !== undefined) return { seed: next, run };
+      if (!hasCalls || this.#cost >= end || elapsed() > budget.ms) return undefined;
+    }
+  }
+
+  async #try(drawn: DrawnSteps, totals: SoloTotals): Promise<FailedRun | undefined> {
+    let mode: Mode = this.#needsAudits ? "audit" : this.#cost < EARLY_COST ? "compared" : "fast";
+    let result = await this.#run(drawn, mode);
+    totals.soloRuns++;
+    for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
+    if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
+      mode = mode === "fast" ? "compared" : "fast";
+      result = await this.#run(new ListedSteps(result.steps), mode);
+    }
+    if (result.finding === undefined) return undefined;
+    const failed = await explainSolo(this.simulation, result, mode);
+    this.#needsAudits = true;
+    return failed;
+  }
+
+  async #run(source: DrawnSteps | ListedSteps, mode: Mode): Promise<SoloResult> {
+    const result = await runSolo(this.simulation, source, mode);
+    this.#cost += result.cost;
+    if (mode === "compared") this.#comparedCost += result.cost;
+    return result;
+  }
+
+  /** Members can differ after a read or an upgrade. A read on a rare path is always worth it. */
+  #isWorthComparing({ taken }: SoloResult): boolean {
+    const known = this.#knownReads.size;
+    let mayDiffer = false;
+    for (const { effect, step } of taken) {
+      mayDiffer ||= effect.reads.length > 0 || step?.kind === "upgrade";
+      for (const { caller, source } of effect.reads) this.#knownReads.add(`${caller} ${source} ${effect.reads.length}`);
+    }
+    return this.#knownReads.size > known || (mayDiffer && this.#comparedCost < COMPARED_SHARE * this.#cost);
+  }
+}
