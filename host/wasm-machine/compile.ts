@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { DATA_END_EXPORT, instrument } from "./instrument.js";
+import { DATA_END_EXPORT, instrument } from "./compiler/instrument.js";
 import { At, MachineFileError } from "./layout.js";
 import { verifyMachine } from "./verify.js";
 

@@ -3,7 +3,7 @@
  * are inserted (guards.ts). The file states its size of memory, in the way in which WAMR allocates no more than that.
  */
 
-import { Section } from "../core/wasm-reader.js";
+import { Section } from "../../core/wasm-reader.js";
 import {
   bytesOf,
   constant,
@@ -20,9 +20,9 @@ import {
   unsigned,
   ValueType,
   vector,
-} from "./binary.js";
-import { entry, guardOf, meter, SCRATCH_TYPES, STEPS_GLOBAL, valueLocal } from "./guards.js";
-import { At, MACHINE_VERSION, MAX_MEMORY_BYTES, MachineFileError, SECTION_NAME } from "./layout.js";
+} from "../binary.js";
+import { entry, guardOf, meter, SCRATCH_TYPES, STEPS_GLOBAL, valueLocal } from "../guards.js";
+import { At, MACHINE_VERSION, MAX_MEMORY_BYTES, MachineFileError, SECTION_NAME } from "../layout.js";
 
 const { I32, I64 } = ValueType;
 /** Each variable takes a slot of this size after the static data. */
