@@ -63,12 +63,16 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly name: string;
   /** Part of the name as far as members are concerned, such as the hash of a `.wasm` file. */
   readonly fingerprint?: string;
+  /** Names the exact code of this version. Neither other code of the version nor a later version may then stand in for it. */
+  readonly codeDigest?: string;
   readonly version: number;
   readonly previous: Machine | undefined;
   readonly commands: C;
   readonly queries: Q;
   readonly inputs?: Inputs | undefined;
   readonly due?: Due<State> | undefined;
+  /** Draws an input for each command and query. `simulate` uses these unless it is given its own. */
+  readonly generate?: Readonly<Record<string, (random: { below(bound: number): number; float(): number }) => unknown>>;
   /**
    * Called when a cluster is bootstrapped with this version.
    * @returns the state from then on

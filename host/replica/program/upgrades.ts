@@ -106,7 +106,9 @@ export class Upgrades {
   }
 
   async #withdraw(signal: AbortSignal): Promise<void> {
-    const { commands, version } = this.#context.interpreter.versions.active;
+    const { codeDigest, commands, version } = this.#context.interpreter.versions.active;
+    // Exact code has fixed commands: a member with others stops.
+    if (codeDigest !== undefined) return;
     const releases = this.#releases().filter((release) => release.version === version);
     const common = commands.filter((name) => releases.every((release) => release.commands.includes(name)));
     if (common.length < commands.length) await this.#activate({ version, commands: common }, signal);

@@ -13,6 +13,8 @@ export interface Release {
   readonly version: number;
   /** A program may gain commands without a new version. They, too, wait until all members have them. */
   readonly commands: readonly string[];
+  /** {@link Machine.codeDigest} */
+  readonly codeDigest?: string;
   /** In a member's description: the newest cluster version that its library has. */
   readonly clusterVersion?: number;
 }
@@ -37,14 +39,27 @@ export interface SavedVersions extends Release {
   readonly stateVersion: number;
 }
 
-export function releaseOf({ commands, version }: Machine): Release {
-  return { version, commands: Object.keys(commands), clusterVersion: NEWEST_CLUSTER_VERSION };
+const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
+
+export function releaseOf({ codeDigest, commands, version }: Machine): Release {
+  return {
+    version,
+    commands: Object.keys(commands),
+    clusterVersion: NEWEST_CLUSTER_VERSION,
+    ...digestField(codeDigest),
+  };
 }
 
 /** Whether a member with one release can apply all commands of another. */
 export function supports(own: Release, other: Release): boolean {
   if (own.version !== other.version) return own.version > other.version;
+  if (own.codeDigest && other.codeDigest && own.codeDigest !== other.codeDigest) return false;
   return other.commands.every((name) => own.commands.includes(name));
+}
+
+function describeOtherCode({ codeDigest, version }: Release): string {
+  const file = codeDigest === undefined ? "another file" : `the file with the sha256 ${codeDigest}`;
+  return `the cluster runs version ${version} of its machine, from ${file}: use that file, or one that was built with it as --previous`;
 }
 
 export class Versions {
@@ -65,7 +80,7 @@ export class Versions {
 
   /** The release that the log has activated; version 0 before the first. */
   get active(): Release {
-    return { version: this.#version, commands: [...this.#commands] };
+    return { version: this.#version, commands: [...this.#commands], ...digestField(this.#machine.codeDigest) };
   }
 
   get version(): number {
@@ -113,18 +128,21 @@ export class Versions {
     if ((release.clusterVersion ?? ClusterVersion.V0_2) < this.clusterVersion)
       return "all members run a later release of metalraft: upgrade it";
     if (supports(release, active)) return undefined;
+    if (active.codeDigest !== undefined) return describeOtherCode(active);
     return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;
   }
 
   /** The entry with which a leader activates its release. */
-  activationOf({ commands, version }: Release): Activation {
-    return { version, commands, needsPrevious: this.#machine.version === this.#version };
+  activationOf({ codeDigest, commands, version }: Release): Activation {
+    return { version, commands, needsPrevious: this.#machine.version === this.#version, ...digestField(codeDigest) };
   }
 
   /** @param changesState false if the store already holds the effect of this entry */
-  activate({ commands, needsPrevious, version }: Activation, changesState: boolean): MaybePromise<void> {
+  activate(activation: Activation, changesState: boolean): MaybePromise<void> {
+    const { commands, needsPrevious, version } = activation;
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
+    this.#expectCode(activation);
     if (version > before && needsPrevious && from.version !== before) throw this.#lacksPrevious(before);
     const to = this.#use(version, commands, version === before ? from.version : version);
     if (!changesState) return;
@@ -144,12 +162,20 @@ export class Versions {
    * Loads a snapshot.
    * @param restore replaces the store's state
    */
-  async load({ commands, stateVersion, version }: SavedVersions, restore: () => Promise<void>): Promise<void> {
+  async load(saved: SavedVersions, restore: () => Promise<void>): Promise<void> {
+    const { commands, stateVersion, version } = saved;
+    this.#expectCode(saved);
     const needed = Math.max(version, stateVersion);
     this.#find(needed);
     await restore();
     this.#use(version, commands, needed);
     if (version > 0) await this.#migrate(stateVersion);
+  }
+
+  #expectCode(release: Release): void {
+    if (this.#machine.codeDigest === undefined || release.version === 0) return;
+    const own = this.#machines.find(({ version }) => version === release.version)?.codeDigest;
+    if (own === undefined || own !== (release.codeDigest ?? own)) throw new Error(describeOtherCode(release));
   }
 
   #use(version: number, commands: readonly string[], needed: number): Machine {
