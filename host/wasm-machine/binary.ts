@@ -1,12 +1,12 @@
 /**
- * The binary format of WebAssembly, as far as machines may use it: integers, one memory, direct calls. Anything else is refused with
+ * The binary format of WebAssembly, as far as machines may use it: numbers, one memory, direct calls. Anything else is refused with
  * its cause in the source. The input has been validated by the engine.
  */
 
 import { Section } from "../core/wasm-reader.js";
 import { MachineFileError } from "./layout.js";
 
-export const ValueType = { I32: 0x7f, I64: 0x7e, NONE: 0x40, FUNCTION: 0x60 } as const;
+export const ValueType = { I32: 0x7f, I64: 0x7e, F32: 0x7d, F64: 0x7c, NONE: 0x40, FUNCTION: 0x60 } as const;
 export const ExportKind = { FUNCTION: 0, MEMORY: 2, GLOBAL: 3 } as const;
 
 export const Op = {
@@ -20,6 +20,7 @@ export const Op = {
   BR_TABLE: 0x0e,
   CALL: 0x10,
   CALL_INDIRECT: 0x11,
+  SELECT: 0x1b,
   LOCAL_GET: 0x20,
   LOCAL_SET: 0x21,
   LOCAL_TEE: 0x22,
@@ -33,6 +34,8 @@ export const Op = {
   MEMORY_GROW: 0x40,
   I32_CONST: 0x41,
   I64_CONST: 0x42,
+  F32_CONST: 0x43,
+  F64_CONST: 0x44,
   I32_GT_U: 0x4b,
   I64_LT_S: 0x53,
   I32_SUB: 0x6b,
@@ -59,18 +62,53 @@ export const ACCESSES: ReadonlyMap<number, { readonly bytes: number; readonly st
   ].map(([op = 0, bytes = 0]) => [op, { bytes, stores: ValueType.I64 }] as const),
 ]);
 
-/** Ranges of the instructions without an operand: control, drop and select, and those of integers. */
+/** Each type of float: the integer type of its bits, the instructions that move them, and the bits of special values. */
+export const FLOATS = [
+  {
+    type: ValueType.F32,
+    bits: ValueType.I32,
+    op: { load: 0x2a, store: 0x38, copysign: 0x98, toBits: 0xbc, fromBits: 0xbe },
+    bitsOp: { load: Op.I32_LOAD, store: Op.I32_STORE, and: 0x71, atMost: 0x4d },
+    magnitude: 0x7fff_ffffn,
+    infinity: 0x7f80_0000n,
+    nan: 0x7fc0_0000n,
+  },
+  {
+    type: ValueType.F64,
+    bits: ValueType.I64,
+    op: { load: 0x2b, store: 0x39, copysign: 0xa6, toBits: 0xbd, fromBits: 0xbf },
+    bitsOp: { load: Op.I64_LOAD, store: Op.I64_STORE, and: 0x83, atMost: 0x58 },
+    magnitude: 0x7fff_ffff_ffff_ffffn,
+    infinity: 0x7ff0_0000_0000_0000n,
+    nan: 0x7ff8_0000_0000_0000n,
+  },
+] as const;
+
+export const isFloatAccess = (op: number) => FLOATS.some((float) => op === float.op.load || op === float.op.store);
+
+/** Ranges of the instructions that compute with floats. */
+const FLOAT_OPS = [
+  [0x5b, 0x66],
+  [0x8b, 0xa6],
+  [0xa8, 0xab],
+  [0xae, 0xbf],
+  [0xfc00, 0xfc07],
+] as const;
+
+export function isFloatOp(op: number): boolean {
+  const isConstant = op === Op.F32_CONST || op === Op.F64_CONST;
+  return isConstant || isFloatAccess(op) || FLOAT_OPS.some(([first, last]) => op >= first && op <= last);
+}
+
+/** Ranges of the instructions without an operand: control, drop and select, and those of numbers. */
 const PLAIN = [
   [0x00, 0x01],
   [0x05, 0x05],
   [0x0b, 0x0b],
   [0x0f, 0x0f],
   [0x1a, 0x1b],
-  [0x45, 0x5a],
-  [0x67, 0x8a],
-  [0xa7, 0xa7],
-  [0xac, 0xad],
-  [0xc0, 0xc4],
+  [0x45, 0xc4],
+  [0xfc00, 0xfc07],
 ] as const;
 const WITH_INDEX: ReadonlySet<number> = new Set([
   Op.BR,
@@ -82,11 +120,9 @@ const WITH_INDEX: ReadonlySet<number> = new Set([
   Op.GLOBAL_GET,
   Op.GLOBAL_SET,
 ]);
-const FLOAT_TYPES = [0x7d, 0x7c];
+const NUMBER_TYPES: readonly number[] = [ValueType.I32, ValueType.I64, ValueType.F32, ValueType.F64];
 const HEAD = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 
-const FLOATS =
-  "it uses floating point, whose results differ between processors: use integers, such as tenths of a degree";
 const ALLOCATES =
   "it allocates memory, as `new`, growing arrays and building strings do: keep the state in variables and StaticArray literals";
 
@@ -109,15 +145,23 @@ export interface Signature {
   readonly results: readonly number[];
 }
 
+export interface RawSection {
+  readonly id: number;
+  readonly bytes: Uint8Array;
+  /** The offset in the file after the section. */
+  readonly end: number;
+}
+
 export interface ParsedModule {
-  readonly sections: readonly { readonly id: number; readonly bytes: Uint8Array }[];
+  readonly sections: readonly RawSection[];
   readonly types: readonly Signature[];
   readonly functions: readonly (Body & { readonly type: number })[];
+  /** The value of a float is its bits. */
   readonly globals: readonly { readonly type: number; readonly isMutable: boolean; readonly value: bigint }[];
   readonly exports: readonly { readonly name: string; readonly kind: number; readonly index: number }[];
 }
 
-class Reader {
+export class Reader {
   at = 0;
   constructor(readonly bytes: Uint8Array) {}
 
@@ -139,6 +183,14 @@ class Reader {
     }
   }
 
+  /** The operand of a float's constant, as a signed integer. */
+  floatBits(op: number): bigint {
+    const width = op === Op.F32_CONST ? 32 : 64;
+    let bits = 0n;
+    for (let shift = 0; shift < width; shift += 8) bits |= BigInt(this.byte()) << BigInt(shift);
+    return BigInt.asIntN(width, bits);
+  }
+
   unsigned(): number {
     return Number(this.integer(false));
   }
@@ -156,30 +208,34 @@ class Reader {
 
   valueType(...others: number[]): number {
     const type = this.byte();
-    if (type === ValueType.I32 || type === ValueType.I64 || others.includes(type)) return type;
-    throw new MachineFileError(
-      FLOAT_TYPES.includes(type) ? FLOATS : "it uses vectors, references or several results: use integers",
-    );
+    if (NUMBER_TYPES.includes(type) || others.includes(type)) return type;
+    throw new MachineFileError("it uses vectors, references or several results: use numbers");
   }
+}
+
+export function importError({ module, name }: WebAssembly.ModuleImportDescriptor): MachineFileError {
+  return new MachineFileError(
+    `it imports ${module}.${name}: a machine has no randomness, no I/O, and no clock but now(). Put such values in the command`,
+  );
 }
 
 function causeOf(op: number): string {
   if (op === Op.MEMORY_SIZE || op === Op.MEMORY_GROW) return ALLOCATES;
   if (op === Op.CALL_INDIRECT)
     return "it calls a function through a value, such as a callback or a virtual method: call it by its name";
-  const isFloat = (op >= 0x2a && op <= 0xbf) || (op >= 0xfc00 && op <= 0xfc07);
-  return isFloat ? FLOATS : `it has the instruction 0x${op.toString(16)}, which boards do not run`;
+  return `it has the instruction 0x${op.toString(16)}, which boards do not run`;
 }
 
 function readOperand(reader: Reader, op: number): number {
   if (WITH_INDEX.has(op)) return reader.unsigned();
   if (op === Op.I32_CONST) return Number(reader.integer(true)) >>> 0;
   if (op === Op.I64_CONST) return Number(reader.integer(true));
-  if (ACCESSES.has(op)) {
+  if (ACCESSES.has(op) || isFloatAccess(op)) {
     reader.unsigned();
     return reader.unsigned();
   }
   if (opensBlock(op)) reader.valueType(ValueType.NONE);
+  else if (op === Op.F32_CONST || op === Op.F64_CONST) reader.floatBits(op);
   else if (op === Op.BR_TABLE) for (let left = reader.unsigned() + 1; left > 0; left--) reader.unsigned();
   else if (op === Op.MEMORY_COPY || op === Op.MEMORY_FILL) reader.at += op === Op.MEMORY_COPY ? 2 : 1;
   else if (!PLAIN.some(([first, last]) => op >= first && op <= last)) throw new MachineFileError(causeOf(op));
@@ -207,20 +263,26 @@ function readGlobal(reader: Reader): ParsedModule["globals"][number] {
   const type = reader.valueType();
   const isMutable = reader.byte() === 1;
   const op = reader.byte();
-  const value = reader.integer(true);
-  if ((op !== Op.I32_CONST && op !== Op.I64_CONST) || reader.byte() !== Op.END) {
+  const value = isFloatOp(op) ? reader.floatBits(op) : reader.integer(true);
+  if (op < Op.I32_CONST || op > Op.F64_CONST || reader.byte() !== Op.END) {
     throw new MachineFileError("it has a global whose value is no constant");
   }
   return { type, isMutable, value };
 }
 
-/** @throws {MachineFileError} if it is no module, or has what no machine may have */
-export function parseModule(bytes: Uint8Array): ParsedModule {
+/** @throws {MachineFileError} if it is no module */
+export function readSections(bytes: Uint8Array): RawSection[] {
   if (!WebAssembly.validate(bytes as Uint8Array<ArrayBuffer>))
     throw new MachineFileError("it is not valid WebAssembly");
   const file = new Reader(bytes.subarray(HEAD.length));
-  const sections: { id: number; bytes: Uint8Array }[] = [];
-  while (!file.isDone) sections.push({ id: file.byte(), bytes: file.sized() });
+  const sections: RawSection[] = [];
+  while (!file.isDone) sections.push({ id: file.byte(), bytes: file.sized(), end: HEAD.length + file.at });
+  return sections;
+}
+
+/** @throws {MachineFileError} if it is no module, or has what no machine may have */
+export function parseModule(bytes: Uint8Array): ParsedModule {
+  const sections = readSections(bytes);
   const read = <Item>(id: number, item: (reader: Reader) => Item): Item[] => {
     const reader = new Reader(sections.find((section) => section.id === id)?.bytes ?? Uint8Array.of(0));
     return reader.vector(() => item(reader));
@@ -228,9 +290,7 @@ export function parseModule(bytes: Uint8Array): ParsedModule {
   const name = (reader: Reader) => new TextDecoder().decode(reader.sized());
   const [imported] = WebAssembly.Module.imports(new WebAssembly.Module(bytes as Uint8Array<ArrayBuffer>));
   if (imported !== undefined) {
-    throw new MachineFileError(
-      `it imports ${imported.module}.${imported.name}: a machine has no clock, no randomness and no I/O. Put such values in the command`,
-    );
+    throw importError(imported);
   }
   const bodies = read(Section.CODE, (reader) => readBody(new Reader(reader.sized())));
   const typeIndexes = read(Section.FUNCTION, (reader) => reader.unsigned());

@@ -1,101 +1,112 @@
-/** Compiles a machine's source with AssemblyScript, which only those who build machines have to install. */
+/** From a machine's source to its file. docs/adr/R31-machines-on-boards.md has the reasons. */
 
-import { existsSync, readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { basename, dirname, join, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
-import { DATA_END_EXPORT, instrument } from "./compiler/instrument.js";
-import { At, MachineFileError } from "./layout.js";
+import { Compiler } from "./compiler/assemblyscript.js";
+import { type Exports, readExports } from "./compiler/exports.js";
+import { GLOBAL_BYTES, type Layout } from "./compiler/memory.js";
+import { isPreviousVariable, mergeCopies, planMigration } from "./compiler/migration.js";
+import { type BuiltModule, buildFormat1, buildFormat2 } from "./compiler/module.js";
+import { type Copy, format1, type MachineFile, readMachineFile, writeMachineFile } from "./file.js";
+import { At, MachineFileError, WrapperAt } from "./layout.js";
+import { WasmProgram } from "./program.js";
 import { verifyMachine } from "./verify.js";
 
-const LIBRARY = "firmware/wasm/assembly/machine.ts";
-/** From the sources or the bundled command, and from dist/. */
-const PACKAGE_ROOTS = ["../../", "../../../"];
-/** The compiler's first file, which exists only in memory. */
-const ENTRY = "metalraft-entry.ts";
-const OPTIONS = [
-  "-O3",
-  "--runtime",
-  "stub",
-  "--use",
-  "abort=",
-  "--initialMemory",
-  "1",
-  "--memoryBase",
-  `${At.STATE}`,
-  "--noColors",
-];
-
-/** The part of `assemblyscript/asc` that is used. */
-interface Compiler {
-  main(
-    args: string[],
-    hooks: {
-      readFile(name: string, baseDirectory: string): string | null;
-      writeFile(name: string, content: Uint8Array): void;
-      listFiles(): string[];
-    },
-  ): Promise<{ error: Error | null; stderr: object }>;
+export interface BuiltMachine {
+  readonly bytes: Uint8Array;
+  /** One for each variable that an upgrade does not carry over as the source suggests. */
+  readonly warnings: readonly string[];
 }
 
-/** The compiler of the source's project, or else the one beside this package. */
-async function findCompiler(source: string): Promise<Compiler> {
-  for (const from of [source, fileURLToPath(import.meta.url)]) {
-    const directories = createRequire(from).resolve.paths("assemblyscript") ?? [];
-    const file = directories
-      .map((directory) => join(directory, "assemblyscript/dist/asc.js"))
-      .find((path) => existsSync(path));
-    if (file !== undefined) return import(pathToFileURL(file).href);
-  }
-  throw new MachineFileError("the compiler is not installed: run npm install --save-dev assemblyscript@0.28");
+function fileOfFormat1({ layout, module }: BuiltModule): MachineFile {
+  return { ...readMachineFile(writeMachineFile(format1(module, layout.image.length))), variables: layout.variables };
 }
 
-function readSource(path: string): string | null {
-  if (!existsSync(path)) return null;
-  const bytes = readFileSync(path);
-  // As Windows' editors and shells may save it. The decoder drops a byte order mark.
-  const encoding = { 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0] ?? "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+function assemble(
+  built: BuiltModule,
+  exports: Exports,
+  previous?: MachineFile,
+  copies: readonly Copy[] = [],
+): Uint8Array {
+  const { layout, module, texts } = built;
+  const bytes = writeMachineFile({
+    format: 2,
+    module,
+    memoryBytes: layout.image.length,
+    stateBytes: layout.stateBytes,
+    calls: exports.handlers.map(({ call }) => call),
+    timers: exports.timers.map(({ command }) => command),
+    texts,
+    variables: layout.variables.filter((variable) => !isPreviousVariable(variable)),
+    version: (previous?.version ?? 0) + 1,
+    origin: previous?.origin ?? previous?.sha256,
+    previous,
+    copies: mergeCopies(copies),
+  });
+  verifyMachine(bytes);
+  return bytes;
 }
 
-function readLibrary(): string | null {
-  const paths = PACKAGE_ROOTS.map((root) => fileURLToPath(new URL(root + LIBRARY, import.meta.url)));
-  return readSource(paths.find((path) => existsSync(path)) ?? LIBRARY);
+/** Both formats of one source have the same static data, so even unnamed data and addresses carry over. */
+function copyEverything(old: Layout, next: Layout): Copy[] {
+  if (Buffer.compare(old.image.subarray(0, old.dataEnd), next.image.subarray(0, next.dataEnd)) !== 0)
+    throw new MachineFileError("its static data differs between the two formats: please report this, with the source");
+  const globals = [...old.addresses].flatMap(([name, from]) => {
+    const to = next.addresses.get(name);
+    return to === undefined ? [] : [{ from: from - At.STATE, to: to - At.STATE, bytes: GLOBAL_BYTES }];
+  });
+  return [{ from: 0, to: 0, bytes: old.dataEnd - At.STATE }, ...globals];
+}
+
+async function buildUpgrade(compiler: Compiler, exports: Exports, previous: MachineFile): Promise<BuiltMachine> {
+  const { variables } = previous;
+  const wasTyped = previous.calls.length > 0;
+  if (variables === undefined)
+    throw new MachineFileError(
+      "the previous file is from release 0.2.0, and does not name its variables: give its source with --previous-source",
+    );
+  if (wasTyped && exports.handlers.length === 0)
+    throw new MachineFileError("the previous machine is typed: export named commands in place of apply and query");
+  const built = await buildFormat2(compiler, exports, variables);
+  const { copies, warnings } = planMigration(
+    { variables, state: new WasmProgram(previous).initialState() },
+    { variables: built.layout.variables, state: built.layout.image.subarray(At.STATE) },
+  );
+  // The time and the sessions.
+  if (wasTyped) copies.push({ from: 0, to: 0, bytes: WrapperAt.TIMERS });
+  return { bytes: assemble(built, exports, previous, copies), warnings };
 }
 
 /**
- * Compiles a source that exports `apply` and `query`, and returns the machine's file.
+ * Compiles a source. Without `previous`, one of interface 1 takes over from the file that release 0.2.0 made of it.
+ * @param previous the machine from which the new one takes over
  * @throws {MachineFileError} with the compiler's messages, or with what no machine may have
  */
-export async function compileMachine(file: string): Promise<Uint8Array> {
-  const source = resolve(file);
-  if (!source.endsWith(".ts"))
-    throw new MachineFileError("a machine's source is AssemblyScript, in a file that ends with .ts");
-  if (!existsSync(source)) throw new MachineFileError("there is no such file");
-  const entry = `export { apply, query } from ${JSON.stringify(`./${basename(source, ".ts")}`)};
-export function ${DATA_END_EXPORT}(): usize { return __heap_base; }`;
-  let output: Uint8Array | undefined;
-  const compiler = await findCompiler(source);
-  const { error, stderr } = await compiler.main(
-    [ENTRY, "--baseDir", dirname(source), "--outFile", "machine.wasm", ...OPTIONS],
-    {
-      readFile: (name, base) => {
-        if (basename(name) === ENTRY) return entry;
-        // The project's own settings for AssemblyScript are for other programs.
-        if (basename(name) === "asconfig.json") return null;
-        return /metalraft[\\/]machine\.ts$/.test(name) && !existsSync(resolve(base, name))
-          ? readLibrary()
-          : readSource(resolve(base, name));
-      },
-      writeFile: (name, content) => {
-        if (name.endsWith(".wasm")) output = content;
-      },
-      listFiles: () => [],
-    },
+export async function buildMachine(source: string, previous?: MachineFile): Promise<BuiltMachine> {
+  const compiler = await Compiler.for(source);
+  const exports = await readExports(compiler);
+  // This also refuses what interface 1 does not allow.
+  const released = exports.handlers.length === 0 ? await buildFormat1(compiler) : undefined;
+  if (previous !== undefined) return buildUpgrade(compiler, exports, previous);
+  const built = await buildFormat2(compiler, exports);
+  if (released === undefined) return { bytes: assemble(built, exports), warnings: [] };
+  return {
+    bytes: assemble(built, exports, fileOfFormat1(released), copyEverything(released.layout, built.layout)),
+    warnings: [],
+  };
+}
+
+/** The file of {@link buildMachine}. */
+export async function compileMachine(source: string): Promise<Uint8Array> {
+  return (await buildMachine(source)).bytes;
+}
+
+/**
+ * Finds the variables of a file of format 1 in its source.
+ * @throws {MachineFileError} if the source gives another file
+ */
+export async function withVariables(file: MachineFile, source: string): Promise<MachineFile> {
+  const rebuilt = fileOfFormat1(await buildFormat1(await Compiler.for(source)));
+  if (rebuilt.sha256 === file.sha256) return rebuilt;
+  throw new MachineFileError(
+    "it does not compile to the previous file: give that file's source, and use the same version of AssemblyScript",
   );
-  if (error !== null || output === undefined)
-    throw new MachineFileError(`it does not compile:\n${String(stderr).trim() || error?.message}`);
-  const bytes = instrument(output);
-  verifyMachine(bytes);
-  return bytes;
 }

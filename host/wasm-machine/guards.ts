@@ -1,10 +1,10 @@
 /**
  * The checks that a machine's file carries in its own code. Engines differ in the size of memory, and none can interrupt a loop at the
  * same instruction as another. So the file compares each address with its own size and counts its own steps, and traps by
- * `unreachable`. instrument.ts inserts these sequences, and verify.ts requires them.
+ * `unreachable`. compiler/instrument.ts inserts these sequences, and verify.ts requires them.
  */
 
-import { ACCESSES, constant, type Instruction, instruction, Op, ValueType } from "./binary.js";
+import { ACCESSES, constant, FLOATS, type Instruction, instruction, Op, ValueType } from "./binary.js";
 import { MAX_STEPS } from "./layout.js";
 
 const { I32, I64 } = ValueType;
@@ -67,6 +67,25 @@ export function guardOf(code: readonly Instruction[], at: number, scratch: numbe
   if (access.stores === undefined) return check;
   const value = valueLocal(scratch, access.stores);
   return [set(value), ...check, get(value)];
+}
+
+/**
+ * The instructions that have to stand right after one; none for most. Processors differ only in the bits of a NaN, so a NaN becomes
+ * the canonical one wherever a float's bits are taken. Floats reach memory only that way.
+ */
+export function nanGuardOf(op: number, scratch: number): Instruction[] {
+  const float = FLOATS.find((each) => each.op.toBits === op);
+  if (float === undefined) return [];
+  const { bits, bitsOp, infinity, magnitude, nan } = float;
+  const value = valueLocal(scratch, bits);
+  const isNumber = [
+    get(value),
+    constant(bits, magnitude),
+    instruction(bitsOp.and),
+    constant(bits, infinity),
+    instruction(bitsOp.atMost),
+  ];
+  return [instruction(Op.LOCAL_TEE, value), constant(bits, nan), ...isNumber, instruction(Op.SELECT)];
 }
 
 /** The address of an access if it is a constant right before it; otherwise infinity. */

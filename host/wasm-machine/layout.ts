@@ -1,17 +1,26 @@
 /**
- * The interface between a host and a `.wasm` machine, version 1. firmware/wasm/ has the same numbers, for boards and for the machine's side.
+ * The memory of a `.wasm` machine (docs/reference/wasm-interface.md). firmware/wasm/ has the same numbers, for boards and for the machine's side.
  *
- *   0      8           16                 20                  32        1056       1312
- *   | 0    | u64 index | u32 input length | u32 output length | input   | output   | state
+ *   0   4          8           16                 20                  32        1056       1312
+ *   |   | i32 code | u64 index | u32 input length | u32 output length | input   | output   | state | heap |
  *
- * The host clears all before the state, writes index and input, and calls `apply` or `query`, which take and return nothing.
+ * The host clears all but the state, writes index and input, and calls an export, which takes and returns nothing.
  */
 
-export const MACHINE_VERSION = 1;
-/** The last section of the file. Its content is the u32 version and the u32 bytes of memory. */
-export const SECTION_NAME = "metalraft.machine";
+export const At = {
+  CODE: 4,
+  INDEX: 8,
+  INPUT_LENGTH: 16,
+  OUTPUT_LENGTH: 20,
+  HEAP_USED: 28,
+  INPUT: 32,
+  OUTPUT: 1056,
+  STATE: 1312,
+} as const;
 
-export const At = { INDEX: 8, INPUT_LENGTH: 16, OUTPUT_LENGTH: 20, INPUT: 32, OUTPUT: 1056, STATE: 1312 } as const;
+/** The wrapper's part of a typed machine's state, as offsets. The sessions lie before the timers. */
+export const WrapperAt = { TIME: 0, DUE: 8, TIMERS: 504 } as const;
+export const TIMER_BYTES = 24;
 
 export const MAX_INPUT_BYTES = At.OUTPUT - At.INPUT;
 export const MAX_QUERY_RESULT_BYTES = At.STATE - At.OUTPUT;
@@ -19,6 +28,9 @@ export const MAX_QUERY_RESULT_BYTES = At.STATE - At.OUTPUT;
 export const MAX_COMMAND_RESULT_BYTES = 64;
 /** The state and the members have to fit a board's snapshot of 16 KiB. */
 export const MAX_MEMORY_BYTES = 16384;
+/** With the heap: one page. */
+export const MAX_TOTAL_MEMORY_BYTES = 65536;
+/** Without the previous machine. */
 export const MAX_FILE_BYTES = 65536;
 /** Instructions that one call may take: a fraction of an election timeout on a board. */
 export const MAX_STEPS = 250_000;

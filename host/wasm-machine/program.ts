@@ -1,49 +1,109 @@
 /** A `.wasm` machine on this process's engine. firmware/wasm/wasm_machine.c is the same on boards. */
 
-import { createHash } from "node:crypto";
-import { At, MAX_COMMAND_RESULT_BYTES, MAX_INPUT_BYTES, MAX_QUERY_RESULT_BYTES, MAX_STEPS } from "./layout.js";
-import { verifyMachine } from "./verify.js";
+import type { MachineFile } from "./file.js";
+import {
+  At,
+  MAX_COMMAND_RESULT_BYTES,
+  MAX_INPUT_BYTES,
+  MAX_QUERY_RESULT_BYTES,
+  MAX_STEPS,
+  TIMER_BYTES,
+  WrapperAt,
+} from "./layout.js";
+import { keyOf } from "./schema.js";
+import { verifyModule } from "./verify.js";
 
-/** The codes of a call, as boards pass them on. */
-export const CallCode = { OK: 0, TRAPPED: 1, INPUT_TOO_LONG: 2 } as const;
+/** The codes of a call, as boards pass them on. A failed assertion has the key of its text. */
+export const CallCode = {
+  OK: 0,
+  TRAPPED: 1,
+  INPUT_TOO_LONG: 2,
+  STALE: 4,
+  FORGOTTEN: 5,
+  STILL_DUE: 6,
+  MALFORMED: 7,
+  UNKNOWN_CALL: 8,
+} as const;
+
+const FIXED_TEXTS: readonly (readonly [number, string])[] = [
+  [CallCode.STILL_DUE, "it is still due afterwards"],
+  [CallCode.MALFORMED, "the bytes are no call of this machine"],
+  [CallCode.UNKNOWN_CALL, "the version that the cluster runs has no such call"],
+];
+const NO_BYTES = new Uint8Array(0);
 
 /** The machine has refused a command or a query, on every member alike. Its state is as before. */
 export class MachineTrapError extends Error {
   override readonly name = "MachineTrapError";
+  /** The text of the assertion that failed; undefined after another trap. */
+  declare readonly reason?: string;
 
-  /** @param detail the kind of trap, where this process has seen it */
+  /** @param detail the assertion's text, or the kind of trap where this process has seen it */
   constructor(
     readonly code: number,
     detail?: string,
+    options?: { readonly cause?: unknown },
   ) {
     const trapped = `the machine trapped${detail === undefined ? "" : ` (${detail})`}, and its state is as before`;
-    super(code === CallCode.INPUT_TOO_LONG ? `the input is longer than ${MAX_INPUT_BYTES} bytes` : trapped);
+    super(code === CallCode.INPUT_TOO_LONG ? `the input is longer than ${MAX_INPUT_BYTES} bytes` : trapped, options);
   }
+}
+
+export interface CallOutcome {
+  readonly code: number;
+  readonly payload: Uint8Array;
+  /** Set if the call has not returned. */
+  readonly trap?: MachineTrapError;
 }
 
 interface Exports {
   readonly apply: () => void;
   readonly query: () => void;
+  readonly refuse?: () => void;
+  readonly migrate?: () => void;
   readonly memory: WebAssembly.Memory;
   readonly steps: WebAssembly.Global;
 }
+
+function timeAt(state: Uint8Array, offset: number): number {
+  const time = Number(new DataView(state.buffer, state.byteOffset).getBigInt64(offset, true));
+  return Number.isSafeInteger(time) ? time : Number.POSITIVE_INFINITY;
+}
+
+/** The time of a typed machine's last command. */
+export const timeOf = (state: Uint8Array) => timeAt(state, WrapperAt.TIME);
+/** The time at which a timer of a typed machine is due, or infinity. */
+export const dueOf = (state: Uint8Array, timer: number) => timeAt(state, WrapperAt.TIMERS + timer * TIMER_BYTES);
+/** The earliest of those times, with the wrapper's backoff. */
+export const nextDueOf = (state: Uint8Array) => timeAt(state, WrapperAt.DUE);
 
 /** The code of a machine. It holds no state: each call is given one, so all replicas of a process share a program. */
 export class WasmProgram {
   /** The SHA-256 of the file, in hexadecimal. */
   readonly sha256: string;
+  readonly isTyped: boolean;
+  /** The machine from which this one takes over. */
+  readonly previous: WasmProgram | undefined;
   readonly #exports: Exports;
-  readonly #memory: Uint8Array;
+  readonly #memory: Buffer;
+  /** The state's part of the memory. */
+  readonly #state: Uint8Array;
   readonly #initial: Uint8Array;
+  readonly #texts: ReadonlyMap<number, string>;
 
   /** @throws {MachineFileError} */
-  constructor(bytes: Uint8Array) {
-    const { memoryBytes } = verifyMachine(bytes);
-    this.sha256 = createHash("sha256").update(bytes).digest("hex");
-    this.#exports = new WebAssembly.Instance(new WebAssembly.Module(bytes as Uint8Array<ArrayBuffer>))
+  constructor(readonly file: MachineFile) {
+    const { memoryBytes, stateBytes } = verifyModule(file);
+    this.sha256 = file.sha256;
+    this.isTyped = file.calls.length > 0;
+    this.previous = file.previous && new WasmProgram(file.previous);
+    this.#exports = new WebAssembly.Instance(new WebAssembly.Module(file.module as Uint8Array<ArrayBuffer>))
       .exports as unknown as Exports;
-    this.#memory = new Uint8Array(this.#exports.memory.buffer, 0, memoryBytes);
-    this.#initial = this.#memory.slice(At.STATE);
+    this.#memory = Buffer.from(this.#exports.memory.buffer, 0, memoryBytes);
+    this.#state = new Uint8Array(this.#exports.memory.buffer, At.STATE, stateBytes);
+    this.#initial = this.#state.slice();
+    const texts = [...file.texts, ...(file.previous?.texts ?? [])];
+    this.#texts = new Map([...FIXED_TEXTS, ...texts.map((text) => [keyOf(text), text] as const)]);
   }
 
   initialState(): Uint8Array {
@@ -55,38 +115,84 @@ export class WasmProgram {
    * @throws {MachineTrapError}
    */
   apply(state: Uint8Array, command: Uint8Array, index: number): Uint8Array {
-    const result = this.#call(this.#exports.apply, state, command, index, MAX_COMMAND_RESULT_BYTES);
-    state.set(this.#memory.subarray(At.STATE));
+    const result = this.resultOf(this.#call(this.#exports.apply, state, command, index));
+    state.set(this.#state);
     return result;
+  }
+
+  /** Applies an entry as a board does: a typed machine also keeps the outcome of a command that traps. */
+  applyEntry(state: Uint8Array, entry: Uint8Array, index: number): CallOutcome {
+    const { apply, refuse } = this.#exports;
+    let outcome = this.#call(apply, state, entry, index);
+    if (outcome.trap && refuse) outcome = this.#call(refuse, state, entry, index, outcome.code);
+    if (!outcome.trap) state.set(this.#state);
+    return outcome;
   }
 
   /** @throws {MachineTrapError} */
   query(state: Uint8Array, query: Uint8Array): Uint8Array {
-    return this.#call(this.#exports.query, state, query, 0, MAX_QUERY_RESULT_BYTES);
+    return this.resultOf(this.#call(this.#exports.query, state, query, 0, CallCode.OK, MAX_QUERY_RESULT_BYTES));
   }
 
-  #call(run: () => void, state: Uint8Array, input: Uint8Array, index: number, maxResultBytes: number): Uint8Array {
-    if (input.length > MAX_INPUT_BYTES) throw new MachineTrapError(CallCode.INPUT_TOO_LONG);
+  /**
+   * Makes a state of this machine from one of the previous machine, which it leaves as it is.
+   * @throws {MachineTrapError}
+   */
+  migrate(old: Uint8Array): Uint8Array {
+    const state = this.initialState();
+    for (const { bytes, from, to } of this.file.copies) state.set(old.subarray(from, from + bytes), to);
+    if (this.#exports.migrate === undefined) return state;
+    this.resultOf(this.#call(this.#exports.migrate, state, NO_BYTES, 0));
+    return this.#state.slice();
+  }
+
+  /** @throws {MachineTrapError} unless the outcome is a success */
+  resultOf({ code, payload, trap }: CallOutcome): Uint8Array {
+    if (code === CallCode.OK) return payload;
+    throw trap ?? this.errorOf(code);
+  }
+
+  errorOf(code: number): MachineTrapError {
+    const reason = this.#texts.get(code);
+    if (reason === undefined) return new MachineTrapError(code);
+    return Object.assign(new MachineTrapError(CallCode.TRAPPED, reason), { reason });
+  }
+
+  #call(
+    run: () => void,
+    state: Uint8Array,
+    input: Uint8Array,
+    index: number,
+    code = 0,
+    maxResultBytes = MAX_COMMAND_RESULT_BYTES,
+  ): CallOutcome {
+    const failure = (trap: MachineTrapError) => ({ code: trap.code, payload: NO_BYTES, trap });
+    if (input.length > MAX_INPUT_BYTES) return failure(new MachineTrapError(CallCode.INPUT_TOO_LONG));
     const memory = this.#memory;
-    const view = new DataView(memory.buffer);
-    memory.fill(0, 0, At.STATE).set(state, At.STATE);
-    memory.set(input, At.INPUT);
-    view.setBigUint64(At.INDEX, BigInt(index), true);
-    view.setUint32(At.INPUT_LENGTH, input.length, true);
+    memory.fill(0).set(input, At.INPUT);
+    this.#state.set(state);
+    memory.writeInt32LE(code, At.CODE);
+    memory.writeBigUInt64LE(BigInt(index), At.INDEX);
+    memory.writeUInt32LE(input.length, At.INPUT_LENGTH);
     try {
       run();
     } catch (error) {
       if (!(error instanceof WebAssembly.RuntimeError)) throw error;
-      // Not the engine's text: it becomes a result, and results are the same on all members.
-      const isEndless = this.#exports.steps.value < 0n;
-      const detail = isEndless
-        ? `it took more than ${MAX_STEPS} steps`
-        : "a failed assertion, an index out of range or a division by zero";
-      throw new MachineTrapError(CallCode.TRAPPED, detail);
+      const left = this.file.format === 1 ? 0 : memory.readInt32LE(At.CODE);
+      return left > 0 ? { code: left, payload: NO_BYTES, trap: this.errorOf(left) } : failure(this.#unexplained(error));
     }
-    const length = view.getUint32(At.OUTPUT_LENGTH, true);
+    const length = memory.readUInt32LE(At.OUTPUT_LENGTH);
     if (length > maxResultBytes)
-      throw new MachineTrapError(CallCode.TRAPPED, `its result is longer than ${maxResultBytes} bytes`);
-    return memory.slice(At.OUTPUT, At.OUTPUT + length);
+      return failure(new MachineTrapError(CallCode.TRAPPED, `its result is longer than ${maxResultBytes} bytes`));
+    const payload = new Uint8Array(memory.subarray(At.OUTPUT, At.OUTPUT + length));
+    return { code: this.isTyped ? Math.max(0, memory.readInt32LE(At.CODE)) : CallCode.OK, payload };
+  }
+
+  /** Not the engine's text: it becomes a result, and results are the same on all members. */
+  #unexplained(cause: WebAssembly.RuntimeError): MachineTrapError {
+    const kinds = `${this.isTyped ? "unreachable code" : "a failed assertion"}, an index out of range or a division by zero`;
+    const detail = this.#exports.steps.value < 0n ? `it took more than ${MAX_STEPS} steps` : kinds;
+    // By the cause, `simulate` knows a bug. In interface 1, any trap may be meant to refuse a command.
+    return new MachineTrapError(CallCode.TRAPPED, detail, this.isTyped ? { cause } : undefined);
   }
 }

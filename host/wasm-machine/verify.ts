@@ -1,19 +1,21 @@
 /** Checks that a file is a machine: one that has the same outcome on every engine, within the limits of a board. */
 
 import { Section } from "../core/wasm-reader.js";
-import { bytesOf, ExportKind, type Instruction, Op, opensBlock, type ParsedModule, parseModule } from "./binary.js";
-import { entry, guardOf, meter, SCRATCH_TYPES } from "./guards.js";
 import {
-  At,
-  MACHINE_VERSION,
-  MAX_FILE_BYTES,
-  MAX_MEMORY_BYTES,
-  MAX_STACK_BYTES,
-  MachineFileError,
-  SECTION_NAME,
-} from "./layout.js";
+  bytesOf,
+  ExportKind,
+  FLOATS,
+  type Instruction,
+  isFloatAccess,
+  Op,
+  opensBlock,
+  type ParsedModule,
+  parseModule,
+} from "./binary.js";
+import { expectSound as expect, type MachineFile, readMachineFile } from "./file.js";
+import { entry, guardOf, meter, nanGuardOf, SCRATCH_TYPES } from "./guards.js";
+import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES, MAX_TOTAL_MEMORY_BYTES, MachineFileError } from "./layout.js";
 
-const BUILD = "make it with metalraft machine build";
 const SECTIONS = [
   Section.TYPE,
   Section.FUNCTION,
@@ -22,33 +24,25 @@ const SECTIONS = [
   Section.EXPORT,
   Section.CODE,
   Section.DATA,
-  Section.CUSTOM,
 ];
 /** The parts of a frame in WAMR's interpreters, in bytes: its head with some operands, a local, and an open block. */
 const FRAME = { head: 96, local: 8, block: 20 };
 
 export interface MachineFacts {
-  /** The size of its memory, of which the state is the part from {@link At.STATE} on. */
   readonly memoryBytes: number;
+  readonly stateBytes: number;
   /** An estimate for the deepest chain of calls. */
   readonly stackBytes: number;
 }
 
-function readTrailer(bytes: Uint8Array): number {
-  const name = new TextDecoder().decode(bytes.subarray(-8 - SECTION_NAME.length, -8));
-  if (name !== SECTION_NAME) throw new MachineFileError(`it is not a machine: ${BUILD}`);
-  const view = new DataView(bytes.buffer, bytes.byteOffset + bytes.length - 8, 8);
-  const version = view.getUint32(0, true);
-  if (version === MACHINE_VERSION) return view.getUint32(4, true);
-  throw new MachineFileError(`it has version ${version} of the interface, and this release runs ${MACHINE_VERSION}`);
-}
-
-function expect(holds: boolean, flaw: string): void {
-  if (!holds) throw new MachineFileError(`${flaw}: ${BUILD}, and do not change it afterwards`);
-}
-
 function hasAt(code: readonly Instruction[], at: number, wanted: readonly Instruction[]): boolean {
   return at >= 0 && bytesOf(code.slice(at, at + wanted.length)).join() === bytesOf(wanted).join();
+}
+
+function hidesNans(code: readonly Instruction[], at: number, scratch: number): boolean {
+  const op = code[at]?.op ?? Op.END;
+  const takesRawSign = FLOATS.some((float) => op === float.op.copysign && code[at - 1]?.op !== float.op.fromBits);
+  return !isFloatAccess(op) && !takesRawSign && hasAt(code, at + 1, nanGuardOf(op, scratch));
 }
 
 function checkGuards(code: readonly Instruction[], scratch: number, memoryBytes: number): void {
@@ -61,6 +55,7 @@ function checkGuards(code: readonly Instruction[], scratch: number, memoryBytes:
     const guard = guardOf(code, at, scratch, memoryBytes);
     expect(hasAt(code, at - guard.length, guard), "an access to memory is not checked");
     expect(code[at]?.op !== Op.GLOBAL_SET && code[at]?.op !== Op.GLOBAL_GET, "it keeps state outside of its memory");
+    expect(hidesNans(code, at, scratch), "the bits of a NaN can reach its state");
   }
 }
 
@@ -91,22 +86,32 @@ function stackBytesOf(module: ParsedModule, index: number, known: Map<number, nu
 
 /** @throws {MachineFileError} */
 export function verifyMachine(bytes: Uint8Array): MachineFacts {
-  if (bytes.length > MAX_FILE_BYTES)
-    throw new MachineFileError(`it has ${bytes.length} bytes, and a machine at most ${MAX_FILE_BYTES}`);
-  const memoryBytes = readTrailer(bytes);
-  const module = parseModule(bytes);
+  const file = readMachineFile(bytes);
+  if (file.previous !== undefined) verifyModule(file.previous);
+  return verifyModule(file);
+}
+
+/**
+ * Checks a file's own module, and not that of its previous machine.
+ * @throws {MachineFileError}
+ */
+export function verifyModule(file: MachineFile): MachineFacts {
+  const { memoryBytes, stateBytes } = file;
+  const module = parseModule(file.module);
   const exported = (name: string, kind: number) =>
     module.exports.find((found) => found.name === name && found.kind === kind)?.index ?? -1;
   expect(module.sections.map(({ id }) => id).join() === SECTIONS.join(), "it has other sections than a machine");
   const heapBase = module.globals[exported("__heap_base", ExportKind.GLOBAL)]?.value;
-  const isSized = memoryBytes > At.STATE && memoryBytes <= MAX_MEMORY_BYTES && heapBase === BigInt(memoryBytes);
+  const hasState = stateBytes > 0 && At.STATE + stateBytes <= Math.min(memoryBytes, MAX_MEMORY_BYTES);
+  const isSized = hasState && memoryBytes <= MAX_TOTAL_MEMORY_BYTES && heapBase === BigInt(memoryBytes);
   expect(
     isSized && exported("memory", ExportKind.MEMORY) === 0 && exported("steps", ExportKind.GLOBAL) === 0,
     "its memory is not as it states",
   );
 
-  const entries = ["apply", "query"].map((name) => exported(name, ExportKind.FUNCTION));
-  expect(!entries.includes(-1), "it lacks apply or query");
+  for (const name of ["apply", "query", ...(file.calls.length > 0 ? ["refuse"] : [])])
+    expect(exported(name, ExportKind.FUNCTION) >= 0, `it lacks ${name}`);
+  const entries = module.exports.filter(({ kind }) => kind === ExportKind.FUNCTION).map(({ index }) => index);
   for (const [index, { code, locals, type }] of module.functions.entries()) {
     expect(!code.some(({ op, operand }) => op === Op.CALL && entries.includes(operand)), "it calls its own exports");
     const scratch = (module.types[type]?.parameters.length ?? 0) + locals.length - SCRATCH_TYPES.length;
@@ -116,7 +121,7 @@ export function verifyMachine(bytes: Uint8Array): MachineFacts {
   }
   const known = new Map<number, number | undefined>();
   const stackBytes = Math.max(...entries.map((index) => stackBytesOf(module, index, known)));
-  if (stackBytes <= MAX_STACK_BYTES) return { memoryBytes, stackBytes };
+  if (stackBytes <= MAX_STACK_BYTES) return { memoryBytes, stateBytes, stackBytes };
   throw new MachineFileError(
     `its deepest chain of calls takes about ${stackBytes} bytes of stack, and a machine at most ${MAX_STACK_BYTES}: nest fewer calls and blocks`,
   );

@@ -3,12 +3,16 @@
 import { readFile } from "node:fs/promises";
 import { isBytes, kindOf } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
-import type { CommandContext, Machine } from "../machine/machine.js";
+import type { CommandContext, Commands, Machine, Queries } from "../machine/machine.js";
 import { defineMachine } from "../machine/plain.js";
+import { CallCodec } from "./call-codec.js";
+import { envelop, stamped } from "./envelope.js";
+import { readMachineFile } from "./file.js";
+import { generatorOf } from "./generators.js";
 import { MachineFileError } from "./layout.js";
-import { WasmProgram } from "./program.js";
+import { dueOf, WasmProgram } from "./program.js";
 
-/** The input of a `.wasm` machine. A text is passed as UTF-8, and gets its result as a text. */
+/** The input of a machine of interface 1. A text is passed as UTF-8, and gets its result as a text. */
 export type Data = string | Uint8Array;
 export type SameKind<Input extends Data> = Input extends string ? string : Uint8Array;
 
@@ -17,6 +21,28 @@ export interface WasmState {
   readonly memory: Uint8Array;
 }
 
+/** A machine of either interface. */
+export type AnyWasmMachine = Machine<WasmState, unknown, unknown> & { readonly program: WasmProgram };
+
+type Calls = Readonly<Record<string, (input: never) => unknown>>;
+
+/** A typed machine with these commands and queries. `metalraft machine build` declares one for each source. */
+export type TypedMachine<
+  C extends Calls = Record<string, (input?: unknown) => unknown>,
+  Q extends Calls = Record<string, (input?: unknown) => unknown>,
+> = Machine<
+  WasmState,
+  {
+    readonly [Name in keyof C]: (
+      state: WasmState,
+      input: Parameters<C[Name]>[0],
+      context: Pick<CommandContext, "index" | "now">,
+    ) => ReturnType<C[Name]>;
+  },
+  { readonly [Name in keyof Q]: (state: WasmState, ...input: Parameters<Q[Name]>) => ReturnType<Q[Name]> }
+> & { readonly program: WasmProgram };
+
+/** A machine of interface 1. */
 export type WasmMachine = Machine<
   WasmState,
   { readonly apply: (state: WasmState, command: Data, context: Pick<CommandContext, "index">) => Data },
@@ -33,19 +59,8 @@ export function fromBytes<Input extends Data>(input: Input, result: Uint8Array):
   return (typeof input === "string" ? new TextDecoder().decode(result) : result) as SameKind<Input>;
 }
 
-/**
- * Makes a machine of the bytes of a file from `metalraft machine build`. It has the command `apply` and the query `query`. Members
- * refuse each other unless their files are the same.
- * @throws {MachineFileError} if the bytes are no such file
- * @example const thermostat = wasmMachine(readFileSync("thermostat.wasm"));
- */
-export function wasmMachine(bytes: Uint8Array): WasmMachine {
-  if (!isBytes(bytes))
-    throw new TypeError(`the argument of wasmMachine is ${kindOf(bytes)}: give the file's bytes, or use loadMachine`);
-  const program = new WasmProgram(bytes);
-  const machine = defineMachine({
-    name: "wasm",
-    initial: (): WasmState => ({ memory: program.initialState() }),
+function untypedHandlers(program: WasmProgram) {
+  return {
     commands: {
       apply: (state: WasmState, command: Data, { index }: Pick<CommandContext, "index">): Data =>
         fromBytes(command, program.apply(state.memory, toBytes(command), index)),
@@ -54,21 +69,75 @@ export function wasmMachine(bytes: Uint8Array): WasmMachine {
       query: (state: WasmState, query: Data = ""): Data =>
         fromBytes(query, program.query(state.memory, toBytes(query))),
     },
+  };
+}
+
+/** A replica has sessions of its own, so the envelope only carries the time. */
+function typedHandlers(program: WasmProgram) {
+  const codecs = program.file.calls.map((call) => new CallCodec(call));
+  const byName = <Value>(kind: string | undefined, make: (codec: CallCodec) => Value) =>
+    Object.fromEntries(
+      codecs.filter(({ call }) => call.kind === (kind ?? call.kind)).map((codec) => [codec.call.name, make(codec)]),
+    );
+  return {
+    commands: byName<Commands<WasmState>[string]>(
+      "command",
+      (codec) =>
+        (state, input, { index, now }) =>
+          codec.decode(program.apply(state.memory, stamped(envelop(codec.encode(input)), now), index)),
+    ),
+    queries: byName<Queries<WasmState>[string]>(
+      "query",
+      (codec) => (state, input) => codec.decode(program.query(state.memory, codec.encode(input))),
+    ),
+    inputs: byName(undefined, (codec) => codec),
+    due: Object.fromEntries(
+      program.file.timers.map((command, timer) => [command, (state: WasmState) => dueOf(state.memory, timer)]),
+    ),
+    generate: byName(undefined, ({ call }) => generatorOf(call)),
+  };
+}
+
+function machineOf(program: WasmProgram): Machine<WasmState> & AnyWasmMachine {
+  const { file, previous, sha256 } = program;
+  const base = defineMachine({
+    name: "wasm",
+    version: file.version,
+    initial: (): WasmState => ({ memory: program.initialState() }),
+    commands: {},
+    ...(previous && {
+      previous: machineOf(previous),
+      migrate: (state: unknown) => ({ memory: program.migrate((state as WasmState).memory) }),
+    }),
   });
-  return { ...machine, fingerprint: program.sha256, program };
+  const handlers = program.isTyped ? typedHandlers(program) : untypedHandlers(program);
+  return { ...base, ...handlers, fingerprint: file.origin ?? sha256, codeDigest: sha256, program };
+}
+
+/**
+ * Makes a machine of the bytes of a file from `metalraft machine build`. Members refuse each other unless their files are the same,
+ * or one takes over from the other.
+ * @typeParam M the type that the build has declared for a typed machine
+ * @throws {MachineFileError} if the bytes are no such file
+ * @example const thermostat = wasmMachine(readFileSync("thermostat.wasm"));
+ */
+export function wasmMachine<M extends AnyWasmMachine = WasmMachine>(bytes: Uint8Array): NoInfer<M> {
+  if (!isBytes(bytes))
+    throw new TypeError(`the argument of wasmMachine is ${kindOf(bytes)}: give the file's bytes, or use loadMachine`);
+  const machine: AnyWasmMachine = machineOf(new WasmProgram(readMachineFile(bytes)));
+  return machine as M;
 }
 
 /**
  * Reads a file from `metalraft machine build`, as {@link wasmMachine} does.
  * @throws {MachineFileError} that names the file
  * @example
- * const replica = await startReplica(await loadMachine("thermostat.wasm"));
- * await replica.commands.apply("set 21.5");
- * console.log(await replica.queries.query());
+ * const replica = await startReplica(await loadMachine<Irrigation>("irrigation.wasm"));
+ * await replica.commands.water({ zone: 1, amount: 2.5 });
  */
-export async function loadMachine(file: string | URL): Promise<WasmMachine> {
+export async function loadMachine<M extends AnyWasmMachine = WasmMachine>(file: string | URL): Promise<NoInfer<M>> {
   try {
-    return wasmMachine(await readFile(file));
+    return wasmMachine<M>(await readFile(file));
   } catch (cause) {
     throw new MachineFileError(`${file}: ${reasonOf(cause)}`, { cause });
   }

@@ -1,6 +1,8 @@
 /**
- * "metalraft/machine": the input and the output of a .wasm machine, in AssemblyScript (docs/guide/wasm-machines.md). The addresses are
- * those of host/wasm-machine/layout.ts. Nothing here allocates.
+ * "metalraft/machine": what the source of a .wasm machine may import, in AssemblyScript (docs/guide/wasm-machines.md). The build adds
+ * the namespace `previous`. The addresses are those of host/wasm-machine/layout.ts. Nothing here allocates.
+ *
+ * The code of this directory is part of each machine's identity: a source must compile to the same file in every release.
  */
 
 const INDEX: usize = 8;
@@ -11,6 +13,7 @@ const POSITION: usize = 24;
 const INPUT: usize = 32;
 const OUTPUT: usize = 1056;
 const OUTPUT_BYTES: i32 = 256;
+const TIME: usize = 1312;
 
 const MINUS: i32 = 0x2d;
 const POINT: i32 = 0x2e;
@@ -20,6 +23,15 @@ const ZERO: i32 = 0x30;
 export function index(): u64 {
   return load<u64>(INDEX);
 }
+
+/** The time at which the leader took the command, in ms; in a query, that of the last command. It never goes back. */
+export function now(): i64 {
+  if (!isDefined(METALRAFT_TYPED)) ERROR("only a typed machine has now(): export named commands in place of apply and query");
+  return load<i64>(TIME);
+}
+
+/** The time of a timer that is not set. */
+export const NEVER: i64 = i64.MAX_VALUE;
 
 function isDigit(byte: i32): bool {
   return <u32>(byte - ZERO) <= 9;
@@ -57,8 +69,8 @@ export namespace input {
     return true;
   }
 
-  /** Reads a decimal number with up to `places` digits after the point: "21.5" with one place is 215. Returns `otherwise`, and
-   * reads nothing, if no such number follows or it does not fit. */
+  /** Reads a decimal number with up to `places` digits after the point: "21.5" and "21.50" with one place are 215.
+   * Returns `otherwise`, and reads nothing, if no such number follows or it does not fit. */
   export function decimal(places: i32, otherwise: i32): i32 {
     const start = peek() == MINUS ? 1 : 0;
     let length = start;
@@ -69,6 +81,7 @@ export namespace input {
     for (; places > 0 && value <= i32.MAX_VALUE; places--) {
       value = value * 10 + (isDigit(peek(length)) ? peek(length++) - ZERO : 0);
     }
+    if (!isDefined(METALRAFT_FORMAT_1)) while (peek(length) == ZERO) length++;
     if (isDigit(peek(length)) || value > i32.MAX_VALUE) return otherwise;
     skip(length);
     return <i32>(start == 1 ? -value : value);

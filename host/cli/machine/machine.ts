@@ -1,42 +1,43 @@
 /** `metalraft machine`: builds and checks state machines as `.wasm` files. */
 
-import { createHash } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
-import { compileMachine } from "../../wasm-machine/compile.js";
+import { buildMachine, withVariables } from "../../wasm-machine/compile.js";
+import { declarationsOf, headerOf } from "../../wasm-machine/compiler/bindings.js";
+import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES } from "../../wasm-machine/layout.js";
+import { formatCall } from "../../wasm-machine/schema.js";
 import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 
 const HELP = `
 Examples:
-  metalraft machine build thermostat.ts      writes thermostat.wasm
-  metalraft machine check thermostat.wasm
-  metalraft boards --machine thermostat.wasm
+  metalraft machine build irrigation.ts      writes irrigation.wasm, irrigation.wasm.d.ts and irrigation.wasm.h
+  metalraft machine build irrigation.ts -o v2.wasm --previous v1.wasm
+  metalraft machine check irrigation.wasm
+  metalraft boards --machine irrigation.wasm
 
-The source is AssemblyScript that exports apply() and query(). The same file runs in Node, in the simulator and on boards.
-docs/guide/wasm-machines.md has the interface and the limits.`;
+The source is AssemblyScript, whose exported functions are commands and queries. The same file runs in Node, in the simulator and on boards.
+docs/guide/wasm-machines.md shows how to write one.`;
+
+interface BuildFlags {
+  readonly json?: true;
+  readonly output?: string;
+  readonly previous?: string;
+  readonly previousSource?: string;
+}
 
 export function machineCommand(): Command {
   const build = new Command("build")
     .description("compile a machine from AssemblyScript, and check it")
     .argument("<source>", "the .ts file")
     .option("-o, --output <file>", "the file to write (default: the source's name with .wasm, in this directory)")
+    .option("--previous <file>", "the .wasm file that the cluster runs: the new file takes over its state")
+    .option("--previous-source <file>", "the source of that file, if release 0.2.0 has built it")
     .option("--json", "print the result as JSON")
-    .action(
-      async (
-        source: string,
-        { json, output = `${basename(source, extname(source))}.wasm` }: { json?: true; output?: string },
-      ) => {
-        if (resolve(output) === resolve(source))
-          throw new UsageError(`${source} would be overwritten: give a .ts file, and another --output`);
-        const bytes = await naming(source, () => compileMachine(source));
-        await naming(output, () => writeFile(output, bytes));
-        describe(output, bytes, json);
-      },
-    );
+    .action(buildFiles);
   const check = new Command("check")
     .description("check that a file is a machine, and show its sizes")
     .argument("<file>", "the .wasm file")
@@ -45,6 +46,35 @@ export function machineCommand(): Command {
       naming(file, async () => describe(file, await readFile(file), json)),
     );
   return new Command("machine").addCommand(build).addCommand(check).addHelpText("after", HELP);
+}
+
+async function readPrevious({ previous, previousSource }: BuildFlags): Promise<MachineFile | undefined> {
+  if (previous === undefined) {
+    if (previousSource === undefined) return undefined;
+    throw new UsageError("--previous-source needs --previous: give the file that the cluster runs");
+  }
+  const file = await naming(previous, async () => readMachineFile(await readFile(previous)));
+  if (previousSource === undefined || file.variables !== undefined) return file;
+  return naming(previousSource, () => withVariables(file, previousSource));
+}
+
+async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
+  const name = basename(source, extname(source));
+  const { json, output = `${name}.wasm` } = flags;
+  if (resolve(output) === resolve(source))
+    throw new UsageError(`${source} would be overwritten: give a .ts file, and another --output`);
+  if (flags.previous !== undefined && resolve(output) === resolve(flags.previous))
+    throw new UsageError(`${output} would be overwritten, and the cluster still runs it: give another --output`);
+  const previous = await readPrevious(flags);
+  const { bytes, warnings } = await naming(source, () => buildMachine(source, previous));
+  const { calls } = readMachineFile(bytes);
+  await naming(output, async () => {
+    await writeFile(output, bytes);
+    if (calls.length === 0) return;
+    await writeFile(`${output}.d.ts`, declarationsOf(name, calls));
+    await writeFile(`${output}.h`, headerOf(name, calls));
+  });
+  describe(output, bytes, json, warnings);
 }
 
 /** Names the file in an error. */
@@ -56,14 +86,26 @@ async function naming<Result>(file: string, action: () => Promise<Result>): Prom
   }
 }
 
-function describe(file: string, bytes: Uint8Array, json = false): void {
-  const { memoryBytes, stackBytes } = verifyMachine(bytes);
-  const sha256 = createHash("sha256").update(bytes).digest("hex");
-  const stateBytes = memoryBytes - At.STATE;
+function describe(file: string, bytes: Uint8Array, json = false, warnings: readonly string[] = []): void {
+  const { stackBytes, stateBytes } = verifyMachine(bytes);
+  const { calls, previous, sha256, version } = readMachineFile(bytes);
   if (json) {
-    sayJson({ file, bytes: bytes.length, stateBytes, stackBytes, sha256 });
+    sayJson({
+      file,
+      bytes: bytes.length,
+      stateBytes,
+      stackBytes,
+      sha256,
+      version,
+      previous: previous?.sha256,
+      calls: calls.map(formatCall),
+      warnings,
+    });
     return;
   }
   say(`${file}: ${bytes.length} bytes, sha256 ${sha256}`);
   say(`  state ${stateBytes} of ${MAX_MEMORY_BYTES - At.STATE} bytes, stack about ${stackBytes} of ${MAX_STACK_BYTES}`);
+  if (previous !== undefined) say(`  version ${version}, takes over from sha256 ${previous.sha256}`);
+  for (const call of calls) say(`  ${formatCall(call).replace(/ ->$/, "").replace("-> :", "-> ")}`);
+  for (const warning of warnings) say(`warning: ${warning}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Turns the compiler's module into a machine's file. Its variables move into memory, so that memory is the whole state. The guards
- * are inserted (guards.ts). The file states its size of memory, in the way in which WAMR allocates no more than that.
+ * Turns the compiler's module into a machine's. Its variables move into memory, so that memory is the whole state. The guards
+ * are inserted (guards.ts). The module states its size of memory, in the way in which WAMR allocates no more than that.
  */
 
 import { Section } from "../../core/wasm-reader.js";
@@ -10,63 +10,50 @@ import {
   ExportKind,
   encodeBody,
   encodeModule,
+  FLOATS,
   type Instruction,
   instruction,
   Op,
   opensBlock,
   type ParsedModule,
-  parseModule,
   sized,
   unsigned,
   ValueType,
   vector,
 } from "../binary.js";
-import { entry, guardOf, meter, SCRATCH_TYPES, STEPS_GLOBAL, valueLocal } from "../guards.js";
-import { At, MACHINE_VERSION, MAX_MEMORY_BYTES, MachineFileError, SECTION_NAME } from "../layout.js";
+import { entry, guardOf, meter, nanGuardOf, SCRATCH_TYPES, STEPS_GLOBAL, valueLocal } from "../guards.js";
+import { At, MachineFileError } from "../layout.js";
 
 const { I32, I64 } = ValueType;
-/** Each variable takes a slot of this size after the static data. */
-const SLOT_BYTES = 8;
-/** WAMR wants the end of memory at a multiple of this. */
-const ALIGNMENT = 16;
 /** A copy or a fill counts a step for so many bytes of the longest one that it could be. */
 const BYTES_PER_STEP = 64;
 
-/** The function of the compiler's module that returns the end of its static data. */
-export const DATA_END_EXPORT = "dataEnd";
-
-interface Memory {
+export interface Memory {
   /** The initial content, of the size that the machine may use. */
   readonly image: Uint8Array;
-  /** The address of each global; undefined for a constant. */
-  readonly addresses: readonly (number | undefined)[];
+  /** For each global of the module, its address, or the bits of its constant value. */
+  readonly globals: readonly ({ readonly address: number } | { readonly value: bigint })[];
 }
 
-const alignUp = (bytes: number) => Math.ceil(bytes / ALIGNMENT) * ALIGNMENT;
+/** For each export of the machine, the exports of the compiler's module that it calls in turn. */
+export type Entries = Readonly<Record<string, readonly string[]>>;
+
 const text = (name: string) => sized(new TextEncoder().encode(name));
 
-function layOut(bytes: Uint8Array, module: ParsedModule): Memory {
-  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(bytes as Uint8Array<ArrayBuffer>));
-  const dataEnd = alignUp((exports[DATA_END_EXPORT] as () => number)());
-  let end = dataEnd;
-  const addresses = module.globals.map(({ isMutable }) => {
-    if (!isMutable) return undefined;
-    end += SLOT_BYTES;
-    return end - SLOT_BYTES;
+/** Moves floats to and from memory and globals as their bits, and takes a sign from bits too. So one guard sees every NaN. */
+function withFloatBits(code: readonly Instruction[], module: ParsedModule): Instruction[] {
+  return code.flatMap((one) => {
+    for (const { bitsOp, op, type } of FLOATS) {
+      const [toBits, fromBits] = [instruction(op.toBits), instruction(op.fromBits)];
+      const isOfType = module.globals[one.operand]?.type === type;
+      if (one.op === op.load) return [instruction(bitsOp.load, one.operand), fromBits];
+      if (one.op === op.store) return [toBits, instruction(bitsOp.store, one.operand)];
+      if (one.op === op.copysign) return [toBits, fromBits, one];
+      if (one.op === Op.GLOBAL_GET && isOfType) return [one, fromBits];
+      if (one.op === Op.GLOBAL_SET && isOfType) return [toBits, one];
+    }
+    return [one];
   });
-  const size = Math.max(alignUp(end), At.STATE + ALIGNMENT);
-  if (size > MAX_MEMORY_BYTES) {
-    throw new MachineFileError(
-      `its state and its texts take ${size - At.STATE} bytes, and a board's snapshot holds ${MAX_MEMORY_BYTES - At.STATE}: make its arrays smaller`,
-    );
-  }
-  const image = new Uint8Array(size);
-  image.set(new Uint8Array((exports["memory"] as WebAssembly.Memory).buffer, 0, dataEnd));
-  for (const [index, { value }] of module.globals.entries()) {
-    const address = addresses[index];
-    if (address !== undefined) new DataView(image.buffer).setBigInt64(address, value, true);
-  }
-  return { image, addresses };
 }
 
 /** Replaces the uses of globals with constants, loads and stores. */
@@ -77,14 +64,15 @@ function withoutGlobals(
   scratch: number,
 ): Instruction[] {
   return code.flatMap((one) => {
-    const global = module.globals[one.operand];
-    if ((one.op !== Op.GLOBAL_GET && one.op !== Op.GLOBAL_SET) || global === undefined) return [one];
-    const address = memory.addresses[one.operand];
-    if (address === undefined) return [constant(global.type, global.value)];
+    const [global, place] = [module.globals[one.operand], memory.globals[one.operand]];
+    if ((one.op !== Op.GLOBAL_GET && one.op !== Op.GLOBAL_SET) || !global || !place) return [one];
+    const type = FLOATS.find((float) => float.type === global.type)?.bits ?? global.type;
+    if ("value" in place) return [constant(type, place.value)];
+    const { address } = place;
     if (one.op === Op.GLOBAL_GET)
-      return [constant(I32, address), instruction(global.type === I32 ? Op.I32_LOAD : Op.I64_LOAD, 0)];
-    const value = valueLocal(scratch, global.type);
-    const store = instruction(global.type === I32 ? Op.I32_STORE : Op.I64_STORE, 0);
+      return [constant(I32, address), instruction(type === I32 ? Op.I32_LOAD : Op.I64_LOAD, 0)];
+    const value = valueLocal(scratch, type);
+    const store = instruction(type === I32 ? Op.I32_STORE : Op.I64_STORE, 0);
     return [instruction(Op.LOCAL_SET, value), constant(I32, address), instruction(Op.LOCAL_GET, value), store];
   });
 }
@@ -108,7 +96,12 @@ function withGuards(code: readonly Instruction[], scratch: number, memoryBytes: 
   const meterAt = (at: number) => (steps.has(at) ? meter(steps.get(at) ?? 1) : []);
   return [
     ...meterAt(-1),
-    ...code.flatMap((one, at) => [...guardOf(code, at, scratch, memoryBytes), one, ...meterAt(at)]),
+    ...code.flatMap((one, at) => [
+      ...guardOf(code, at, scratch, memoryBytes),
+      one,
+      ...nanGuardOf(one.op, scratch),
+      ...meterAt(at),
+    ]),
   ];
 }
 
@@ -126,21 +119,20 @@ function dataSection(image: Uint8Array): number[] {
   return vector([[0, ...constant(I32, At.STATE).bytes, Op.END, ...sized(image.subarray(At.STATE, end))]]);
 }
 
-/** @throws {MachineFileError} if the module has what no machine may have */
-export function instrument(bytes: Uint8Array): Uint8Array {
-  const module = parseModule(bytes);
-  if (module.sections.some(({ id }) => id === Section.START)) {
-    throw new MachineFileError(
-      "it runs code at its start: give each top-level variable a constant, and put statements into functions",
-    );
-  }
-  const entries = ["apply", "query"].map((name) => ({ name, ...exportedFunction(module, name) }));
-  const memory = layOut(bytes, module);
+/** @throws {MachineFileError} if an entry takes or returns something */
+export function instrument(module: ParsedModule, memory: Memory, callees: Entries): Uint8Array {
+  const bodies = [...module.functions];
+  const entries = Object.entries(callees).map(([name, names]) => {
+    const { index, type } = exportedFunction(module, name);
+    if (names.length === 1) return { name, index, type };
+    const calls = names.map((callee) => instruction(Op.CALL, exportedFunction(module, callee).index));
+    return { name, type, index: bodies.push({ type, locals: [], code: [...calls, instruction(Op.END)] }) - 1 };
+  });
   const size = memory.image.length;
   const functions = [
-    ...module.functions.map(({ code, locals, type }) => {
+    ...bodies.map(({ code, locals, type }) => {
       const scratch = (module.types[type]?.parameters.length ?? 0) + locals.length;
-      const guarded = withGuards(withoutGlobals(code, module, memory, scratch), scratch, size);
+      const guarded = withGuards(withoutGlobals(withFloatBits(code, module), module, memory, scratch), scratch, size);
       return { type, locals: [...locals, ...SCRATCH_TYPES], code: guarded };
     }),
     ...entries.map(({ index, type }) => ({ type, locals: [], code: entry(index) })),
@@ -151,13 +143,10 @@ export function instrument(bytes: Uint8Array): Uint8Array {
     ...bytesOf([constant(type, value), instruction(Op.END)]),
   ];
   const exports = [
-    ...entries.map(({ name }, at) => [...text(name), ExportKind.FUNCTION, ...unsigned(module.functions.length + at)]),
+    ...entries.map(({ name }, at) => [...text(name), ExportKind.FUNCTION, ...unsigned(bodies.length + at)]),
     [...text("memory"), ExportKind.MEMORY, 0],
     ...["steps", "__data_end", "__heap_base"].map((name, at) => [...text(name), ExportKind.GLOBAL, STEPS_GLOBAL + at]),
   ];
-  const trailer = new DataView(new ArrayBuffer(8));
-  trailer.setUint32(0, MACHINE_VERSION, true);
-  trailer.setUint32(4, size, true);
   const onePage = [1, 1, 1];
   return encodeModule([
     [Section.TYPE, [...(module.sections.find(({ id }) => id === Section.TYPE)?.bytes ?? [])]],
@@ -167,6 +156,5 @@ export function instrument(bytes: Uint8Array): Uint8Array {
     [Section.EXPORT, vector(exports)],
     [Section.CODE, vector(functions.map(encodeBody))],
     [Section.DATA, dataSection(memory.image)],
-    [Section.CUSTOM, [...text(SECTION_NAME), ...new Uint8Array(trailer.buffer)]],
   ]);
 }

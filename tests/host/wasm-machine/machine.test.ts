@@ -8,6 +8,7 @@ import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MemoryNetwork, startReplica } from "../../../host/index.js";
 import { bytesOf, Op } from "../../../host/wasm-machine/binary.js";
 import { compileMachine } from "../../../host/wasm-machine/compile.js";
+import { type MachineFile, readMachineFile, writeMachineFile } from "../../../host/wasm-machine/file.js";
 import { meter } from "../../../host/wasm-machine/guards.js";
 import { MachineFileError } from "../../../host/wasm-machine/layout.js";
 import { verifyMachine } from "../../../host/wasm-machine/verify.js";
@@ -53,7 +54,10 @@ describe("the thermostat", () => {
     expect(apply("measured 21.0")).toBe("set 21.0, measured 21.0, idle");
     expect(apply("measured 20.8")).toBe("set 21.0, measured 20.8, idle");
     expect(apply("measured -0.5")).toBe("set 21.0, measured -0.5, heating");
+    expect(apply("measured 17.30")).toBe("set 21.0, measured 17.3, heating");
+    expect(apply("measured -0.500")).toBe("set 21.0, measured -0.5, heating");
     for (const command of [
+      "set 21.501",
       "set 21.55",
       "set 21.",
       "set 99999999999999999999999",
@@ -65,6 +69,22 @@ describe("the thermostat", () => {
       expect(apply(command), command).toMatch(/^no: /);
     }
     expect(apply("up")).toBe("set 21.5, measured -0.5, heating");
+  });
+
+  it("takes over from the file that 0.2.0 built, whose log keeps its meaning", async () => {
+    const released = wasmMachine(writeMachineFile(readMachineFile(thermostat).previous as MachineFile));
+    expect(released.program.sha256).toBe("322448c0618889305e4896dc6979ff356bdd06e031cdedeeae07f3d9dbbf4ca6");
+    const data = join(directory, "released");
+    const first = await startReplica(released, { data });
+    await first.commands.apply("set 23.5");
+    expect(await first.commands.apply("measured 17.30")).toMatch(/^no: /);
+    // Without the snapshot of a clean stop.
+    await first.node.stop();
+    await first.stop();
+    const second = await startReplica(wasmMachine(thermostat), { data });
+    onTestFinished(() => second.stop());
+    expect(await second.queries.query()).toBe("set 23.5, measured 20.0, heating");
+    expect(await second.commands.apply("measured 17.30")).toBe("set 23.5, measured 17.3, heating");
   });
 
   it("runs under simulate, which finds an invariant that it breaks", { timeout: TIMEOUT }, async () => {

@@ -1,0 +1,133 @@
+/** Generates the compiler's first file. For a typed machine it has the dispatch, around firmware/wasm/assembly/wrapper.ts. */
+
+import { type Call, type Field, isScalar, maxBytesOf, SCALAR_BYTES, selectorOf } from "../schema.js";
+import type { Pass } from "./assemblyscript.js";
+import type { Exports, Handler, Value } from "./exports.js";
+
+/** The function that returns the end of the static data. */
+export const DATA_END_EXPORT = "dataEnd";
+const DATA_END = `export function ${DATA_END_EXPORT}(): usize { return __heap_base; }`;
+const RUNTIME = 'export { settle } from "metalraft/runtime";';
+
+const typeOf = ({ type }: Field) => (isScalar(type) ? type : "string");
+
+function take({ type }: Field): string {
+  if (!isScalar(type)) return `wrapper.takeText(${maxBytesOf(type)})`;
+  return type === "bool" ? "wrapper.takeBool()" : `load<${type}>(wrapper.take(${SCALAR_BYTES[type]}))`;
+}
+
+function put({ type }: Field, value: string): string {
+  return isScalar(type)
+    ? `store<${type}>(wrapper.put(${SCALAR_BYTES[type]}), <${type}>${value});`
+    : `wrapper.putText(${value});`;
+}
+
+/** @param alias the name under which the first file knows a record's class */
+function takeValue({ fields, record }: Value, name: string, alias: string): string[] {
+  if (!record) return fields.map((field) => `const ${name} = ${take(field)};`);
+  return [
+    `const ${name} = changetype<${alias}>(__new(offsetof<${alias}>(), isManaged<${alias}>() ? idof<${alias}>() : 0));`,
+    ...fields.map((field) => `store<${typeOf(field)}>(changetype<usize>(${name}), ${take(field)}, ${field.offset});`),
+  ];
+}
+
+const aliasOf = ({ name }: Call, position: number) => `__${name}_${position}`;
+
+function branch({ call, parameters, result }: Handler): string {
+  const invocation = `user.${call.name}(${parameters.map((_, at) => `argument${at}`).join(", ")});`;
+  const statements = [
+    ...parameters.flatMap((value, at) => takeValue(value, `argument${at}`, aliasOf(call, at))),
+    "wrapper.expectEnd();",
+    result.fields.length === 0 ? invocation : `const result = ${invocation}`,
+    ...result.fields.map((field) =>
+      put(field, result.record ? `load<${typeOf(field)}>(changetype<usize>(result), ${field.offset})` : "result"),
+    ),
+  ];
+  return `if (selector == ${selectorOf(call)}) {\n${statements.join("\n")}\nreturn;\n}`;
+}
+
+function dispatch(handlers: readonly Handler[], kind: Call["kind"]): string {
+  return `const selector = load<u32>(wrapper.take(4));
+  ${handlers
+    .filter(({ call }) => call.kind === kind)
+    .map(branch)
+    .join("\n")}
+  wrapper.refuseUnknownCall();`;
+}
+
+/** The first file for the format 1. */
+export function format1Entry(mainImport: string): string {
+  return `export { apply, query } from ${mainImport};\n${DATA_END}`;
+}
+
+/** @param migrates whether the source's `migrate` is to be called */
+export function untypedEntry(mainImport: string, migrates: boolean): string {
+  return [RUNTIME, format1Entry(mainImport), migrates ? `export { migrate } from ${mainImport};` : ""].join("\n");
+}
+
+/** @param migrates whether the source's `migrate` is to be called */
+export function typedEntry(
+  mainImport: string,
+  { handlers, timers }: Exports,
+  migrates: boolean,
+): Pick<Pass, "entry" | "appended"> {
+  // The class of a parameter need not be exported, so its file gets an export.
+  const appended = new Map<string, string>();
+  const imports = handlers.flatMap(({ call, parameters }) =>
+    parameters.flatMap(({ record }, at) => {
+      if (!record) return [];
+      const { internalPath, normalizedPath } = record.file.source;
+      appended.set(
+        normalizedPath,
+        `${appended.get(normalizedPath) ?? ""}\nexport { ${record.name} as ${aliasOf(call, at)} };`,
+      );
+      return [`import { ${aliasOf(call, at)} } from ${JSON.stringify(`./${internalPath}`)};`];
+    }),
+  );
+  const entry = `${RUNTIME}
+import * as wrapper from "metalraft/wrapper";
+import * as user from ${mainImport};
+${imports.join("\n")}
+${DATA_END}
+
+const TIMERS = ${timers.length};
+
+function command(): void {
+  ${dispatch(handlers, "command")}
+}
+
+export function query(): void {
+  ${dispatch(handlers, "query")}
+}
+
+function readTimers(): void {
+  ${timers.map(({ name }, at) => `wrapper.setDue(${at}, <i64>user.${name}());`).join("\n")}
+}
+
+function run(hasTrapped: bool): void {
+  if (!wrapper.begin()) return;
+  const timer = TIMERS > 0 && wrapper.isTimerEntry() ? wrapper.schedule(TIMERS) : -1;
+  const dueBefore = timer < 0 ? 0 : wrapper.dueOf(timer);
+  if (!hasTrapped) {
+    if (!wrapper.isTimerEntry()) command();
+    ${timers.map(({ command }, at) => `if (timer == ${at}) user.${command}();`).join("\n")}
+    readTimers();
+  }
+  if (timer >= 0) wrapper.backOff(timer, dueBefore);
+  wrapper.schedule(TIMERS);
+  wrapper.remember();
+}
+
+export function apply(): void { run(false); }
+export function refuse(): void { run(true); }
+
+export function migrate(): void {
+  ${migrates ? "user.migrate();" : ""}
+  readTimers();
+  wrapper.schedule(TIMERS);
+}
+
+readTimers();
+wrapper.schedule(TIMERS);`;
+  return { entry, appended };
+}

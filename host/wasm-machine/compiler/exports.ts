@@ -1,0 +1,143 @@
+/** Finds the commands, queries and timers that a source exports. */
+
+import type { Class, File, FunctionPrototype, Node, Program, Type } from "assemblyscript";
+import { ENVELOPE_BYTES } from "../envelope.js";
+import { MAX_COMMAND_RESULT_BYTES, MAX_INPUT_BYTES, MAX_QUERY_RESULT_BYTES, MachineFileError } from "../layout.js";
+import { type Call, encodedBytes, type Field, isScalar, type Text } from "../schema.js";
+import type { Compiler } from "./assemblyscript.js";
+import { errorAt, previousNames, tagOf } from "./syntax.js";
+import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
+
+/** After the envelope and the selector. */
+const MAX_ARGUMENT_BYTES = MAX_INPUT_BYTES - ENVELOPE_BYTES - 4;
+const TYPES = "use integers, floats, bool, string, or a class with such fields";
+
+/** A parameter or a result: one field, or those of a record. */
+export interface Value {
+  readonly record?: Class | null;
+  readonly fields: readonly (Field & { readonly offset: number })[];
+}
+
+export interface Handler {
+  readonly call: Call;
+  readonly parameters: readonly Value[];
+  readonly result: Value;
+}
+
+export interface Exports {
+  /** None in a source of interface 1. */
+  readonly handlers: readonly Handler[];
+  /** Each function with `@due`, and its command. */
+  readonly timers: readonly { readonly name: string; readonly command: string }[];
+  readonly hasMigrate: boolean;
+  /** The old variables that `migrate` reads. */
+  readonly previousNames: ReadonlySet<string>;
+}
+
+function functionsOf(compiler: Compiler, file: File | undefined): [string, FunctionPrototype][] {
+  const own = [...(file?.exports ?? [])].filter(
+    (row): row is [string, FunctionPrototype] => row[1] instanceof compiler.frontend.FunctionPrototype,
+  );
+  return [...own, ...(file?.exportsStar ?? []).flatMap((other) => functionsOf(compiler, other))];
+}
+
+function signatureOf(prototype: FunctionPrototype) {
+  const { identifierNode, name, program, typeParameterNodes } = prototype;
+  if (typeParameterNodes?.length) throw errorAt(identifierNode, `${name} is generic: do not export it`);
+  const resolved = program.resolver.resolveFunction(prototype, null);
+  if (resolved === null) throw errorAt(identifierNode, `${name}: ${program.diagnostics.at(-1)?.message}`);
+  return resolved.signature;
+}
+
+function checkedName(name: string, at: Node): string {
+  if (/^(?!__)\w*$/.test(name)) return name;
+  throw errorAt(at, `${name} is also a name in C and on consoles: use ASCII letters, digits and single underscores`);
+}
+
+/** @param name empty for a result */
+function readValue(compiler: Compiler, name: string, type: Type, at: Node, textAt: (at: Node) => Text): Value {
+  const field = (path: string, fieldType: Type, identifier: Node, offset: number) => {
+    const found = isText(fieldType) ? textAt(identifier) : scalarOf(fieldType);
+    if (found !== undefined) return { name: path, type: found, offset };
+    throw errorAt(identifier, `${path || "the result"} has the type ${nameOf(fieldType)}: ${TYPES}`);
+  };
+  if (type.toString() === "void") return { fields: [] };
+  const prefix = checkedName(name, at) && `${name}.`;
+  const fields = fieldsOf(compiler, type)?.map((each) =>
+    field(prefix + checkedName(each.name, each.identifier), each.type, each.identifier, each.offset),
+  );
+  return fields?.length ? { record: type.getClass(), fields } : { fields: [field(name, type, at, 0)] };
+}
+
+function readHandler(compiler: Compiler, name: string, prototype: FunctionPrototype): Handler {
+  const at = prototype.identifierNode;
+  const { parameterTypes, returnType } = signatureOf(prototype);
+  const kind = tagOf(at, "query") === undefined ? "command" : "query";
+  const maxResultBytes = kind === "command" ? MAX_COMMAND_RESULT_BYTES : MAX_QUERY_RESULT_BYTES;
+  const parameters = prototype.functionTypeNode.parameters.map((parameter, position) =>
+    readValue(compiler, parameter.name.text, parameterTypes[position] as Type, parameter.name, boundedText),
+  );
+  const result = readValue(compiler, "", returnType, at, () => `text${maxResultBytes - 1}`);
+  const call: Call = {
+    kind,
+    name: checkedName(name, at),
+    parameters: parameters.flatMap(({ fields }) => fields),
+    results: result.fields,
+  };
+  if (encodedBytes(call.parameters) > MAX_ARGUMENT_BYTES)
+    throw errorAt(at, `the arguments of ${name} may take more than ${MAX_ARGUMENT_BYTES} bytes: pass less`);
+  if (encodedBytes(call.results.filter(({ type }) => isScalar(type))) > maxResultBytes)
+    throw errorAt(at, `the result of ${name} takes more than a ${kind}'s ${maxResultBytes} bytes: return fewer fields`);
+  return { call, parameters, result };
+}
+
+function readTimers(
+  functions: readonly [string, FunctionPrototype][],
+  handlers: readonly Handler[],
+): Exports["timers"] {
+  const free = new Set(
+    handlers.filter(({ call }) => call.kind === "command" && call.parameters.length === 0).map(({ call }) => call.name),
+  );
+  return functions.map(([name, prototype]) => {
+    const at = prototype.identifierNode;
+    const command = tagOf(at, "due") ?? "";
+    const { parameterTypes, returnType } = signatureOf(prototype);
+    if (parameterTypes.length > 0 || !/^[iuf]64$/.test(returnType.toString()))
+      throw errorAt(at, `a timer takes nothing and returns a time: write export function ${name}(): i64`);
+    if (!free.delete(command))
+      throw errorAt(at, `"@due ${command}" has to name an exported command that has no parameters and no other timer`);
+    return { name, command };
+  });
+}
+
+/** A tag on a function that is not exported would do nothing. */
+function refuseHiddenTags(compiler: Compiler, program: Program, exported: readonly FunctionPrototype[]): void {
+  for (const element of program.elementsByName.values()) {
+    if (!(element instanceof compiler.frontend.FunctionPrototype) || exported.includes(element)) continue;
+    const at = element.identifierNode;
+    if (compiler.isUserFile(element.file.source) && (tagOf(at, "due") ?? tagOf(at, "query")) !== undefined)
+      throw errorAt(at, `${element.name} is marked as a timer or a query: export it`);
+  }
+}
+
+/** @throws {MachineFileError} */
+export async function readExports(compiler: Compiler): Promise<Exports> {
+  const program = await compiler.parse();
+  const functions = new Map(functionsOf(compiler, program.filesByName.get(compiler.mainPath)));
+  const hasMigrate = functions.delete("migrate");
+  const common = {
+    hasMigrate,
+    previousNames: hasMigrate ? previousNames(compiler, program.sources) : new Set<string>(),
+  };
+  const query = functions.get("query");
+  const isUntyped = query ? tagOf(query.identifierNode, "query") === undefined : functions.size === 1;
+  if (functions.has("apply") && isUntyped) return { ...common, handlers: [], timers: [] };
+
+  refuseHiddenTags(compiler, program, [...functions.values()]);
+  const timers = [...functions].filter(([, { identifierNode }]) => tagOf(identifierNode, "due") !== undefined);
+  for (const [name] of timers) functions.delete(name);
+  const handlers = [...functions].map(([name, prototype]) => readHandler(compiler, name, prototype));
+  if (!handlers.some(({ call }) => call.kind === "command"))
+    throw new MachineFileError("it has no command: export a function, such as export function add(amount: i32): void");
+  return { ...common, handlers, timers: readTimers(timers, handlers) };
+}

@@ -1,0 +1,111 @@
+/** Compiles a source to one instrumented module, in either format. */
+
+import type { Program } from "assemblyscript";
+import { Section } from "../../core/wasm-reader.js";
+import { isFloatOp, Op, parseModule } from "../binary.js";
+import { At, MachineFileError, TIMER_BYTES, WrapperAt } from "../layout.js";
+import { encodedBytes, keyOf, type Variable } from "../schema.js";
+import type { Compiled, Compiler, Pass } from "./assemblyscript.js";
+import { DATA_END_EXPORT, format1Entry, typedEntry, untypedEntry } from "./entry.js";
+import type { Exports } from "./exports.js";
+import { instrument } from "./instrument.js";
+import { type Layout, layOut } from "./memory.js";
+import { declarePrevious } from "./migration.js";
+import { explainAssertions } from "./syntax.js";
+import { runTopLevel, START_EXPORT, type TopLevel } from "./top-level.js";
+import { InitialState } from "./variables.js";
+
+/** Interpreters keep a machine's code in RAM, so it is optimized for size. */
+const TYPED_OPTIONS = ["--shrinkLevel", "2", "--use", "METALRAFT_TYPED=1"];
+
+export interface BuiltModule {
+  readonly module: Uint8Array;
+  readonly layout: Layout;
+  /** Of the assertions that are left in the code. */
+  readonly texts: readonly string[];
+}
+
+/** Builds a source of interface 1 to the same bytes as release 0.2.0. */
+export async function buildFormat1(compiler: Compiler): Promise<BuiltModule> {
+  const pass = { entry: format1Entry(compiler.mainImport), options: ["--use", "METALRAFT_FORMAT_1=1"] };
+  const { bytes, found, globalNames } = await compiler.compile(pass, (compiled): [Program, TopLevel] => [
+    compiled.program,
+    runTopLevel(compiled, new Set()),
+  ]);
+  const module = parseModule(bytes);
+  if (module.functions.some(({ code }) => code.some(({ op }) => isFloatOp(op))))
+    throw new MachineFileError(
+      "it uses floating point, which only typed machines have: export named commands, or use integers",
+    );
+  if (module.sections.some(({ id }) => id === Section.START)) {
+    throw new MachineFileError(
+      "it runs code at its start: give each top-level variable a constant, and put statements into functions",
+    );
+  }
+  const state = new InitialState(compiler, ...found, false);
+  // The optimized module alone decides on this format's globals.
+  state.globals.clear();
+  state.constants.clear();
+  const layout = layOut(module, globalNames, state, 0);
+  return { module: instrument(module, layout, { apply: ["apply"], query: ["query"] }), layout, texts: [] };
+}
+
+/** Removes the code that has run at build time, and keeps the optimizer from assuming the values of globals. */
+function freeze({ globals, module }: Compiled, unused: readonly string[]): void {
+  for (const name of [START_EXPORT, DATA_END_EXPORT, ...unused]) module.removeExport(name);
+  for (const { mutable, name } of globals()) if (mutable && name !== "~started") module.addGlobalExport(name, name);
+}
+
+/** @param previous the variables of the machine from which this one takes over, with the source's `migrate` */
+export async function buildFormat2(
+  compiler: Compiler,
+  exports: Exports,
+  previous?: readonly Variable[],
+): Promise<BuiltModule> {
+  const { handlers, hasMigrate, previousNames, timers } = exports;
+  const isTyped = handlers.length > 0;
+  const callsMigrate = hasMigrate && previous !== undefined;
+  let texts = new Set<string>();
+  const pass: Pass = {
+    ...(isTyped
+      ? typedEntry(compiler.mainImport, exports, callsMigrate)
+      : { entry: untypedEntry(compiler.mainImport, callsMigrate) }),
+    options: ["--exportStart", START_EXPORT, ...(isTyped ? TYPED_OPTIONS : [])],
+    memoryBase: At.STATE + (isTyped ? WrapperAt.TIMERS + timers.length * TIMER_BYTES : 0),
+    previous: declarePrevious((previous ?? []).filter(({ name }) => previousNames.has(name))),
+    afterParse: (parser) => {
+      // runtime.ts takes its place.
+      for (const source of parser.sources) if (source.internalPath === "~lib/rt/stub") source.statements = [];
+      texts = explainAssertions(compiler, parser);
+    },
+  };
+  const {
+    bytes,
+    found: state,
+    globalNames,
+  } = await compiler.compile(pass, (compiled) => {
+    const initial = new InitialState(compiler, compiled.program, runTopLevel(compiled, texts), isTyped);
+    freeze(compiled, [...(initial.slots.length > 0 ? [] : ["settle"]), ...(isTyped && !previous ? ["migrate"] : [])]);
+    return initial;
+  });
+  const module = parseModule(bytes);
+  const layout = layOut(
+    module,
+    globalNames,
+    state,
+    Math.max(0, ...handlers.map(({ call }) => encodedBytes(call.parameters))),
+  );
+  const exported = (...names: string[]) => names.filter((name) => module.exports.some((each) => each.name === name));
+  const entries = Object.fromEntries([
+    ...exported("apply", "migrate").map((name) => [name, exported(name, "settle")]),
+    ...exported("query", "refuse").map((name) => [name, [name]]),
+  ]);
+  const constants = new Set(
+    module.functions.flatMap(({ code }) => code.filter(({ op }) => op === Op.I32_CONST).map(({ operand }) => operand)),
+  );
+  return {
+    module: instrument(module, layout, entries),
+    layout,
+    texts: [...texts].filter((text) => constants.has(keyOf(text))).sort(),
+  };
+}

@@ -1,0 +1,202 @@
+/** A machine's file: a module, and then custom sections (docs/reference/wasm-interface.md). firmware/wasm/wasm_file.c reads it on boards. */
+
+import { createHash } from "node:crypto";
+import { Section } from "../core/wasm-reader.js";
+import { Reader, readSections, sized } from "./binary.js";
+import { At, MAX_FILE_BYTES, MachineFileError } from "./layout.js";
+import { type Call, formatCall, keyOf, parseCall, type Variable } from "./schema.js";
+
+const FORMAT = 2;
+const PREFIX = "metalraft.";
+/** The last section. Its content is the u32 format and the u32 bytes of memory. */
+const TRAILER = "machine";
+const SHA256_BYTES = 32;
+const COPY_BYTES = 6;
+const BUILD = "make it with metalraft machine build";
+
+/** Bytes that an upgrade takes from the old state. Both offsets count from the start of a state. */
+export interface Copy {
+  readonly from: number;
+  readonly to: number;
+  readonly bytes: number;
+}
+
+/** The part that boards do not read. */
+interface Schema {
+  /** 1, or one above that of the previous machine. */
+  readonly version: number;
+  /** The SHA-256 of version 1; undefined in that version. */
+  readonly origin?: string | undefined;
+  /** The command of each timer. */
+  readonly timers: readonly string[];
+  /** Format 1 does not name them. */
+  readonly variables?: readonly Variable[] | undefined;
+}
+
+export interface MachineContent extends Schema {
+  readonly format: number;
+  /** WebAssembly without custom sections. */
+  readonly module: Uint8Array;
+  readonly memoryBytes: number;
+  readonly stateBytes: number;
+  /** None in a machine of interface 1. */
+  readonly calls: readonly Call[];
+  /** The texts of its assertions. */
+  readonly texts: readonly string[];
+  readonly copies: readonly Copy[];
+  /** The machine from which this one takes over. Its own previous one is left out. */
+  readonly previous?: MachineFile | undefined;
+}
+
+export interface MachineFile extends MachineContent {
+  /** The machine's identity: the SHA-256 of the file as it was built, in hexadecimal. */
+  readonly sha256: string;
+}
+
+/** @throws {MachineFileError} */
+export function expectSound(holds: boolean, flaw: string): asserts holds {
+  if (!holds) throw new MachineFileError(`${flaw}: ${BUILD}, and do not change it afterwards`);
+}
+
+function integers(width: number, values: readonly number[]): Buffer {
+  const bytes = Buffer.alloc(width * values.length);
+  for (const [at, value] of values.entries()) bytes.writeUIntLE(value, width * at, width);
+  return bytes;
+}
+
+/** Rows of | u32 key | text | 0 |. */
+function writeTable(texts: readonly string[]): Buffer {
+  if (new Set(texts.map(keyOf)).size < texts.length)
+    throw new MachineFileError(
+      "two of its functions or assertions have the same hash: change the one that was added last",
+    );
+  return Buffer.concat(texts.flatMap((text) => [integers(4, [keyOf(text)]), Buffer.from(`${text}\0`)]));
+}
+
+function readTable(bytes: Buffer): string[] {
+  const texts: string[] = [];
+  for (let at = 0; at < bytes.length; ) {
+    const end = bytes.indexOf(0, at + 4);
+    const text = bytes.toString("utf8", at + 4, end);
+    expectSound(end > 0 && bytes.readUInt32LE(at) === keyOf(text), "a table in it is damaged");
+    texts.push(text);
+    at = end + 1;
+  }
+  return texts;
+}
+
+/** The content of a file of format 1, which has only a module. */
+export function format1(module: Uint8Array, memoryBytes: number): MachineContent {
+  const stateBytes = memoryBytes - At.STATE;
+  return { format: 1, module, memoryBytes, stateBytes, version: 1, calls: [], texts: [], timers: [], copies: [] };
+}
+
+export function writeMachineFile(content: MachineContent): Uint8Array {
+  const {
+    calls,
+    copies,
+    format,
+    memoryBytes,
+    module,
+    origin,
+    previous,
+    stateBytes,
+    texts,
+    timers,
+    variables,
+    version,
+  } = content;
+  const section = (name: string, ...parts: Uint8Array[]) => [
+    Section.CUSTOM,
+    ...sized([...sized(Buffer.from(PREFIX + name)), ...Buffer.concat(parts)]),
+  ];
+  const trailer = section(TRAILER, integers(4, [format, memoryBytes]));
+  if (format === 1) return Uint8Array.from([...module, ...trailer]);
+  const embedded = (file: MachineFile) =>
+    writeMachineFile({ ...file, previous: undefined, copies: [], variables: undefined });
+  return Uint8Array.from([
+    ...module,
+    ...section("state", integers(4, [stateBytes])),
+    ...section("calls", writeTable(calls.map(formatCall))),
+    ...section("texts", writeTable(texts)),
+    ...section("copies", ...copies.map(({ bytes, from, to }) => integers(2, [from, to, bytes]))),
+    ...section("schema", Buffer.from(JSON.stringify({ version, origin, timers, variables }))),
+    ...(previous ? section("previous", Buffer.from(previous.sha256, "hex"), embedded(previous)) : []),
+    ...trailer,
+  ]);
+}
+
+function readTrailer(bytes: Buffer): { format: number; memoryBytes: number } {
+  const name = PREFIX + TRAILER;
+  if (bytes.subarray(-8 - name.length, -8).toString() !== name)
+    throw new MachineFileError(`it is not a machine: ${BUILD}`);
+  const format = bytes.readUInt32LE(bytes.length - 8);
+  if (format === 1 || format === FORMAT) return { format, memoryBytes: bytes.readUInt32LE(bytes.length - 4) };
+  throw new MachineFileError(`it has version ${format} of the format, and this release runs up to ${FORMAT}`);
+}
+
+function readSchema(bytes: Buffer): Schema {
+  let schema: Schema | undefined;
+  try {
+    schema = JSON.parse(bytes.toString());
+  } catch {
+    // Reported below.
+  }
+  expectSound(!!schema && Number.isInteger(schema.version) && Array.isArray(schema.timers), "its schema is damaged");
+  return schema;
+}
+
+function readCopies(table: Buffer, oldBytes: number, newBytes: number): Copy[] {
+  return Array.from({ length: table.length / COPY_BYTES }, (_, row) => {
+    const [from = 0, to = 0, bytes = 0] = [0, 2, 4].map((at) => table.readUInt16LE(row * COPY_BYTES + at));
+    expectSound(from + bytes <= oldBytes && to + bytes <= newBytes, "its migration reaches beyond a state");
+    return { from, to, bytes };
+  });
+}
+
+function read(bytes: Buffer, sha256: string): MachineFile {
+  const { format, memoryBytes } = readTrailer(bytes);
+  const sections = readSections(bytes);
+  const module = bytes.subarray(0, sections.findLast(({ id }) => id !== Section.CUSTOM)?.end);
+  const section = (name: string) => {
+    const readers = sections.filter(({ id }) => id === Section.CUSTOM).map((each) => new Reader(each.bytes));
+    const found = readers.find((reader) => Buffer.from(reader.sized()).toString() === PREFIX + name);
+    return Buffer.from(found?.bytes.subarray(found.at) ?? []);
+  };
+  const older = section("previous");
+  if (bytes.length - older.length > MAX_FILE_BYTES)
+    throw new MachineFileError(`it has ${bytes.length - older.length} bytes, and a machine at most ${MAX_FILE_BYTES}`);
+  if (format === 1) return { ...format1(module, memoryBytes), sha256 };
+
+  expectSound(section("state").length === 4, "it does not state the size of its state");
+  const stateBytes = section("state").readUInt32LE();
+  const previous =
+    older.length === 0 ? undefined : read(older.subarray(SHA256_BYTES), older.toString("hex", 0, SHA256_BYTES));
+  const calls = readTable(section("calls")).map(parseCall);
+  expectSound(
+    calls.every((call) => call !== undefined),
+    "its schema is damaged",
+  );
+  const texts = readTable(section("texts"));
+  const copies = readCopies(section("copies"), previous?.stateBytes ?? 0, stateBytes);
+  return {
+    ...readSchema(section("schema")),
+    sha256,
+    format,
+    module,
+    memoryBytes,
+    stateBytes,
+    calls,
+    texts,
+    copies,
+    previous,
+  };
+}
+
+/**
+ * Takes a file apart. verify.ts checks its code.
+ * @throws {MachineFileError}
+ */
+export function readMachineFile(bytes: Uint8Array): MachineFile {
+  return read(Buffer.from(bytes), createHash("sha256").update(bytes).digest("hex"));
+}
