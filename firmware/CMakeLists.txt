@@ -42,7 +42,7 @@ add_library(metalraft STATIC ${METALRAFT_CORE_SOURCES} remote/digest.c remote/ef
 metalraft_engine(metalraft ${METALRAFT_INTERPRETER} ${METALRAFT_MODULE} ${METALRAFT_MACHINES})
 target_include_directories(metalraft PUBLIC include)
 target_compile_options(metalraft PRIVATE -Wall -Wextra -Werror)
-target_link_libraries(metalraft PRIVATE mr_base)
+target_link_libraries(metalraft PRIVATE mr_base m)
 if(TARGET vmlib)
   target_link_libraries(metalraft PUBLIC vmlib)
 endif()

@@ -24,9 +24,11 @@ function(metalraft_translate TARGET)
   foreach(file ${ARGN})
     list(LENGTH names number)
     set(source ${CMAKE_CURRENT_BINARY_DIR}/compiled_module_${number}.c)
+    list(APPEND source ${CMAKE_CURRENT_BINARY_DIR}/compiled_module_${number}_previous.c)
     add_custom_command(OUTPUT ${source} COMMAND ${METALRAFT_NODE} ${tool} ${file} mr_compiled_${number} ${source}
       DEPENDS ${file} ${tool} VERBATIM)
-    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-O2;-w")
+    # A fused multiply-add rounds once where WebAssembly rounds twice.
+    set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-O2;-w;-ffp-contract=off")
     target_sources(${TARGET} PRIVATE ${source})
     list(APPEND names mr_compiled_${number})
   endforeach()

@@ -7,7 +7,7 @@ function(metalraft_paths NAME)
   set(${NAME} ${paths} PARENT_SCOPE)
 endfunction()
 
-metalraft_paths(METALRAFT_INCLUDE_DIRS include base flash frame kv aead net node settings console)
+metalraft_paths(METALRAFT_INCLUDE_DIRS include base flash frame kv aead net node settings console wasm)
 
 # The parts that also build alone, each with its own CMakeLists.txt.
 metalraft_paths(METALRAFT_PART_SOURCES
@@ -24,7 +24,7 @@ metalraft_paths(METALRAFT_NODE_SOURCES
   node/bootstrap.c node/effects.c node/forwarder.c node/hello.c node/join.c node/members.c node/node.c node/origin.c
   node/pending.c node/routes.c node/rpc.c node/rpc_server.c node/snapshots.c node/status.c node/wire.c
   node/machine/clock.c node/machine/duties.c node/machine/label.c node/machine/version.c
-  wasm/wasm_machine.c
+  wasm/decimal.c wasm/wasm_file.c wasm/wasm_machine.c wasm/wasm_text.c
   settings/settings.c
   console/console.c console/line.c console/report.c)
 

@@ -7,6 +7,7 @@
 #include "configuration.h"
 #include "kv_machine.h"
 #include "peers.h"
+#include "wasm_text.h"
 
 /* The longest result of a query that is shown. */
 #define QUERY_RESULT_BYTES 256u
@@ -39,11 +40,16 @@ static void begin(response *line, const char *tag) {
 }
 
 /* Appends bytes as text that stays one line. */
-static void append_bytes(response *line, const uint8_t *bytes, uint32_t length) {
+static void append_bytes(void *line, const uint8_t *bytes, uint32_t length) {
   for (uint32_t i = 0; i < length; i++) {
     const int is_control = bytes[i] < ' ' ? bytes[i] != '\t' : bytes[i] == 0x7f;
     append(line, is_control ? "\\x%02x" : "%c", bytes[i]);
   }
+}
+
+static void append_output(response *line, const char *signature, const uint8_t *result, uint32_t length) {
+  if (signature == NULL) append_bytes(line, result, length);
+  else mr_wasm_print_result(signature, result, length, append_bytes, line);
 }
 
 static void respond(mr_console *console, const char *tag, const char *start, const char *text) {
@@ -61,6 +67,23 @@ static void respond_with(mr_console *console, const char *tag, int32_t status) {
 }
 
 static const mr_kv *store_of(const mr_console *console) { return mr_kv_of(console->node->options.machine); }
+
+static int is_typed(const metalraft_machine *machine) { return machine->extension != NULL && machine->extension->status->is_typed; }
+
+#define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, join ADDRESS"
+
+/* Says how the call that a text names is typed, or else which calls there are. */
+static void append_usage(response *line, const metalraft_machine *machine, const char *text) {
+  const char *signature = mr_wasm_signature(machine, text);
+  if (signature == NULL) {
+    append(line, "refused: there are ");
+    mr_wasm_print_names(machine, append_bytes, line);
+    append(line, "local QUERY, status, members, %s", CLUSTER_COMMANDS);
+  } else {
+    append(line, "refused: the arguments do not fit the %s ", mr_wasm_is_query(signature) ? "query" : "command");
+    mr_wasm_print_usage(signature, append_bytes, line);
+  }
+}
 
 /* Takes a request; NULL after an error if there is none. */
 static mr_console_request *open_request(mr_console *console, const char *tag) {
@@ -100,14 +123,26 @@ static void command_done(void *context, const mr_completion *completion) {
     append(&line, "refused: %s", mr_node_code_text(console->node, completion->code));
   } else {
     append(&line, "ok %llu%s", (unsigned long long)completion->index, completion->length == 0 ? "" : " ");
-    append_bytes(&line, completion->result, completion->length);
+    append_output(&line, request->signature, completion->result, completion->length);
   }
   console->print(console->context, line.text);
 }
 
-static void propose(mr_console *console, const char *tag, const void *command, uint32_t length) {
+static void propose(mr_console *console, const char *tag, const void *command, uint32_t length, const char *signature) {
   mr_console_request *request = open_request(console, tag);
-  if (request != NULL) close_if_refused(request, mr_node_submit(console->node, command, length, command_done, request));
+  if (request == NULL) return;
+  request->signature = signature;
+  close_if_refused(request, mr_node_submit(console->node, command, length, command_done, request));
+}
+
+/* Returns 0 if the text is no command of the typed machine. */
+__attribute__((noinline)) static int propose_call(mr_console *console, const char *tag, const char *text) {
+  const metalraft_machine *machine = console->node->options.machine;
+  uint8_t bytes[MR_CONSOLE_LINE];
+  metalraft_buffer call = {bytes, sizeof bytes, 0};
+  if (!mr_wasm_encode(machine, text, &call)) return 0;
+  propose(console, tag, bytes, call.length, mr_wasm_signature(machine, text));
+  return 1;
 }
 
 /* `put`; without a value, `delete`. Not inlined, as some below: the other commands do without its buffer. */
@@ -117,7 +152,7 @@ __attribute__((noinline)) static void write_key(mr_console *console, const char 
                               ? mr_kv_encode_delete(command, sizeof command, key)
                               : mr_kv_encode_put(command, sizeof command, key, (const uint8_t *)value, (uint32_t)strlen(value));
   if (length == 0) refuse(console, tag, "a key, and what fits a line");
-  else propose(console, tag, command, length);
+  else propose(console, tag, command, length, NULL);
 }
 
 static void append_value(response *line, const mr_kv *kv, const char *key) {
@@ -140,10 +175,22 @@ __attribute__((noinline)) static void append_result(response *line, mr_node *nod
   const size_t start = line->used;
   uint8_t bytes[QUERY_RESULT_BYTES];
   metalraft_buffer result = {bytes, sizeof bytes, 0};
-  const int32_t code = mr_node_query(node, (const uint8_t *)query, (uint32_t)strlen(query), &result);
+  const metalraft_machine *machine = node->options.machine;
+  const char *signature = mr_wasm_signature(machine, query);
+  if (signature != NULL && !mr_wasm_is_query(signature)) {
+    append(line, "refused: that is a command, and no query");
+    return;
+  }
+  /* A .wasm machine copies its input before it writes a result, so the two share a buffer. */
+  if (is_typed(machine) && !mr_wasm_encode(machine, query, &result)) {
+    append_usage(line, machine, query);
+    return;
+  }
+  const int32_t code = signature != NULL ? mr_node_query(node, bytes, result.length, &result)
+                                         : mr_node_query(node, (const uint8_t *)query, (uint32_t)strlen(query), &result);
   if (code == 0) {
     append(line, "value ");
-    append_bytes(line, bytes, result.length);
+    append_output(line, signature, bytes, result.length);
   }
   if (code == 0 && line->used < sizeof line->text) return;
   line->used = start;
@@ -190,9 +237,10 @@ __attribute__((noinline)) static void show_members(mr_console *console, const ch
   begin(&line, tag);
   for (uint32_t i = 0; i < state->members; i++) {
     const uint8_t *member = mr_configuration_at((const uint8_t *)state + state->configuration_offset, i);
+    const uint8_t *located = mr_node_located(console->node, member);
     append(&line, "%s%lu %s %.*s", i == 0 ? "" : ", ", (unsigned long)mr_member_id(member),
            (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0 ? "learner" : "voter",
-           (int)mr_member_address_length(member), (const char *)mr_member_address(member));
+           (int)mr_member_address_length(located), (const char *)mr_member_address(located));
   }
   console->print(console->context, line.text);
 }
@@ -274,8 +322,6 @@ static void join(mr_console *console, const char *tag, char *rest) {
 
 static int is_word(const char *word, const char *wanted) { return strcmp(word, wanted) == 0; }
 
-#define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, join ADDRESS"
-
 static void store_line(mr_console *console, const char *tag, const char *verb, char *rest) {
   if (is_word(verb, "put")) {
     const char *key = cut_word(&rest);
@@ -285,8 +331,33 @@ static void store_line(mr_console *console, const char *tag, const char *verb, c
   else refuse(console, tag, "there are status, members, put KEY VALUE, delete KEY, get KEY, local KEY, " CLUSTER_COMMANDS);
 }
 
+__attribute__((noinline)) static void show_usage(mr_console *console, const char *tag, const char *text) {
+  response line;
+  begin(&line, tag);
+  append_usage(&line, console->node->options.machine, text);
+  console->print(console->context, line.text);
+}
+
+static void call_line(mr_console *console, const char *tag, const char *text) {
+  const char *signature = mr_wasm_signature(console->node->options.machine, text);
+  if (signature != NULL && mr_wasm_is_query(signature)) read_key(console, tag, text);
+  else if (!propose_call(console, tag, text)) show_usage(console, tag, text);
+}
+
+static int begins_with(const char *text, const char *word) {
+  return strcspn(text, " ") == strlen(word) && memcmp(text, word, strlen(word)) == 0;
+}
+
+/* Whether a line is a call of a typed machine. A machine's `remove 3` must not remove a member, and tools rely on the words below. */
+static int is_call(const mr_console *console, const char *text) {
+  const int adds_member = (begins_with(text, "add") || begins_with(text, "learner") || begins_with(text, "join")) && strchr(text, ':') != NULL;
+  const int is_own = adds_member || strcmp(text, "status") == 0 || strcmp(text, "members") == 0;
+  return !is_own && mr_wasm_signature(console->node->options.machine, text) != NULL;
+}
+
 static void machine_line(mr_console *console, const char *tag, const char *verb, const char *rest) {
-  if (is_word(verb, "propose")) propose(console, tag, rest, (uint32_t)strlen(rest));
+  if (is_typed(console->node->options.machine) && !is_word(verb, "query")) call_line(console, tag, is_word(verb, "propose") ? rest : "");
+  else if (is_word(verb, "propose")) propose(console, tag, rest, (uint32_t)strlen(rest), NULL);
   else if (is_word(verb, "query")) read_key(console, tag, rest);
   else refuse(console, tag, "there are status, members, propose TEXT, query TEXT, local TEXT, " CLUSTER_COMMANDS);
 }
@@ -294,7 +365,9 @@ static void machine_line(mr_console *console, const char *tag, const char *verb,
 void mr_console_line(mr_console *console, char *line) {
   char *rest = line;
   const char *tag = line[0] == '#' ? cut_word(&rest) : "";
-  const char *verb = cut_word(&rest);
+  const int calls = is_call(console, rest);
+  if (!calls && begins_with(rest, "cluster")) cut_word(&rest);
+  const char *verb = calls ? "propose" : cut_word(&rest);
   const int is_change = is_word(verb, "transfer") || is_word(verb, "remove") || is_word(verb, "add") || is_word(verb, "learner");
   if (strlen(tag) >= MR_CONSOLE_TAG) refuse(console, tag, "a tag has at most 15 characters");
   else if (!console->node->running) respond_with(console, tag, METALRAFT_STATUS_STOPPED);

@@ -16,6 +16,11 @@
  *   get KEY               value INDEX VALUE, none, or refused: REASON; linearizable
  *   local KEY             likewise, as this node has it
  *
+ * With a typed .wasm machine:
+ *
+ *   NAME ARGUMENTS        a command or a query, with the responses below. It may follow propose, query or local
+ *   cluster LINE          a line of the first list, whose word is also a call of the machine
+ *
  * With any other machine:
  *
  *   propose TEXT          ok INDEX RESULT, refused: REASON, or unknown
@@ -41,6 +46,8 @@ typedef struct mr_console mr_console;
 /* A line whose outcome is not known yet. Free if `console` is NULL. */
 typedef struct mr_console_request {
   mr_console *console;
+  /* Of a typed command, for its result; otherwise NULL. */
+  const char *signature;
   char tag[MR_CONSOLE_TAG];
   char key[MR_CONSOLE_KEY];
 } mr_console_request;

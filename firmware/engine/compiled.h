@@ -30,6 +30,8 @@ typedef struct mr_compiled_module {
   void (*instantiate)(mr_instance *owner);
   /* The last one has no name. */
   const mr_compiled_export *exports;
+  /* The previous machine in the same file, or NULL. */
+  const struct mr_compiled_module *previous;
 } mr_compiled_module;
 
 /* The modules of this program. The last is NULL. */

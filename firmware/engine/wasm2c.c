@@ -94,27 +94,35 @@ int mr_engine_register(const char *module, mr_import *imports, uint32_t count) {
   return 1;
 }
 
+static const mr_compiled_module *find_module(const uint8_t *sha256) {
+  for (const mr_compiled_module *const *file = mr_compiled_modules; *file != NULL; file++) {
+    for (const mr_compiled_module *module = *file; module != NULL; module = module->previous) {
+      if (memcmp(module->sha256, sha256, sizeof module->sha256) == 0) return module;
+    }
+  }
+  return NULL;
+}
+
 int mr_instance_open(mr_instance *instance, const mr_instance_options *options, char error[MR_ENGINE_ERROR]) {
-  const mr_compiled_module *const *module = mr_compiled_modules;
+  const mr_compiled_module *module = find_module(options->sha256);
   memset(instance, 0, sizeof *instance);
-  while (*module != NULL && memcmp((*module)->sha256, options->sha256, sizeof(*module)->sha256) != 0) module++;
-  if (*module == NULL) {
+  if (module == NULL) {
     snprintf(error, MR_ENGINE_ERROR, "this program was not compiled with that module: build it again with the module");
     return -1;
   }
-  const uint32_t limit = (*module)->data_bytes + options->heap_bytes;
+  const uint32_t limit = module->data_bytes + options->heap_bytes;
   instance_state *state = mr_engine_allocate((uint32_t)STATE_BYTES + limit + MR_COMPILED_GUARD);
   if (state == NULL) {
     snprintf(error, MR_ENGINE_ERROR, "the pool has no room for %lu bytes of linear memory", (unsigned long)limit);
     return -1;
   }
-  instance->module = (void *)(uintptr_t)*module;
+  instance->module = (void *)(uintptr_t)module;
   instance->state = state;
   instance->memory = (uint8_t *)state + STATE_BYTES;
   instance->memory_bytes = limit;
-  state->heap = region_of(instance->memory + (*module)->data_bytes, options->heap_bytes);
+  state->heap = region_of(instance->memory + module->data_bytes, options->heap_bytes);
   state->stack_bytes = options->stack_bytes;
-  (*module)->instantiate(instance);
+  module->instantiate(instance);
   return 0;
 }
 

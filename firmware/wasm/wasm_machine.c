@@ -1,18 +1,21 @@
 /*
- * A .wasm file as a machine (docs/guide/wasm-machines.md). host/wasm-machine/wasm-machine.ts is the same on V8, and layout.ts has the layout.
+ * A .wasm file as a machine (docs/reference/wasm-interface.md). host/boards/board-machine.ts is the same on V8.
  *
  * The file checks its own bounds and counts its own steps, so it traps at the same instruction on every engine. A copy of the
  * state is kept beside it: a query and a command that traps are undone from the copy, and a snapshot is the copy.
+ *
+ * A file may hold the previous machine too. Only one module is open at a time, because an interpreter keeps its code in RAM. The
+ * start opens each once, so the pool is known to hold either.
  */
+#include "wasm_machine.h"
+
 #include <stdio.h>
 #include <string.h>
 
 #include "bytes.h"
-#include "metalraft/engine.h"
-#include "metalraft/machine.h"
-#include "sha256.h"
 
 enum {
+  AT_CODE = 4,
   AT_INDEX = 8,
   AT_INPUT_LENGTH = 16,
   AT_OUTPUT_LENGTH = 20,
@@ -20,161 +23,246 @@ enum {
   INPUT_BYTES = 1024,
   AT_OUTPUT = AT_INPUT + INPUT_BYTES,
   OUTPUT_BYTES = 256,
-  AT_STATE = AT_OUTPUT + OUTPUT_BYTES,
-  MAX_MEMORY_BYTES = 16384
+  /* In the state of a typed machine. */
+  STATE_TIME = 0,
+  STATE_DUE = 8,
+  /* In the switch entry: | magic | u64 index | SHA-256 of the next machine | */
+  SWITCH_INDEX = 8,
+  SWITCH_SHA256 = 16,
+  COPY_BYTES = 6
 };
 
-/* The file ends with a section of this name, whose content is the u32 version and the u32 bytes of memory. */
-static const char section_name[] = "metalraft.machine";
-#define TRAILER_BYTES (sizeof section_name - 1 + 8)
-#define VERSION 1u
+static const uint8_t switch_magic[SWITCH_INDEX] = {0xff, 's', 'w', 'i', 't', 'c', 'h', 0xff};
 
 /* Enough for the calls that `metalraft machine build` allows. */
 #ifndef METALRAFT_MACHINE_STACK_BYTES
 #define METALRAFT_MACHINE_STACK_BYTES 4096u
 #endif
 
-enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3 };
+enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, STILL_DUE = 6, MALFORMED = 7, UNKNOWN_CALL = 8 };
+enum { NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3, OTHER_SWITCH = -4 };
 
-typedef struct wasm_machine {
-  metalraft_machine machine;
-  const uint8_t *bytes;
-  uint32_t length;
-  /* 0 if the file is no machine. */
-  uint32_t memory_bytes;
-  uint8_t sha256[MR_SHA256_BYTES];
-  char name[sizeof "wasm " - 1 + MR_SHA256_HEX];
-  mr_instance instance;
-  void *apply;
-  void *query;
-  uint8_t *state;
-  char error[MR_ENGINE_ERROR];
-} wasm_machine;
+static int is_typed(const mr_wasm_file *file) { return file->calls.length > 0; }
 
-static uint32_t state_bytes(const wasm_machine *wasm) { return wasm->memory_bytes - AT_STATE; }
+static uint8_t *live_state(const mr_wasm_machine *wasm) { return wasm->instance.memory + MR_WASM_STATE; }
 
-static void save(wasm_machine *wasm) { memcpy(wasm->state, wasm->instance.memory + AT_STATE, state_bytes(wasm)); }
+static void undo(mr_wasm_machine *wasm) { memcpy(live_state(wasm), wasm->state, wasm->running->state_bytes); }
 
-static void undo(wasm_machine *wasm) { memcpy(wasm->instance.memory + AT_STATE, wasm->state, state_bytes(wasm)); }
-
-static void stop(void *context) {
-  wasm_machine *wasm = context;
-  mr_engine_free(wasm->state);
-  wasm->state = NULL;
-  mr_instance_close(&wasm->instance);
+static void save(mr_wasm_machine *wasm) {
+  const int has_time = is_typed(wasm->running);
+  memcpy(wasm->state, live_state(wasm), wasm->running->state_bytes);
+  const uint64_t due = has_time ? mr_get_u64(wasm->state + STATE_DUE) : UINT64_MAX;
+  wasm->status = (metalraft_machine_status){
+      .is_typed = has_time,
+      .next = wasm->running == wasm->newest ? NULL : wasm->newest_name,
+      .time = has_time ? mr_get_u64(wasm->state + STATE_TIME) : 0,
+      .due = due < INT64_MAX ? due : UINT64_MAX,
+  };
 }
 
-static int32_t instantiate(wasm_machine *wasm) {
-  const mr_instance_options options = {wasm->bytes, wasm->length, wasm->sha256, METALRAFT_MACHINE_STACK_BYTES, 0};
+static void write_name(char name[MR_WASM_NAME], const mr_wasm_file *file) {
+  strcpy(name, "wasm ");
+  mr_sha256_hex(file->sha256, name + strlen(name));
+}
+
+/* Replaces the open module. The new one has its initial state. */
+static int32_t open_module(mr_wasm_machine *wasm, const mr_wasm_file *file) {
+  const mr_instance_options options = {file->module.bytes, file->module.length, file->sha256, METALRAFT_MACHINE_STACK_BYTES, 0};
+  mr_instance_close(&wasm->instance);
+  wasm->running = file;
+  write_name(wasm->name, file);
   if (mr_instance_open(&wasm->instance, &options, wasm->error) != 0) return ENGINE_FAILED;
   wasm->apply = mr_instance_function(&wasm->instance, "apply");
   wasm->query = mr_instance_function(&wasm->instance, "query");
-  if (wasm->apply == NULL || wasm->query == NULL || wasm->instance.memory_bytes < wasm->memory_bytes) return NOT_A_MACHINE;
-  wasm->state = mr_engine_allocate(state_bytes(wasm));
-  if (wasm->state != NULL) return 0;
-  snprintf(wasm->error, sizeof wasm->error, "the pool has no room for a copy of its state");
-  return ENGINE_FAILED;
+  return wasm->apply == NULL || wasm->query == NULL || wasm->instance.memory_bytes < file->memory_bytes ? NOT_A_MACHINE : 0;
+}
+
+static void stop(void *context) {
+  mr_wasm_machine *wasm = context;
+  mr_instance_close(&wasm->instance);
+  mr_engine_free(wasm->state);
+  wasm->state = NULL;
 }
 
 static int32_t start(void *context) {
-  wasm_machine *wasm = context;
-  const int32_t code = wasm->memory_bytes == 0 ? NOT_A_MACHINE : instantiate(wasm);
+  mr_wasm_machine *wasm = context;
+  if (wasm->newest == NULL) return NOT_A_MACHINE;
+  wasm->state = mr_engine_allocate(wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES);
+  if (wasm->state == NULL) {
+    snprintf(wasm->error, sizeof wasm->error, "the pool has no room for a copy of its state");
+    return ENGINE_FAILED;
+  }
+  int32_t code = open_module(wasm, wasm->newest);
+  if (code == 0 && wasm->newest != wasm->files) code = open_module(wasm, wasm->files);
   if (code == 0) save(wasm);
   else stop(wasm);
   return code;
 }
 
-/* Runs a function whose output may have `limit` bytes. */
-static int32_t run(wasm_machine *wasm, void *function, uint64_t index, const uint8_t *input, uint32_t length, uint32_t limit,
-                   metalraft_buffer *result) {
+static int32_t code_left(const mr_wasm_machine *wasm) {
+  const int32_t code = (int32_t)mr_get_u32(wasm->instance.memory + AT_CODE);
+  return wasm->running->format > 1 && code > 0 ? code : 0;
+}
+
+/* Calls an export, which is given `code`. Returns 0 if it returns with at most `limit` bytes of output. */
+static int32_t call(mr_wasm_machine *wasm, void *function, int32_t code, uint64_t index, mr_wasm_span input, uint32_t limit) {
+  const uint32_t heap = MR_WASM_STATE + wasm->running->state_bytes;
   uint8_t *memory = wasm->instance.memory;
   uint32_t words[2];
-  if (length > INPUT_BYTES) return INPUT_TOO_LONG;
-  memset(memory, 0, AT_STATE);
+  if (function == NULL) return NOT_A_MACHINE;
+  if (input.length > INPUT_BYTES) return INPUT_TOO_LONG;
+  memset(memory, 0, MR_WASM_STATE);
+  memset(memory + heap, 0, wasm->running->memory_bytes - heap);
+  mr_put_u32(memory + AT_CODE, (uint32_t)code);
   mr_put_u64(memory + AT_INDEX, index);
-  mr_put_u32(memory + AT_INPUT_LENGTH, length);
-  if (length > 0) memcpy(memory + AT_INPUT, input, length);
+  mr_put_u32(memory + AT_INPUT_LENGTH, input.length);
+  if (input.length > 0) memcpy(memory + AT_INPUT, input.bytes, input.length);
   const mr_call_result called = mr_instance_call(&wasm->instance, function, words, 0, wasm->error);
-  if (called != MR_CALL_RETURNED) return called == MR_CALL_TRAPPED ? TRAPPED : ENGINE_FAILED;
-  const uint32_t output = mr_get_u32(memory + AT_OUTPUT_LENGTH);
-  if (output > limit) return TRAPPED;
-  if (output > result->capacity) return RESULT_TOO_LONG;
-  if (output > 0) memcpy(result->bytes, memory + AT_OUTPUT, output);
-  result->length = output;
-  return 0;
+  if (called == MR_CALL_RETURNED) return mr_get_u32(memory + AT_OUTPUT_LENGTH) > limit ? TRAPPED : 0;
+  if (called != MR_CALL_TRAPPED) return ENGINE_FAILED;
+  return code_left(wasm) != 0 ? code_left(wasm) : TRAPPED;
+}
+
+/* The outcome of a call that has returned. */
+static int32_t take_result(const mr_wasm_machine *wasm, metalraft_buffer *result) {
+  const uint32_t length = mr_get_u32(wasm->instance.memory + AT_OUTPUT_LENGTH);
+  if (length > result->capacity) return RESULT_TOO_LONG;
+  if (length > 0) memcpy(result->bytes, wasm->instance.memory + AT_OUTPUT, length);
+  result->length = length;
+  return is_typed(wasm->running) ? code_left(wasm) : 0;
+}
+
+/* Opens the newest module, and makes its state from the copy, which stays that of the previous machine. */
+static int32_t migrate(mr_wasm_machine *wasm) {
+  const mr_wasm_span copies = wasm->newest->copies;
+  const int32_t code = open_module(wasm, wasm->newest);
+  if (code != 0) return code;
+  for (uint32_t at = 0; at + COPY_BYTES <= copies.length; at += COPY_BYTES) {
+    const uint32_t from = mr_get_u16(copies.bytes + at);
+    const uint32_t to = mr_get_u16(copies.bytes + at + 2);
+    const uint32_t bytes = mr_get_u16(copies.bytes + at + 4);
+    if (from + bytes > wasm->files[0].state_bytes || to + bytes > wasm->newest->state_bytes) return NOT_A_MACHINE;
+    memcpy(live_state(wasm) + to, wasm->state + from, bytes);
+  }
+  void *function = mr_instance_function(&wasm->instance, "migrate");
+  return function == NULL ? 0 : call(wasm, function, 0, 0, (mr_wasm_span){NULL, 0}, METALRAFT_RESULT_BYTES);
+}
+
+static int32_t rehearse(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]) {
+  mr_wasm_machine *wasm = context;
+  const int32_t code = migrate(wasm);
+  const int32_t reopened = open_module(wasm, wasm->files);
+  if (reopened != 0) return reopened;
+  undo(wasm);
+  memcpy(entry, switch_magic, sizeof switch_magic);
+  mr_put_u64(entry + SWITCH_INDEX, index);
+  memcpy(entry + SWITCH_SHA256, wasm->newest->sha256, MR_SHA256_BYTES);
+  return code;
+}
+
+static int is_switch(const uint8_t *command, uint32_t length) {
+  return length == METALRAFT_SWITCH_BYTES && memcmp(command, switch_magic, sizeof switch_magic) == 0;
+}
+
+/* The leader has rehearsed it on the state before the index that it names. At any other index it does nothing. */
+static int32_t apply_switch(mr_wasm_machine *wasm, uint64_t index, const uint8_t *entry) {
+  if (mr_get_u64(entry + SWITCH_INDEX) != index) return MALFORMED;
+  if (wasm->running == wasm->newest || memcmp(entry + SWITCH_SHA256, wasm->newest->sha256, MR_SHA256_BYTES) != 0) return OTHER_SWITCH;
+  const int32_t code = migrate(wasm);
+  if (code == 0) save(wasm);
+  return code > 0 ? OTHER_SWITCH : code;
 }
 
 static int32_t apply(void *context, uint64_t index, const uint8_t *command, uint32_t length, metalraft_buffer *result) {
-  wasm_machine *wasm = context;
-  const int32_t code = run(wasm, wasm->apply, index, command, length, METALRAFT_RESULT_BYTES, result);
+  mr_wasm_machine *wasm = context;
+  const mr_wasm_span input = {command, length};
+  if (is_switch(command, length)) return apply_switch(wasm, index, command);
+  int32_t code = call(wasm, wasm->apply, 0, index, input, METALRAFT_RESULT_BYTES);
+  if (code > 0 && is_typed(wasm->running)) {
+    /* The wrapper keeps the code, so that a repeat is refused too. */
+    undo(wasm);
+    code = call(wasm, mr_instance_function(&wasm->instance, "refuse"), code, index, input, METALRAFT_RESULT_BYTES);
+  }
   if (code == 0) save(wasm);
   else undo(wasm);
-  return code;
+  return code == 0 ? take_result(wasm, result) : code;
+}
+
+/* Whether a typed call comes too early: a previous machine of interface 1 would take it for one of its own. */
+static int is_early(const mr_wasm_machine *wasm, const uint8_t *input, uint32_t length) {
+  return !is_typed(wasm->running) && length >= 4 && mr_wasm_find_row(wasm->newest->calls, mr_get_u32(input)) != NULL;
+}
+
+static int32_t admit(void *context, const uint8_t *command, uint32_t length) {
+  const mr_wasm_machine *wasm = context;
+  if (is_early(wasm, command, length)) return UNKNOWN_CALL;
+  if (!is_typed(wasm->running)) return is_switch(command, length) ? MALFORMED : 0;
+  return length > INPUT_BYTES - METALRAFT_ENVELOPE_BYTES ? MALFORMED : 0;
 }
 
 static int32_t query(void *context, const uint8_t *input, uint32_t length, metalraft_buffer *result) {
-  wasm_machine *wasm = context;
-  const int32_t code = run(wasm, wasm->query, 0, input, length, OUTPUT_BYTES, result);
+  mr_wasm_machine *wasm = context;
+  if (is_early(wasm, input, length)) return UNKNOWN_CALL;
+  const int32_t code = call(wasm, wasm->query, 0, 0, (mr_wasm_span){input, length}, OUTPUT_BYTES);
   undo(wasm);
-  return code;
+  return code == 0 ? take_result(wasm, result) : code;
 }
 
 static void snapshot(void *context, metalraft_writer *writer) {
-  const wasm_machine *wasm = context;
-  writer->write(writer, wasm->sha256, sizeof wasm->sha256);
-  writer->write(writer, wasm->state, state_bytes(wasm));
+  const mr_wasm_machine *wasm = context;
+  writer->write(writer, wasm->running->sha256, MR_SHA256_BYTES);
+  writer->write(writer, wasm->state, wasm->running->state_bytes);
 }
 
 static int32_t restore(void *context, metalraft_reader *reader) {
-  wasm_machine *wasm = context;
+  mr_wasm_machine *wasm = context;
   uint8_t sha256[MR_SHA256_BYTES];
-  if (reader->length != wasm->machine.max_snapshot_bytes || reader->read(reader, sha256, sizeof sha256) != 0 ||
-      memcmp(sha256, wasm->sha256, sizeof sha256) != 0 || reader->read(reader, wasm->state, state_bytes(wasm)) != 0) {
-    return OTHER_SNAPSHOT;
-  }
-  undo(wasm);
+  if (reader->read(reader, sha256, sizeof sha256) != 0) return OTHER_SNAPSHOT;
+  const mr_wasm_file *file = memcmp(sha256, wasm->files[0].sha256, sizeof sha256) == 0 ? wasm->files : wasm->newest;
+  if (memcmp(sha256, file->sha256, sizeof sha256) != 0 || reader->length != sizeof sha256 + file->state_bytes) return OTHER_SNAPSHOT;
+  const int32_t code = file == wasm->running ? 0 : open_module(wasm, file);
+  if (code != 0) return code;
+  if (reader->read(reader, live_state(wasm), file->state_bytes) != 0) return OTHER_SNAPSHOT;
+  save(wasm);
   return 0;
 }
 
 static const char *describe(void *context, int32_t code) {
-  const wasm_machine *wasm = context;
+  const mr_wasm_machine *wasm = context;
+  for (unsigned i = 0; i < 2; i++) {
+    const char *text = mr_wasm_find_row(wasm->files[i].texts, (uint32_t)code);
+    if (text != NULL) return text;
+  }
   switch (code) {
-    case TRAPPED:
-      return "the machine trapped, and its state is as before";
     case INPUT_TOO_LONG:
       return "the input is longer than 1024 bytes";
     case RESULT_TOO_LONG:
       return "the result is longer than the buffer for it";
+    case STILL_DUE:
+      return "it is still due afterwards";
+    case MALFORMED:
+      return "the bytes are no call of this machine";
+    case UNKNOWN_CALL:
+      return "the version that the cluster runs has no such call";
     case NOT_A_MACHINE:
       return "the file is not from `metalraft machine build` of this release";
-    case OTHER_SNAPSHOT:
-      return "it is that of another machine: go back to that one, or erase the log if it is not needed";
-    default:
+    case ENGINE_FAILED:
       return wasm->error;
+    case OTHER_SNAPSHOT:
+      return "it is that of another machine: go back to that one, build this one with --previous, or erase the log if it is not needed";
+    case OTHER_SWITCH:
+      return "the cluster has switched to another machine: flash the file that the other members have";
+    default:
+      return "the machine trapped, and its state is as before";
   }
 }
 
-static uint32_t memory_bytes_of(const uint8_t *bytes, uint32_t length) {
-  if (length < TRAILER_BYTES || memcmp(bytes + length - TRAILER_BYTES, section_name, sizeof section_name - 1) != 0) return 0;
-  const uint32_t memory_bytes = mr_get_u32(bytes + length - 4);
-  const int is_sound = mr_get_u32(bytes + length - 8) == VERSION && memory_bytes > AT_STATE && memory_bytes <= MAX_MEMORY_BYTES;
-  return is_sound ? memory_bytes : 0;
-}
-
-const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length) {
-  static wasm_machine wasm;
-  mr_sha256 hash;
-  /* A member may be running it. */
-  if ((wasm.bytes == bytes && bytes != NULL) || wasm.state != NULL) return &wasm.machine;
-  wasm = (wasm_machine){.bytes = bytes, .length = length, .memory_bytes = memory_bytes_of(bytes, length), .name = "wasm "};
-  mr_sha256_begin(&hash);
-  mr_sha256_update(&hash, bytes, length);
-  mr_sha256_finish(&hash, wasm.sha256);
-  mr_sha256_hex(wasm.sha256, wasm.name + strlen(wasm.name));
-  wasm.machine = (metalraft_machine){
-      .name = wasm.name,
-      .max_snapshot_bytes = wasm.memory_bytes == 0 ? 0 : MR_SHA256_BYTES + state_bytes(&wasm),
-      .context = &wasm,
+const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8_t *bytes, uint32_t length) {
+  memset(wasm, 0, sizeof *wasm);
+  wasm->extension = (metalraft_machine_extension){&wasm->status, admit, rehearse};
+  wasm->machine = (metalraft_machine){
+      .name = wasm->name,
+      .context = wasm,
       .start = start,
       .apply = apply,
       .query = query,
@@ -182,6 +270,26 @@ const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t l
       .restore = restore,
       .stop = stop,
       .describe = describe,
+      .extension = &wasm->extension,
   };
-  return &wasm.machine;
+  const uint32_t count = mr_wasm_file_read(wasm->files, bytes, length);
+  wasm->running = wasm->files;
+  write_name(wasm->name, wasm->running);
+  if (count == 0) return &wasm->machine;
+  wasm->newest = &wasm->files[count - 1];
+  write_name(wasm->newest_name, wasm->newest);
+  const mr_wasm_file *larger = wasm->newest->state_bytes > wasm->running->state_bytes ? wasm->newest : wasm->running;
+  wasm->machine.max_snapshot_bytes = MR_SHA256_BYTES + larger->state_bytes;
+  return &wasm->machine;
+}
+
+const mr_wasm_machine *mr_wasm_machine_of(const metalraft_machine *machine) {
+  return machine->describe == describe ? machine->context : NULL;
+}
+
+const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length) {
+  static mr_wasm_machine wasm;
+  /* A member may be running it. */
+  if ((wasm.newest != NULL && wasm.newest->module.bytes == bytes) || wasm.state != NULL) return &wasm.machine;
+  return mr_wasm_machine_init(&wasm, bytes, length);
 }

@@ -45,7 +45,15 @@ const LWIP_MANIFEST = "firmware/ports/qemu-rv32/Cargo.toml";
 const DIRECTORY = "build/firmware";
 
 /** The sources of the machines that tests and examples run. The engine wasm2c has them compiled in. */
-const MACHINES = ["firmware/examples/thermostat.ts", "firmware/wasm/test/probe.ts"];
+const MACHINES = [
+  ...["thermostat", "irrigation"].map((name) => `firmware/examples/${name}.ts`),
+  ...["probe", "kinds", "irrigation-2", "tally-1", "tally-2"].map((name) => `firmware/wasm/test/${name}.ts`),
+];
+/** The machines that take over from an earlier one of the list. */
+const PREVIOUS = new Map([
+  ["irrigation-2", "irrigation"],
+  ["tally-2", "tally-1"],
+]);
 
 /** @param {string} source */
 const machineFile = (source) => join(ROOT, DIRECTORY, "machines", `${basename(source, ".ts")}.wasm`);
@@ -108,7 +116,10 @@ function posix(engine) {
       "metalraft-hello-test",
       "metalraft-identity-test",
       "metalraft-late-snapshot-test",
+      "metalraft-routes-test",
       "metalraft-sealed-test",
+      "metalraft-typed-test",
+      "metalraft-decimal-test",
     ],
     tools: tools("cmake", "make", "cc", "cargo"),
     settings: [],
@@ -226,9 +237,9 @@ export function wasMoved(directory) {
   return made !== undefined && made !== directory;
 }
 
-/** Builds the machines with the command, unless they are newer than all that they are made from. */
+/** Builds the machines, unless they are newer than all that they are made from. */
 async function buildMachines() {
-  const tools = ["host/wasm-machine", "firmware/wasm/assembly"].flatMap((directory) =>
+  const tools = ["host/wasm-machine", "host/wasm-machine/compiler", "firmware/wasm/assembly"].flatMap((directory) =>
     readdirSync(join(ROOT, directory)).map((name) => `${directory}/${name}`),
   );
   const changed = Math.max(...[...MACHINES, ...tools].map((file) => statSync(join(ROOT, file)).mtimeMs));
@@ -236,15 +247,16 @@ async function buildMachines() {
   for (const source of MACHINES) {
     const file = machineFile(source);
     if (existsSync(file) && statSync(file).mtimeMs > changed) continue;
-    const { status, output } = await quietly(process.execPath, [
-      join(ROOT, "dist/host/cli/main.js"),
-      "machine",
-      "build",
+    // In this process, so that the compiler is loaded once.
+    const load = (/** @type {string} */ name) =>
+      import(new URL(`../../dist/host/wasm-machine/${name}`, import.meta.url).href);
+    const [{ buildMachine }, { readMachineFile }] = await Promise.all([load("compile.js"), load("file.js")]);
+    const previous = PREVIOUS.get(basename(source, ".ts"));
+    const { bytes } = await buildMachine(
       join(ROOT, source),
-      "-o",
-      file,
-    ]);
-    if (status !== 0) throw new Error(output);
+      previous && readMachineFile(readFileSync(machineFile(previous))),
+    );
+    writeFileSync(file, bytes);
   }
 }
 

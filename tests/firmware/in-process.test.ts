@@ -32,6 +32,23 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
   });
 
+  // The compiled engine has one instance of a module in a process.
+  it.skipIf(interpreter === "wasm2c" || !existsSync(fileOf("typed")))(
+    "apply each typed command once, and switch machines at one index",
+    () => {
+      const files = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
+      const { status, stderr, stdout } = spawnSync(fileOf("typed"), files, { encoding: "utf8", timeout: RUN_TIMEOUT });
+      expect([status, stderr]).toEqual([0, ""]);
+      expect(stdout).toMatch(
+        /^\d+ seeds: \d{4,} done, \d{2,} of them repeated in the log, \d+ not done, \d+ unknown\n$/,
+      );
+    },
+  );
+
+  it.skipIf(!existsSync(fileOf("decimal")))("read and write floats as the C library does", () => {
+    expect(run("decimal")).toMatchObject({ status: 0, stderr: "" });
+  });
+
   it.skipIf(!existsSync(fileOf("hello")))("admit peers by their hellos, and share one identity", () => {
     expect(run("hello").stdout.split("\n")).toEqual([
       "the store without hellos: 3",

@@ -69,7 +69,8 @@ async function compareWithV8(board: Console): Promise<void> {
     ...[`fill ${end - 1} 1`, `fill ${end - 1} 2`, "fill 1 -1", ""],
   ];
   await until(board, "status", /"role":"LEADER"/);
-  await until(board, "query", /^value/);
+  // The board begins with the previous machine in the file.
+  await until(board, "status", new RegExp(createHash("sha256").update(program.sha256, "hex").update(state).digest("hex")));
   const seen = new Set<string>();
   for (const input of inputs) {
     const index = JSON.parse(await board.ask("status")).last + 1;

@@ -1,7 +1,9 @@
 /**
  * Translates a module to one file of C for the firmware's compiled engine (firmware/engine/wasm2c.c). The build runs it:
  *
- *   node host/tools/firmware/firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c
+ *   node host/tools/firmware/firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c [PREVIOUS.c]
+ *
+ * PREVIOUS.c gets the previous machine of a file that has one, and is empty otherwise.
  *
  * The pinned wasm2c of the package `wabt` does the translation. Its accesses to memory add and compare in 64 bits, which is slow on
  * a microcontroller, so they are replaced with the macros of firmware/engine/wasm-rt.h. An access that is left over is an error.
@@ -21,13 +23,15 @@ const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}
 const FUNCTION = /^ {2}FUNC_PROLOGUE;\n([\s\S]*?)^}/gm;
 
 /**
- * @param {string} file
+ * @param {Uint8Array} bytes
  * @param {string} name The module's name in C.
  * @returns {{ header: string, source: string }}
  */
-function runWasm2c(file, name) {
+function runWasm2c(bytes, name) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-wasm2c-"));
   try {
+    const file = join(directory, "module.wasm");
+    writeFileSync(file, bytes);
     execFileSync(process.execPath, [WASM2C, file, "-n", name, "-o", join(directory, "module.c")], { stdio: "inherit" });
     return {
       header: readFileSync(join(directory, "module.h"), "utf8"),
@@ -57,9 +61,10 @@ function rewriteFunction(statements) {
  * @param {string} name
  * @param {string} header
  * @param {string} source
- * @param {Uint8Array} bytes
+ * @param {Uint8Array} sha256
+ * @param {string} [previous] The previous machine's name in C.
  */
-function describeModule(name, header, source, bytes) {
+function describeModule(name, header, source, sha256, previous) {
   const dataBytes = /w2c___heap_base = (\d+)u;/.exec(source)?.[1];
   if (dataBytes === undefined) throw new Error("the module exports no __heap_base");
   const exported = [...header.matchAll(new RegExp(String.raw`^(u32|void) Z_${name}Z_(\w+)\((.*)\);$`, "gm"))];
@@ -77,28 +82,38 @@ static void instantiate(mr_instance *owner) {
   state.w2c_memory = (wasm_rt_memory_t){owner->memory, owner->memory_bytes};
   Z_${name}_instantiate(&state${", (void *)owner".repeat(importModules.length)});
 }
-const mr_compiled_module ${name} = {{${[...createHash("sha256").update(bytes).digest()]}}, ${dataBytes}, instantiate, exports};
+${previous ? `extern const mr_compiled_module ${previous};` : ""}
+const mr_compiled_module ${name} = {{${[...sha256]}}, ${dataBytes}, instantiate, exports, ${previous ? `&${previous}` : 0}};
 `;
 }
 
 /**
- * @param {string} file
+ * @param {Uint8Array<ArrayBuffer>} bytes
  * @param {string} name
+ * @param {Uint8Array} sha256
+ * @param {string} [previous]
  */
-function translate(file, name) {
-  const { header, source } = runWasm2c(file, name);
-  const imports = WebAssembly.Module.imports(new WebAssembly.Module(readFileSync(file)));
+function translate(bytes, name, sha256, previous) {
+  const { header, source } = runWasm2c(bytes, name);
+  const imports = WebAssembly.Module.imports(new WebAssembly.Module(bytes));
   return [
     "/* Made by host/tools/firmware/firmware-wasm2c.mjs. */\n#undef NDEBUG\n#define NDEBUG",
     ...imports.map(({ module, name: id }) => `#define Z_${module}Z_${id} mr_import_${module}_${id}`),
     header,
     source.replaceAll(FUNCTION, (_, statements) => rewriteFunction(statements)),
-    describeModule(name, header, source, readFileSync(file)),
+    describeModule(name, header, source, sha256, previous),
   ].join("\n");
 }
 
-const [file, name, output] = process.argv.slice(2);
+const [file, name, output, previousOutput] = process.argv.slice(2);
 if (file === undefined || name === undefined || output === undefined) {
-  throw new Error("usage: firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c");
+  throw new Error("usage: firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c [PREVIOUS.c]");
 }
-writeFileSync(output, translate(file, name));
+const bytes = Uint8Array.from(readFileSync(file));
+// | SHA-256 | module |
+const [older] = WebAssembly.Module.customSections(new WebAssembly.Module(bytes), "metalraft.previous");
+const olderName = `${name}_previous`;
+writeFileSync(output, translate(bytes, name, createHash("sha256").update(bytes).digest(), older && olderName));
+const olderSource = older ? translate(new Uint8Array(older, 32), olderName, new Uint8Array(older, 0, 32)) : "";
+if (previousOutput !== undefined) writeFileSync(previousOutput, olderSource);
+else if (older) throw new Error(`${file} has a previous machine: name a second output for it`);

@@ -1,0 +1,91 @@
+#include "wasm_file.h"
+
+#include <string.h>
+
+#include "bytes.h"
+
+#define PREFIX "metalraft."
+#define PREFIX_BYTES (sizeof PREFIX - 1)
+#define MODULE_HEAD_BYTES 8u
+#define MAX_STATE_BYTES (16384u - MR_WASM_STATE)
+
+/* Takes bytes off the front; none if there are too few, and then nothing is left. */
+static mr_wasm_span take(mr_wasm_span *from, uint32_t length) {
+  if (length > from->length) from->length = length = 0;
+  const mr_wasm_span taken = {from->bytes, length};
+  from->bytes += length;
+  from->length -= length;
+  return taken;
+}
+
+/* Takes bytes that follow their length in LEB128. */
+static mr_wasm_span take_sized(mr_wasm_span *from) {
+  uint32_t length = 0;
+  for (uint32_t shift = 0; shift < 32 && from->length > 0; shift += 7) {
+    const uint8_t byte = *take(from, 1).bytes;
+    length |= (uint32_t)(byte & 0x7f) << shift;
+    if (byte < 0x80) break;
+  }
+  return take(from, length);
+}
+
+static int is_named(mr_wasm_span name, const char *wanted) {
+  return name.length == PREFIX_BYTES + strlen(wanted) && memcmp(name.bytes, PREFIX, PREFIX_BYTES) == 0 &&
+         memcmp(name.bytes + PREFIX_BYTES, wanted, strlen(wanted)) == 0;
+}
+
+/* Returns whether it is a machine. */
+static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *previous) {
+  memset(file, 0, sizeof *file);
+  file->module = take(&rest, MODULE_HEAD_BYTES);
+  while (rest.length > 0) {
+    const int is_custom = *take(&rest, 1).bytes == 0;
+    mr_wasm_span content = take_sized(&rest);
+    if (!is_custom) {
+      file->module.length = (uint32_t)(rest.bytes - file->module.bytes);
+      continue;
+    }
+    const mr_wasm_span name = take_sized(&content);
+    if (is_named(name, "calls")) file->calls = content;
+    if (is_named(name, "texts")) file->texts = content;
+    if (is_named(name, "copies")) file->copies = content;
+    if (is_named(name, "previous")) *previous = content;
+    if (is_named(name, "state") && content.length == 4) file->state_bytes = mr_get_u32(content.bytes);
+    if (is_named(name, "machine") && content.length == 8 && rest.length == 0) {
+      file->format = mr_get_u32(content.bytes);
+      file->memory_bytes = mr_get_u32(content.bytes + 4);
+    }
+  }
+  if (file->format == 1) file->state_bytes = file->memory_bytes - MR_WASM_STATE;
+  return (file->format == 1 || file->format == 2) && file->state_bytes > 0 && file->state_bytes <= MAX_STATE_BYTES &&
+         MR_WASM_STATE + file->state_bytes <= file->memory_bytes;
+}
+
+uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t length) {
+  mr_wasm_span previous = {NULL, 0};
+  mr_sha256 hash;
+  if (bytes == NULL || !read_sections(&files[0], (mr_wasm_span){bytes, length}, &previous)) return 0;
+  mr_sha256_begin(&hash);
+  mr_sha256_update(&hash, bytes, length);
+  mr_sha256_finish(&hash, files[0].sha256);
+  if (previous.length == 0) return 1;
+  files[1] = files[0];
+  const mr_wasm_span sha256 = take(&previous, MR_SHA256_BYTES);
+  if (!read_sections(&files[0], previous, &previous)) return 0;
+  memcpy(files[0].sha256, sha256.bytes, MR_SHA256_BYTES);
+  return 2;
+}
+
+const char *mr_wasm_next_row(mr_wasm_span *table, uint32_t *key) {
+  if (table->length <= 4 || table->bytes[table->length - 1] != 0) return NULL;
+  *key = mr_get_u32(take(table, 4).bytes);
+  return (const char *)take(table, (uint32_t)strlen((const char *)table->bytes) + 1).bytes;
+}
+
+const char *mr_wasm_find_row(mr_wasm_span table, uint32_t key) {
+  uint32_t found = 0;
+  const char *text;
+  do text = mr_wasm_next_row(&table, &found);
+  while (text != NULL && found != key);
+  return text;
+}
