@@ -1,5 +1,6 @@
 /** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
 
+export type { BoardCallOptions, BoardQueryOptions } from "./boards/board-calls.js";
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
 export * as abi from "./core/abi.js";
 export {
@@ -156,9 +157,11 @@ export type { MachineNames, UdpStats } from "./transport/udp/udp-options.js";
 export { MachineFileError } from "./wasm-machine/layout.js";
 export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
 export {
+  type AnyWasmMachine,
   type Data,
   loadMachine,
   type SameKind,
+  type TypedMachine,
   type WasmMachine,
   type WasmState,
   wasmMachine,

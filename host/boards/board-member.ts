@@ -1,10 +1,9 @@
 /**
  * A Node process as a member of a cluster of boards that run a `.wasm` machine. It has the boards' datagrams, plan, commands and
- * snapshots, which have no sessions: so, as on a board, a command's outcome may be unknown. Its log is on a disk.
+ * snapshots. Its log is on a disk.
  */
 
 import { createHash } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { expectNodeId, expectObject, expectText } from "../base/checks.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { MemberInfo } from "../core/configuration.js";
@@ -24,33 +23,36 @@ import {
   warnUnlessRoutine,
 } from "../member/notices.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
-import { BusyError, CorruptError, NodeFailedError, NotLeaderError, RaftError, StoppedError } from "../node/errors.js";
+import { NodeFailedError } from "../node/errors.js";
 import type { NodeNotice, RaftNodeOptions } from "../node/options.js";
 import { ownerIn } from "../node/owner.js";
 import { RaftNode } from "../node/raft-node.js";
+import type { Callers } from "../replica/api.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { OwnerFile } from "../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import { RealTimers } from "../timer/real.js";
-import type { EntryPosition, StateMachine } from "../traits/machine.js";
 import type { NodeId } from "../traits/transport.js";
 import { parseAddress } from "../transport/address.js";
 import type { Notice } from "../transport/notice.js";
 import { KeyFile } from "../transport/udp/aead/keys.js";
 import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
-import { RpcKind } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
-import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
-import { CallCode, MachineTrapError, type WasmProgram } from "../wasm-machine/program.js";
-import { type Data, fromBytes, type SameKind, toBytes, type WasmMachine } from "../wasm-machine/wasm-machine.js";
+import {
+  type AnyWasmMachine,
+  type Data,
+  fromBytes,
+  type SameKind,
+  toBytes,
+  type WasmMachine,
+} from "../wasm-machine/wasm-machine.js";
+import { type BoardCallOptions, BoardCalls, type BoardQueryOptions } from "./board-calls.js";
+import { type Applied, BoardMachine } from "./board-machine.js";
 import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
+import { MachineDuties } from "./machine-duties.js";
 import { BOARD_CAPACITY } from "./plan.js";
-import { responseOf } from "./rpc-outcome.js";
-
-/** ms between two attempts while there is no leader, or it is busy. */
-const RETRY_MS = 50;
 
 export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
   readonly id: NodeId;
@@ -87,53 +89,17 @@ const OPTIONS = Object.keys({
   onLeader: 0,
 } satisfies Record<keyof BoardMemberOptions, 0>);
 
-/** The outcome of a command, in the form that boards exchange. */
-interface Applied {
-  readonly index: number;
-  readonly code: number;
-  readonly payload: Uint8Array;
-}
-
-/** The machine with the boards' snapshot: the SHA-256 of its file, and then its state. */
-class BoardMachine implements StateMachine<Applied> {
-  readonly state: Uint8Array;
-  readonly #sha256: Buffer;
-
-  constructor(
-    readonly program: WasmProgram,
-    private readonly changed: () => void,
-  ) {
-    this.state = program.initialState();
-    this.#sha256 = Buffer.from(program.sha256, "hex");
-  }
-
-  apply(command: Uint8Array, { index }: EntryPosition): Applied {
-    this.changed();
-    try {
-      return { index, code: CallCode.OK, payload: this.program.apply(this.state, command, index) };
-    } catch (error) {
-      if (error instanceof MachineTrapError) return { index, code: error.code, payload: new Uint8Array(0) };
-      throw error;
-    }
-  }
-
-  snapshot(): Uint8Array {
-    return Buffer.concat([this.#sha256, this.state]);
-  }
-
-  restore(snapshot: Uint8Array): void {
-    const { length } = this.#sha256;
-    if (snapshot.length !== length + this.state.length || !this.#sha256.equals(snapshot.subarray(0, length))) {
-      throw new Error(
-        "the snapshot is that of another machine: go back to that one, or join with an empty directory and a new id",
-      );
-    }
-    this.state.set(snapshot.subarray(length));
-    this.changed();
-  }
-}
-
-export class BoardMember {
+export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
+  /**
+   * The machine's commands, as on a replica. Those of a typed machine take effect exactly once, in the order of the calls.
+   * @example await member.commands.water({ zone: 1, amount: 2.5 });
+   */
+  readonly commands: Callers<M["commands"], BoardCallOptions>;
+  /**
+   * The machine's queries, linearizable unless asked otherwise.
+   * @example await member.queries.valve({ zone: 1 }, { consistency: "local" });
+   */
+  readonly queries: Callers<M["queries"], BoardQueryOptions>;
   /** The node below, for its status and for changes of members. */
   readonly node: RaftNode<Applied>;
   readonly #machine: BoardMachine;
@@ -144,29 +110,18 @@ export class BoardMember {
   /** The members that the directory names as the initial ones. */
   readonly #initial: readonly NodeId[] | undefined;
   readonly #running = new AbortController();
-  /** ms that a call may take, as on a board. */
-  readonly #timeout: number;
+  readonly #calls: BoardCalls;
+  readonly #duties: MachineDuties;
+  #isNotifying = false;
 
   /** Use {@link startBoardMember}. */
-  constructor(machine: WasmMachine, options: BoardMemberOptions) {
-    const {
-      cluster = 1n,
-      data,
-      electionTimeout = 1000,
-      id,
-      keyFile,
-      members = {},
-      onChange,
-      onFailure,
-      onLeader,
-      onNotice = warnUnlessRoutine,
-    } = options;
+  constructor(machine: M, options: BoardMemberOptions) {
+    const { cluster = 1n, data, electionTimeout = 1000, id, keyFile, members = {} } = options;
+    const { onChange, onFailure, onLeader, onNotice = warnUnlessRoutine } = options;
+    this.#machine = new BoardMachine(machine.program, () => this.#changed(onChange));
     const fileSystem = new NodeFileSystem();
     expectOwnDirectory(data, { kind: "board member", cluster, id }, fileSystem);
-    const storage = new LabelledLog(
-      { directory: data, onNotice: () => onNotice(TORN_TAIL) },
-      `wasm ${machine.program.sha256}`,
-    );
+    const storage = new LabelledLog({ directory: data, onNotice: () => onNotice(TORN_TAIL) }, this.#machine.names.name);
     const hasFiles = listIfThere(data, fileSystem).length > 0;
     this.#record = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
     if (hasFiles) this.#record.load();
@@ -178,23 +133,15 @@ export class BoardMember {
       ...parseAddress(options.listen),
       id,
       cluster,
-      machine: `wasm ${machine.program.sha256}`,
+      machineNames: () => this.#machine.names,
       identity: { node: () => this.node, store: this.#identityFile },
       maxMessageBytes: BOARD_CAPACITY.maxMessage,
       keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
       onNotice,
     });
     const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
-    let isNotifying = false;
-    this.#machine = new BoardMachine(machine.program, () => {
-      if (isNotifying || onChange === undefined) return;
-      isNotifying = true;
-      setImmediate(() => {
-        isNotifying = false;
-        onChange(this.node.status.applied);
-      });
-    });
-    this.#timeout = 5 * Math.max(electionTimeout, 1000);
+    // As on a board.
+    const timeout = 5 * Math.max(electionTimeout, 1000);
     this.#rpc = new RpcClient({ id, cluster, send, incarnation: Date.now() });
     const listed = Object.entries(members).map(([member, address]) => ({ id: Number(member), address }));
     const gate = new GatedTransport(transport, PROCESS_RUNTIME, listed);
@@ -211,16 +158,12 @@ export class BoardMember {
       storage,
       snapshots: new DiskSnapshotStore({ directory: data }),
       timers: new RealTimers(),
-      capacity: {
-        ...BOARD_CAPACITY,
-        electionTimeout,
-        electionJitter: electionTimeout,
-        heartbeat,
-      },
-      proposalTimeout: this.#timeout,
+      capacity: { ...BOARD_CAPACITY, electionTimeout, electionJitter: electionTimeout, heartbeat },
+      proposalTimeout: timeout,
       onLeader: (leader, term) => {
         if (leader !== 0) this.#rpc.leaderChanged(term);
         this.#lifecycle.leaderChanged();
+        this.#duties.wake();
         onLeader?.(leader, term);
       },
       onNotice: (notice) => {
@@ -236,7 +179,13 @@ export class BoardMember {
       heartbeat,
       notice: onNotice,
     });
-    const service = new LeaderService({ node: this.node, send, propose: (command) => this.node.propose(command) });
+    const parts = { node: this.node, machine: this.#machine };
+    this.#duties = new MachineDuties({ ...parts, peers: transport, onNotice });
+    const propose = (entry: Uint8Array) => this.#duties.propose(entry);
+    this.#calls = new BoardCalls({ ...parts, rpc: this.#rpc, propose, timeout, stopReason: () => this.#stopReason() });
+    this.commands = this.#calls.callers("command") as typeof this.commands;
+    this.queries = this.#calls.callers("query") as typeof this.queries;
+    const service = new LeaderService({ node: this.node, send, propose });
     this.#rpc.onRequest((request) => service.serve(request));
     transport.onRpc((message) => this.#rpc.received(message));
   }
@@ -257,41 +206,34 @@ export class BoardMember {
     return createHash("sha256").update(this.#machine.snapshot()).digest("hex");
   }
 
+  /** The version of the machine that this member runs. It rises at the switch to a file that was built with `--previous`. */
+  get version(): number {
+    return this.#machine.running.file.version;
+  }
+
   /** The identity of the cluster, as in a board's `status`; 0 until this member has it. */
   get identity(): number {
     return finalOrNone(this.#identityFile.boardIdentity);
   }
 
   /**
-   * Proposes a command, whichever member leads.
+   * Proposes a command of interface 1, whichever member leads.
    * @returns the result, as text if the command is
    * @throws {MachineTrapError} if the machine trapped
    * @throws {RaftError} whose `definite` says whether the command certainly did not take effect
    * @example await member.propose("set 21.5");
    */
   async propose<Input extends Data>(command: Input): Promise<SameKind<Input>> {
-    const bytes = toBytes(command);
-    if (bytes.length > MAX_INPUT_BYTES) throw new MachineTrapError(CallCode.INPUT_TOO_LONG);
-    const { code, payload } = await this.#retry((timeout) =>
-      this.node.isLeader ? this.node.propose(bytes) : this.#forward(bytes, timeout),
-    );
-    if (code !== CallCode.OK) throw new MachineTrapError(code);
-    return fromBytes(command, payload);
+    return fromBytes(command, await this.#calls.command(toBytes(command)));
   }
 
   /**
-   * Queries the machine: linearizably, or as this member has it.
+   * Queries a machine of interface 1: linearizably, or as this member has it.
    * @throws {MachineTrapError | RaftError}
    * @example await member.query("", { consistency: "local" });
    */
-  async query<Input extends Data>(
-    query: Input,
-    { consistency }: { readonly consistency?: "linearizable" | "local" } = {},
-  ): Promise<SameKind<Input>> {
-    const bytes = toBytes(query);
-    if (this.node.isCorrupt) throw new CorruptError();
-    if (consistency !== "local") await this.#retry(() => this.node.read("index"));
-    return fromBytes(query, this.#machine.program.query(this.#machine.state, bytes));
+  async query<Input extends Data>(query: Input, options?: BoardQueryOptions): Promise<SameKind<Input>> {
+    return fromBytes(query, await this.#calls.query(toBytes(query), options));
   }
 
   /**
@@ -301,6 +243,8 @@ export class BoardMember {
   async stop(): Promise<void> {
     this.#running.abort();
     await this.#record.idle();
+    // If this fails, the next start takes it.
+    await this.#duties.snapshotAfterSwitch().catch(() => undefined);
     await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
   }
 
@@ -332,30 +276,20 @@ export class BoardMember {
     this.stop().then(report, report);
   }
 
-  /** Repeats an attempt for as long as it certainly has had no effect. */
-  async #retry<Result>(attempt: (timeout: number) => Promise<Result>): Promise<Result> {
-    for (const deadline = performance.now() + this.#timeout; ; await sleep(RETRY_MS)) {
-      try {
-        if (!this.node.status.running) throw new StoppedError("the member has stopped");
-        if (this.#lifecycle.isRemoved) throw new StoppedError(removalNotice(this.node.status.id).message);
-        return await attempt(Math.max(deadline - performance.now(), RETRY_MS));
-      } catch (error) {
-        const passes = error instanceof RaftError && error.definite && !(error instanceof StoppedError);
-        if (!passes || performance.now() >= deadline) throw error;
-      }
-    }
+  #changed(onChange: BoardMemberOptions["onChange"]): void {
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    setImmediate(() => {
+      this.#isNotifying = false;
+      this.#duties.wake();
+      onChange?.(this.node.status.applied);
+    });
   }
 
-  async #forward(payload: Uint8Array, timeout: number): Promise<Applied> {
-    const { leader, term } = this.node.status;
-    if (leader === 0) throw new NotLeaderError(0);
-    const outcome = await this.#rpc.request({ to: leader, kind: RpcKind.PROPOSE, term, payload, timeout });
-    try {
-      return responseOf(outcome, { to: leader, bytes: payload.length, maxBytes: this.node.maxCommandBytes });
-    } catch (error) {
-      // It is the leader that has stopped, and another one will follow.
-      throw error instanceof StoppedError ? new BusyError() : error;
-    }
+  #stopReason(): string | undefined {
+    const { id, running } = this.node.status;
+    if (!running) return "the member has stopped";
+    return this.#lifecycle.isRemoved ? removalNotice(id).message : undefined;
   }
 }
 
@@ -366,7 +300,10 @@ export class BoardMember {
  * // On the leading board: learner 4 192.168.1.10:7400
  * await member.propose("set 21.5");
  */
-export async function startBoardMember(machine: WasmMachine, options: BoardMemberOptions): Promise<BoardMember> {
+export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
+  machine: M,
+  options: BoardMemberOptions,
+): Promise<BoardMember<M>> {
   if (machine?.program === undefined) throw new TypeError("boards run .wasm machines: give the result of loadMachine");
   expectObject("the options of startBoardMember", options);
   warnOfUnknownOptions("startBoardMember", options, OPTIONS);

@@ -30,6 +30,8 @@ export type NoticeKind =
   | "silent"
   /** More connections arrived than are accepted. */
   | "too-many-connections"
+  /** Among boards: the migration of the machine has failed, or the command of a timer. */
+  | "machine"
   /** The listening socket reported an error. */
   | "listen-failed";
 

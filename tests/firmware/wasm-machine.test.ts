@@ -70,7 +70,11 @@ async function compareWithV8(board: Console): Promise<void> {
   ];
   await until(board, "status", /"role":"LEADER"/);
   // The board begins with the previous machine in the file.
-  await until(board, "status", new RegExp(createHash("sha256").update(program.sha256, "hex").update(state).digest("hex")));
+  await until(
+    board,
+    "status",
+    new RegExp(createHash("sha256").update(program.sha256, "hex").update(state).digest("hex")),
+  );
   const seen = new Set<string>();
   for (const input of inputs) {
     const index = JSON.parse(await board.ask("status")).last + 1;

@@ -4,11 +4,13 @@ import { join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { RaftError } from "../../node/errors.js";
-import { loadMachine } from "../../wasm-machine/wasm-machine.js";
+import type { Call } from "../../wasm-machine/schema.js";
+import { loadMachine, type TypedMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
+import { formatResult, parseArguments } from "./call-line.js";
 import { type BoardsPlan, memberDirectory } from "./plan.js";
 
 /** ms that the server may take to stop. */
@@ -58,7 +60,8 @@ export async function startMachineMember(
 ): Promise<NodeMember> {
   const { datagramKey, server } = plan;
   const address = `${LOOPBACK}:${server.port}`;
-  const member = await startBoardMember(await loadMachine(file), {
+  const machine = await loadMachine<TypedMachine>(file);
+  const member = await startBoardMember(machine, {
     id: server.id,
     cluster: clusterId(plan.cluster),
     listen: address,
@@ -66,18 +69,29 @@ export async function startMachineMember(
     ...(datagramKey === undefined ? {} : { keyFile: datagramKey }),
     onFailure: (error) => log(error.message),
     onNotice: ({ kind, message }) => {
-      if (kind === "refused") log(message);
+      if (kind === "refused" || kind === "machine") log(message);
     },
   });
   return {
     address,
     hasLeader: () => member.node.status.leader !== 0,
-    ask: (line) => consoleLine(member, line).catch(failureLine),
+    ask: (line) => consoleLine(member, machine.program.file.calls, line).catch(failureLine),
     stop: () => member.stop(),
   };
 }
 
-async function consoleLine(member: BoardMember, line: string): Promise<string> {
+async function callLine(member: BoardMember<TypedMachine>, calls: readonly Call[], line: string): Promise<string> {
+  const [, verb = "propose", name = "", text = ""] = /^(?:(propose|query|local) +)?(\S*)(.*)$/.exec(line) ?? [];
+  const call = calls.find((each) => each.name === name && (verb === "propose" || each.kind === "query"));
+  if (call === undefined) return `refused: there are ${calls.map((each) => each.name).join(", ")}, local QUERY, status`;
+  const input = parseArguments(call, text);
+  if (call.kind === "command") return `ok ${formatResult(call, await member.commands[name]?.(input))}`.trimEnd();
+  const consistency = verb === "local" ? "local" : "linearizable";
+  return `value ${formatResult(call, await member.queries[name]?.(input, { consistency }))}`;
+}
+
+async function consoleLine(member: BoardMember<TypedMachine>, calls: readonly Call[], line: string): Promise<string> {
+  if (calls.length > 0 && line !== "status") return callLine(member, calls, line);
   const [, verb, text = ""] = /^(\S*) ?(.*)$/.exec(line) ?? [];
   if (verb === "propose") return `ok ${await member.propose(text)}`;
   if (verb === "query") return `value ${await member.query(text)}`;

@@ -89,7 +89,11 @@ export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings
       const dropped = isBeyondEnd ? "it is dropped beyond the array's new length" : "it is dropped";
       const change = target === undefined ? dropped : `its type changes from ${type} to ${target.type}`;
       const source = PREVIOUS + path.split(/[.[]/)[0];
-      warn(view ? `${change}. migrate() reads ${source}` : `${change}, and its value is lost. To keep it, read ${source} in migrate()`);
+      warn(
+        view
+          ? `${change}. migrate() reads ${source}`
+          : `${change}, and its value is lost. To keep it, read ${source} in migrate()`,
+      );
     }
   }
   return { copies, warnings: [...warnings] };

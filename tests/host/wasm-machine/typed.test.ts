@@ -76,7 +76,9 @@ describe("the sessions of a typed machine", () => {
     return {
       switch: (offset = 0) => machine.apply(machine.rehearse(++index + offset), { index }).code,
       add(member: number, id: bigint, floor: number, amount: number) {
-        const { code, payload } = machine.apply(envelop(codec.encode({ amount }), { member, id, floor }), { index: ++index });
+        const { code, payload } = machine.apply(envelop(codec.encode({ amount }), { member, id, floor }), {
+          index: ++index,
+        });
         return code === CallCode.OK ? codec.decode(payload) : (second.program.errorOf(code).reason ?? { code });
       },
     };
@@ -120,7 +122,11 @@ describe("a replica of a typed machine", () => {
 
   it("keeps the old machine while the migration traps, and afterwards opens only with the new file", async () => {
     const data = temporaryDirectory();
-    for (const [machine, amount, version] of [[first, 13, 1], [second, 1, 1], [second, 1, 2]] as const) {
+    for (const [machine, amount, version] of [
+      [first, 13, 1],
+      [second, 1, 1],
+      [second, 1, 2],
+    ] as const) {
       const replica = await start(machine, data);
       await replica.commands.add({ amount });
       expect(replica.version).toBe(version);

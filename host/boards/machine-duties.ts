@@ -1,0 +1,152 @@
+/**
+ * The work that a Node member does for its machine, as boards do in firmware/node/machine/. As the leader it stamps the time on
+ * commands, runs timers, and proposes the switch to the next machine. As any member it takes a snapshot after that switch.
+ */
+
+import { reasonOf } from "../base/fs-errors.js";
+import { BusyError } from "../node/errors.js";
+import type { RaftNode } from "../node/raft-node.js";
+import type { Notice } from "../transport/notice.js";
+import type { UdpTransport } from "../transport/udp/udp.js";
+import { envelop, stamped } from "../wasm-machine/envelope.js";
+import { CallCode } from "../wasm-machine/program.js";
+import type { Applied, BoardMachine } from "./board-machine.js";
+
+/** ms between two looks at the peers and the date, while a switch or a timer is ahead. */
+const POLL_MS = 100;
+/** ms between two rehearsals that fail. */
+const REHEARSAL_INTERVAL_MS = 10_000;
+/** A lower time is that of boards without a date. */
+const EARLIEST_DATE = Date.UTC(2020, 0);
+
+export interface MachineDutiesOptions {
+  readonly node: Pick<RaftNode<Applied>, "isLeader" | "members" | "propose" | "read" | "snapshot" | "status">;
+  readonly machine: BoardMachine;
+  readonly peers: Pick<UdpTransport, "peerHasMachine">;
+  readonly onNotice: (notice: Notice) => void;
+}
+
+export class MachineDuties {
+  readonly #options: MachineDutiesOptions;
+  /** The machine's latest time, and when this member learned of it. */
+  #clock = { time: 0, at: performance.now() };
+  /** The last rehearsal that failed. */
+  #failure: { readonly index: number; readonly at: number } | undefined;
+  /** The term in which this leader has applied all entries of earlier leaders. */
+  #readyTerm = 0;
+  #proposals = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #work: Promise<void> | undefined;
+
+  constructor(options: MachineDutiesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Proposes a command on this node, with the time.
+   * @throws {BusyError} while the log comes to rest for the switch
+   */
+  async propose(entry: Uint8Array): Promise<Applied> {
+    const { machine, node } = this.#options;
+    if (this.#isSwitchDue() || (machine.newest.isTyped && node.isLeader && !this.#isReady())) throw new BusyError();
+    this.#proposals++;
+    return node.propose(machine.running.isTyped ? stamped(entry, this.#now()) : entry).finally(() => this.#proposals--);
+  }
+
+  /** To be called after each change of the machine or the leader. */
+  wake(): void {
+    const { time } = this.#options.machine;
+    if (time > this.#clock.time) this.#clock = { time, at: performance.now() };
+    // Not at once: the node may be in the middle of a step.
+    queueMicrotask(() => this.#tick());
+  }
+
+  /** A later file lacks the code for the entries before the switch, so they must not be replayed. */
+  async snapshotAfterSwitch(): Promise<void> {
+    if (this.#needsSnapshot()) await this.#options.node.snapshot();
+  }
+
+  #needsSnapshot(): boolean {
+    const { running, snapshotIndex } = this.#options.node.status;
+    return running && snapshotIndex < this.#options.machine.switchIndex;
+  }
+
+  #isReady(): boolean {
+    return this.#readyTerm === this.#options.node.status.term;
+  }
+
+  /** Among boards without a date, the date would fire every timer at once. So it waits until none is set. */
+  #now(): number {
+    const { due, time } = this.#options.machine;
+    const keepsBoardTime = time > 0 && time < EARLIEST_DATE && Number.isFinite(due);
+    return Math.max(time, keepsBoardTime ? this.#clock.time + performance.now() - this.#clock.at : Date.now());
+  }
+
+  #tickAfter(delay: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#tick(), delay).unref();
+  }
+
+  #tick(): void {
+    const { machine, node } = this.#options;
+    if (this.#work !== undefined || !node.status.running) return;
+    const resume = (delay: number) => {
+      this.#work = undefined;
+      this.#tickAfter(delay);
+    };
+    // A step fails when the leadership or the quorum is lost. The next tick decides anew.
+    this.#work = this.#nextStep()?.then(
+      () => resume(0),
+      () => resume(POLL_MS),
+    );
+    const waits = node.isLeader && (machine.names.next !== undefined || Number.isFinite(machine.due));
+    if (this.#work === undefined && waits) this.#tickAfter(Math.max(1, Math.min(POLL_MS, machine.due - this.#now())));
+  }
+
+  #nextStep(): Promise<void> | undefined {
+    const { machine, node } = this.#options;
+    const { applied, lastIndex } = node.status;
+    if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
+    if (!node.isLeader) return undefined;
+    if (!this.#isReady()) return this.#catchUp();
+    if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
+    return machine.due <= this.#now() ? this.#runTimer() : undefined;
+  }
+
+  async #catchUp(): Promise<void> {
+    const { term } = this.#options.node.status;
+    await this.#options.node.read("index");
+    this.#readyTerm = term;
+  }
+
+  #isSwitchDue(): boolean {
+    const { machine, node, peers } = this.#options;
+    const { next } = machine.names;
+    if (next === undefined || !node.isLeader) return false;
+    const { applied, id } = node.status;
+    const failure = this.#failure;
+    if (failure && (applied === failure.index || performance.now() < failure.at + REHEARSAL_INTERVAL_MS)) return false;
+    return node.members().every((member) => member.id === id || peers.peerHasMachine(member.id, next));
+  }
+
+  async #switch(applied: number): Promise<void> {
+    const { machine, node, onNotice } = this.#options;
+    let entry: Uint8Array;
+    try {
+      entry = machine.rehearse(applied + 1);
+    } catch (error) {
+      const message = `the migration fails, and the old machine stays: ${reasonOf(error)}`;
+      if (this.#failure === undefined) onNotice({ kind: "machine", message });
+      this.#failure = { index: applied, at: performance.now() };
+      return;
+    }
+    await node.propose(entry);
+  }
+
+  async #runTimer(): Promise<void> {
+    const { code } = await this.propose(envelop(new Uint8Array(0)));
+    if (code === CallCode.OK) return;
+    const { message, reason = message } = this.#options.machine.newest.errorOf(code);
+    this.#options.onNotice({ kind: "machine", message: `a timer's command: ${reason}` });
+  }
+}
