@@ -4,6 +4,7 @@ import type { Capacity } from "../../../host/core/plan.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import type { MemberRuntime } from "../../../host/member/runtime.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
+import type { KeySettings } from "../../../host/replica/state/deduplication.js";
 import type { StateObserver } from "../../../host/replica/state/interpreter.js";
 import type { World, WorldSettings } from "../kernel/world.js";
 import type { RealWork } from "./real-work.js";
@@ -14,6 +15,7 @@ export interface ReplicaWorldSettings extends WorldSettings {
   readonly capacity: Capacity;
   /** Applied entries after which a member takes a snapshot; 0: only when the operator asks. */
   readonly snapshotEntries: number;
+  readonly keys?: KeySettings;
 }
 
 /** One run of a member's program. */

@@ -194,6 +194,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
       capacity,
       snapshot: { entries: snapshotEntries, bytes: 0 },
       timeout: CALL_TIMEOUT,
+      keys: world.settings.keys,
       stateObserver: observer,
       events,
     };

@@ -3,6 +3,7 @@
  * so no search is needed: a call must take effect after everything that any client had seen when it began.
  */
 
+import { InputError } from "../../../host/machine/inputs.js";
 import { RaftError } from "../../../host/node/errors.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
@@ -15,6 +16,14 @@ import type { ClientCall } from "./plan.js";
 
 /** Time until a client tries again if no member is up, in ms. */
 const PAUSE = 100;
+/** One command in this many has an idempotency key, and is repeated on another member. */
+const KEYED_CALLS = 8;
+
+interface Attempt {
+  /** The latest position that a client had seen when the call began. */
+  readonly floor: number;
+  readonly outcome: Outcome | undefined;
+}
 
 export class Clients {
   readonly responses: Completion[] = [];
@@ -52,26 +61,37 @@ export class Clients {
 
   /** @returns undefined if there was no response */
   async call(call: ClientCall): Promise<Outcome | undefined> {
-    let outcome: Outcome | undefined;
-    const up = () => this.world.members.filter((host) => host.up !== undefined);
+    const key = call.kind === "command" && call.seed % KEYED_CALLS === 0 ? `simulated call ${call.id}` : undefined;
     this.#open++;
+    const first = await this.#attempt(call, call.member, key);
+    const repeat = key === undefined ? first : await this.#attempt(call, call.member + 1, key, first.floor);
+    this.#open--;
+    const isRefused = [first, repeat].every(({ outcome }) => raftErrorOf(outcome)?.definite === true);
+    if (call.kind === "command" && isRefused) this.#refused.push(call);
+    return repeat.outcome ?? first.outcome;
+  }
+
+  /** @param firstFloor for a repeat, which gets the outcome of the first attempt */
+  async #attempt(call: Call, member: number, key: string | undefined, firstFloor?: number): Promise<Attempt> {
+    const up = () => this.world.members.filter((host) => host.up !== undefined);
     while (up().length === 0) await this.world.sleep(PAUSE);
-    const host = up()[call.member % up().length];
+    const host = up()[member % up().length];
+    const floor = firstFloor ?? this.#seen;
     // An older version may lack it.
     const caller = host?.up?.[call.kind === "command" ? "commands" : "queries"][call.name];
-    if (host !== undefined && caller !== undefined) {
-      const floor = this.#seen;
-      this.members.set(call, host.id);
-      const envelope = seal(call, call.input, call.kind === "command" ? this.#padding : undefined);
-      const responded = caller(envelope).then(
-        (result) => ({ result }),
-        (error: unknown) => ({ error }),
-      );
-      outcome = (await Promise.race([host.ended, responded])) ?? undefined;
-      if (outcome !== undefined) this.#responded(call, outcome, floor);
-    }
-    this.#open--;
-    return outcome;
+    if (host === undefined || caller === undefined) return { floor, outcome: undefined };
+    if (!this.members.has(call)) this.members.set(call, host.id);
+    const envelope = seal(call, call.input, call.kind === "command" ? this.#padding : undefined);
+    const responded = caller(envelope, key === undefined ? undefined : { key }).then(
+      (result) => ({ result }),
+      (error: unknown) => ({ error }),
+    );
+    const outcome = (await Promise.race([host.ended, responded])) ?? undefined;
+    // During an upgrade, one member's schema may refuse what another has accepted.
+    const isOfMachine =
+      outcome !== undefined && !raftErrorOf(outcome) && !("error" in outcome && outcome.error instanceof InputError);
+    if (isOfMachine) this.#responded(call, outcome, floor);
+    return { floor, outcome };
   }
 
   /** At the end of a run, no refused command may have taken effect. */
@@ -81,15 +101,11 @@ export class Clients {
   }
 
   #responded(call: Call, outcome: Outcome, floor: number): void {
-    if ("error" in outcome && outcome.error instanceof RaftError) {
-      if (call.kind === "command" && outcome.error.definite) this.#refused.push(call);
-      return;
-    }
     const response = this.latestResponses.get(call);
     const position = call.kind === "command" ? this.history.positionOf(call) : response?.position;
     const expected = call.kind === "command" ? this.history.commands[(position ?? 0) - 1]?.outcome : response?.outcome;
     if (position === undefined || expected === undefined) {
-      // The active version may lack it, or its schema has refused the input.
+      // The active version may lack it.
       if ("result" in outcome) this.#violate(call, "has a result, and no member ran it");
       return;
     }
@@ -104,4 +120,8 @@ export class Clients {
   #violate({ kind, name }: Call, what: string): void {
     this.report({ rule: "linearizability", text: `${kind} "${name}" ${what}.` });
   }
+}
+
+function raftErrorOf(outcome: Outcome | undefined): RaftError | undefined {
+  return outcome !== undefined && "error" in outcome && outcome.error instanceof RaftError ? outcome.error : undefined;
 }

@@ -82,6 +82,8 @@ const LONG_PADDING = 2000;
 const ENVELOPE_BYTES = 1024;
 /** The room for an input that is not known before the run. */
 const OPEN_INPUT_BYTES = 12_000;
+/** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
+const KEY_LIFETIME = 3650 * 864e5;
 const AIMED_FAULTS = ["pause", "pause", "kill", "delay"] as const;
 const MAX_AIMED_FAULTS = 10;
 /** Long enough for the others to elect a leader, and for that to act. */
@@ -136,6 +138,7 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
     faults,
     chaos: focus === undefined ? random.pick(CHAOS_INTERVALS) : FOCUSED_CHAOS_INTERVAL,
     snapshotEntries: simulation.faults.has("snapshot") ? random.pick(SNAPSHOT_ENTRIES) : 0,
+    keys: { lifetime: KEY_LIFETIME },
     capacity: { ...capacityFor(simulation, calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
   steps.push(...drawAimedFaults(simulation, random, moment));
