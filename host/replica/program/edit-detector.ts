@@ -9,6 +9,8 @@ import type { NodeId } from "../../traits/transport.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
 import { nameCommands, nameMembers, type ProgramContext } from "./context.js";
 
+/** The records that one response lends. */
+const MAX_LENT = 1 << 16;
 const HINT =
   "Go back to the earlier program on all members, and deploy the edit with a higher version and previous. The members that never ran the " +
   "edit have the right state";
@@ -77,6 +79,15 @@ export class EditDetector {
   respond({ first, hash, last }: OutcomeRange): Uint8Array | undefined {
     const slots = this.#context.interpreter.journal.slots(first, last);
     return hashOf(slots).low === hash ? undefined : slots;
+  }
+
+  /**
+   * Members stop at different indexes, and may all return with edited code. A peer that is behind gets the outcomes from before this
+   * member's start, to check its own against them.
+   */
+  lend(first: number): Uint8Array | undefined {
+    const { journal, resumedAt } = this.#context.interpreter;
+    return first > resumedAt ? undefined : journal.slots(first, Math.min(resumedAt, first + MAX_LENT - 1));
   }
 
   compareOutcomes(peer: NodeId, { first, last }: OutcomeRange, slots: Uint8Array | undefined): void {

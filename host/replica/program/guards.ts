@@ -5,6 +5,7 @@ import { isMalformed } from "../../machine/store-errors.js";
 import { sleep } from "../../member/runtime.js";
 import type { ReplicaSettings } from "../parts.js";
 import { StateNeededError } from "../state/interpreter.js";
+import { ChangedOutcomeError } from "../state/outcome-journal.js";
 import { type Release, releaseOf } from "../state/versions.js";
 import { ClusterClock } from "./cluster-clock.js";
 import type { ProgramContext } from "./context.js";
@@ -42,6 +43,7 @@ export class ProgramGuards {
     });
     this.#context = context;
     this.#clock = clock;
+    if (context.record.facts.hasLog) context.queue.beforeEntries ??= () => this.#borrowOutcomes();
     this.#monitor = new PeerMonitor(context, { clock, edits, ownStatus, releaseOf: options.releaseOf });
     this.#transfer = new StateTransfer(context);
     this.edits = edits;
@@ -119,7 +121,14 @@ export class ProgramGuards {
    * An entry could not be applied. Resolves if the state of a peer has made up for it.
    * @throws the reason for stopping
    */
-  async recover(error: unknown): Promise<void> {
+  async recover(cause: unknown): Promise<void> {
+    const isBorrowed = cause instanceof ChangedOutcomeError && cause.index > this.#context.interpreter.journal.last;
+    const error = isBorrowed
+      ? new StateNeededError(
+          `command "${cause.command}" at index ${cause.index} had another outcome under an earlier program`,
+          "start that program",
+        )
+      : cause;
     const isDamage = await this.#markIfMalformed(error);
     if ((isDamage || error instanceof StateNeededError) && (await this.#replaceState(error))) return;
     if (!isDamage) throw error;
@@ -144,6 +153,7 @@ export class ProgramGuards {
   /** At a clean stop: leaves no command for the next program to replay. A durable store has its state already. */
   async saveState(): Promise<void> {
     const { electionTimeout, interpreter, node, queue, runtime, store } = this.#context;
+    await this.#catchUp();
     if (store.durability !== undefined || interpreter.versions.isMigratedEarly) return;
     // A replay may heal a state that went wrong in memory.
     if (node.isCorrupt && !this.edits.hasSeenEdit) return interpreter.journal.clear();
@@ -157,6 +167,23 @@ export class ProgramGuards {
     do await sleep(runtime, electionTimeout, done.signal);
     while (!done.signal.aborted && (queue.isSealed || queue.isStreaming) && !node.status.diskHangs);
     queue.seal();
+  }
+
+  /** A follower hears of a commit a moment after the leader's caller, who may stop all members at once. */
+  async #catchUp(): Promise<void> {
+    const { heartbeat, node, queue, runtime } = this.#context;
+    const done = new AbortController();
+    const abort = () => done.abort();
+    const reading = node.isLeader || node.status.leader === 0 ? Promise.resolve() : node.read("index");
+    reading.finally(() => queue.drained()).then(abort, abort);
+    await sleep(runtime, heartbeat, done.signal);
+  }
+
+  /** Before the first entry after a restart: the leader may have recorded outcomes that this member has missed. */
+  async #borrowOutcomes(): Promise<void> {
+    const { leader } = this.#context.node.status;
+    const isUnknown = this.#monitor.statuses().some(([member, status]) => member === leader && status === undefined);
+    if (isUnknown) await this.#monitor.poll(leader);
   }
 
   async #markIfMalformed(error: unknown): Promise<boolean> {

@@ -28,12 +28,15 @@ export interface ProgramStatus {
 interface Request {
   readonly status: ProgramStatus;
   readonly range: OutcomeRange | undefined;
+  /** The first entry that the sender has never applied. */
+  readonly next: number;
 }
 
 interface Response {
   readonly status: ProgramStatus;
   readonly time?: number;
   readonly slots?: Uint8Array | undefined;
+  readonly lent?: Uint8Array | undefined;
 }
 
 export interface PeerMonitorOptions {
@@ -54,10 +57,12 @@ export class PeerMonitor {
   constructor(context: ProgramContext, options: PeerMonitorOptions) {
     this.#context = context;
     this.#options = options;
-    serve<Request, Response>(context, RequestKind.PROGRAM, async ({ range, status }, from) => {
+    serve<Request, Response>(context, RequestKind.PROGRAM, async ({ next, range, status }, from) => {
+      const isNew = !this.#statuses.has(from);
       this.#learn(from, status);
+      if (isNew) void this.poll(from);
       const slots = range && options.edits.respond(range);
-      return { status: options.ownStatus(), time: context.runtime.timeOfDay(), slots };
+      return { status: options.ownStatus(), time: context.runtime.timeOfDay(), slots, lent: options.edits.lend(next) };
     });
   }
 
@@ -98,11 +103,14 @@ export class PeerMonitor {
     const { clock, edits, ownStatus } = this.#options;
     const before = this.#statuses.get(peer);
     const range = edits.nextRange(peer, before?.code);
-    const response = await this.#ask(peer, { status: ownStatus(), range });
+    const { index, journal, resumedAt } = this.#context.interpreter;
+    const next = Math.max(index, journal.last, resumedAt) + 1;
+    const response = await this.#ask(peer, { status: ownStatus(), range, next });
     if (response === undefined) {
       if (this.#statuses.get(peer) === before) this.#statuses.delete(peer);
       return undefined;
     }
+    if (response.lent !== undefined) journal.borrow(next, response.lent);
     clock.sample(peer, response.time);
     this.#learn(peer, response.status);
     if (range !== undefined) edits.compareOutcomes(peer, range, response.slots);

@@ -88,7 +88,7 @@ export class OutcomeJournal {
     // The replay of a long log must not overwrite the records that it has yet to reach.
     if (index <= this.last - SLOTS) return;
     this.#names[index % SLOTS] = entry.name;
-    if (recorded !== undefined) return;
+    if (recorded !== undefined && index <= this.last) return;
     const at = this.#offsetOf(index);
     this.#view.setInt32(at, checksum, true);
     this.#view.setInt32(at + 4, tagOf(entry, index) ^ scramble(checksum), true);
@@ -96,6 +96,15 @@ export class OutcomeJournal {
     if (this.#firstChanged !== undefined && isStored) return;
     this.#firstChanged = isStored ? index : index + 1;
     this.onChange?.();
+  }
+
+  /** Takes the {@link slots} of a peer as the records of the commands that this member has yet to run. */
+  borrow(first: number, slots: Uint8Array): void {
+    const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
+    for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
+      const [own, slot] = [this.#offsetOf(index), theirs.getBigInt64(at)];
+      if (index > this.last && slot !== 0n) this.#view.setBigInt64(own, slot);
+    }
   }
 
   /** Forgets all records. */

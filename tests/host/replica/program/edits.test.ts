@@ -55,6 +55,19 @@ it.each([
   },
 );
 
+it.each([{ order: [1, 2, 3] }, { order: [3, 2, 1] }])(
+  "a member that stopped first takes over the outcomes that it has missed: $order",
+  async ({ order }) => {
+    const cluster = await afterRefusedWithdrawal(3);
+    await cluster.stop(3);
+    await cluster.command(1, "withdraw", 400);
+    await cluster.sleep(100);
+    await cluster.stopAll();
+    await cluster.roll(edited, ...order);
+    expect([await cluster.queryAll("balance"), cluster.failures]).toEqual([[90, 90, 90], []]);
+  },
+);
+
 it("a local query after a restart has the completed commands, or waits", async () => {
   const cluster = await afterRefusedWithdrawal(3);
   await cluster.crash(2);
