@@ -143,12 +143,12 @@ test("a window into a cluster of boards, and its administration", async () => {
   const reader = new Reader();
   const boards = await startBoards(reader, [1, 2, 3], THREE_BOARDS);
   await onLeader(reader, boards, "put greeting hello");
-  await reader.type(...commands("firmware", "--listen 192.168.1.10:7400"));
-  await onLeader(reader, boards, /metalraft>(.*)/.exec(snippet("firmware", "metalraft>learner"))?.[1] ?? "");
+  await reader.type(...commands("boards-and-servers", "--listen 192.168.1.10:7400"));
+  await onLeader(reader, boards, /metalraft>(.*)/.exec(snippet("boards-and-servers", "metalraft>learner"))?.[1] ?? "");
   await ready(reader, "192.168.1.10:8080");
-  await reader.type(...commands("firmware", "good morning"));
+  await reader.type(...commands("boards-and-servers", "good morning"));
   await startBoard(reader, 5);
-  await reader.type(...commands("firmware", "metalraft promote 4"));
+  await reader.type(...commands("boards-and-servers", "metalraft promote 4"));
   expect(await reader.type("metalraft status --node 192.168.1.10:8080")).toContain("node 4 leads");
 });
 
@@ -156,7 +156,7 @@ test("both kinds from the start, and a server that continues without its boards"
   const reader = new Reader();
   const members = "1=192.168.1.10:7400,http=192.168.1.10:8080,2=192.168.1.22:7400,3=192.168.1.23:7400";
   const boards = await startBoards(reader, [2, 3], members);
-  await reader.type(...commands("firmware", "--member 1="));
+  await reader.type(...commands("boards-and-servers", "--member 1="));
   await reader.type("metalraft put large value --node 192.168.1.10:8080");
   await eventually("the server's copy", async () => {
     const copy = await fetch(await reader.localized("http://192.168.1.10:8080/v1/kv/large?consistency=local"));
@@ -165,7 +165,7 @@ test("both kinds from the start, and a server that continues without its boards"
   await reader.stopServers();
   for (const board of boards) await board.kill();
 
-  await reader.type(...commands("firmware", "metalraft recover"), ...commands("firmware", "/v1/kv/filler"));
+  await reader.type(...commands("boards-and-servers", "metalraft recover"), ...commands("boards-and-servers", "/v1/kv/filler"));
   const board = await startBoard(reader, 5, { cluster: 2n });
   await reader.type("metalraft add 5=192.168.1.25:7400,board --node 192.168.1.10:8080");
   expect(await board.ask("get filler")).toMatch(/^value \d+ \.$/);
@@ -176,11 +176,11 @@ test("from boards to servers", async () => {
   const reader = new Reader();
   const boards = await startBoards(reader, [1, 2, 3], THREE_BOARDS);
   await onLeader(reader, boards, "put greeting hello");
-  const [{ line } = { line: "" }] = commands("firmware", "--listen 10.0.0.4:7400");
+  const [{ line } = { line: "" }] = commands("boards-and-servers", "--listen 10.0.0.4:7400");
   for (const id of ["4", "5", "6"]) await reader.type(line.replace(/\b4\b/g, id));
   await onLeader(reader, boards, "add 4 10.0.0.4:7400,http=10.0.0.4:8080");
   await ready(reader, "10.0.0.4:8080");
-  await reader.type(...commands("firmware", "metalraft replace 2"));
+  await reader.type(...commands("boards-and-servers", "metalraft replace 2"));
   for (const board of boards) await board.kill();
   expect(await reader.type("metalraft get greeting --node 10.0.0.6:8080")).toContain("hello");
 });
