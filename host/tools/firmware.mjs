@@ -118,6 +118,7 @@ function posix(engine) {
       "metalraft-late-snapshot-test",
       "metalraft-routes-test",
       "metalraft-sealed-test",
+      "metalraft-switch-test",
       "metalraft-typed-test",
       "metalraft-decimal-test",
     ],

@@ -45,6 +45,16 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     },
   );
 
+  it.skipIf(interpreter !== "fast" || !existsSync(fileOf("switch")))(
+    "switch machines with a power cut in every write, and keep their time across restarts",
+    () => {
+      const files = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
+      const { status, stderr, stdout } = spawnSync(fileOf("switch"), files, { encoding: "utf8", timeout: RUN_TIMEOUT });
+      expect([status, stderr]).toEqual([0, ""]);
+      expect(stdout).toMatch(/^\d{3} power cuts\na timer of 300 heartbeats fires after 300\n$/);
+    },
+  );
+
   it.skipIf(!existsSync(fileOf("decimal")))("read and write floats as the C library does", () => {
     expect(run("decimal")).toMatchObject({ status: 0, stderr: "" });
   });
