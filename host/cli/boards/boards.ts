@@ -8,13 +8,14 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { shippedCore } from "../../core/module.js";
 import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
 import { makeDirectories } from "../../storage/fs/node-file-system.js";
+import { readMachineFile } from "../../wasm-machine/file.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { directoryPath, port } from "../flags/flags.js";
 import { say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { whyNoBoards } from "./emulated-board.js";
-import { type BoardsPlan, machineFile, settleBoards } from "./plan.js";
+import { type BoardsPlan, hasBoards, machineFile, settleBoards } from "./plan.js";
 import { BoardsRun, INPUT_HELP } from "./run.js";
 
 const DATA = ".metalraft/boards";
@@ -65,10 +66,14 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
   const lock = lockDirectory(directory);
   const stop = onStopSignals(() => process.exit(1));
   try {
+    const isNew = !hasBoards(directory);
     const plan = await settleBoards(directory, {
       ...settings,
       machine: file === undefined ? undefined : readFileSync(file),
     });
+    const reason =
+      data === undefined && file !== undefined ? ": a changed machine keeps the state only with --previous" : "";
+    tell(isNew ? `the boards start afresh in ${directory}${reason}` : `the boards continue from ${directory}`);
     const run = new BoardsRun({ directory, plan, onLog: (board, line) => tell(`board ${board}: ${line}`) });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
@@ -88,10 +93,12 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
   }
 }
 
-/** @returns the file's SHA-256 */
+/** @returns the SHA-256 of the machine's first version, so that an upgrade finds its boards */
 async function checkMachine(file: string): Promise<string> {
   try {
-    return (await loadMachine(file)).program.sha256;
+    await loadMachine(file);
+    const { origin, sha256 } = readMachineFile(readFileSync(file));
+    return origin ?? sha256;
   } catch (error) {
     throw new UsageError(reasonOf(error));
   }

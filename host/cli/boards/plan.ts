@@ -9,12 +9,13 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
+import { readMachineFile } from "../../wasm-machine/file.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { readPlanFile } from "../cluster/plan-file.js";
 import { UsageError } from "../process/output.js";
@@ -53,6 +54,10 @@ export function machineFile(directory: string): string | undefined {
 }
 
 const planFile = (directory: string): string => join(directory, "boards.json");
+
+export function hasBoards(directory: string): boolean {
+  return existsSync(planFile(directory));
+}
 
 export async function savePlan(directory: string, plan: BoardsPlan): Promise<void> {
   await replaceFile(planFile(directory), `${JSON.stringify(plan, undefined, 2)}\n`);
@@ -95,10 +100,22 @@ function settleMachine(directory: string, machine: Uint8Array | undefined, isNew
   const file = join(directory, MACHINE_FILE);
   if (isNew && machine === undefined) rmSync(file, { force: true });
   if (machine === undefined) return;
-  if (isNew) writeFileSync(file, machine, { flush: true });
-  else if (!existsSync(file) || !readFileSync(file).equals(machine)) {
-    throw new UsageError(`the boards in ${directory} run another machine: give another --data, or delete the folder`);
+  if (!isNew && !(existsSync(file) && shareMachine(readFileSync(file), machine))) {
+    throw new UsageError(
+      `the boards in ${directory} run another machine: give another --data, delete the directory, or build it with --previous`,
+    );
   }
+  writeFileSync(`${file}.new`, machine, { flush: true });
+  renameSync(`${file}.new`, file);
+}
+
+/** Whether boards may go from one file to the other. They know whether they have switched, and check the rest. */
+function shareMachine(one: Uint8Array, other: Uint8Array): boolean {
+  const machinesOf = (bytes: Uint8Array) => {
+    const { previous, sha256 } = readMachineFile(bytes);
+    return [sha256, previous?.sha256 ?? sha256];
+  };
+  return machinesOf(one).some((sha256) => machinesOf(other).includes(sha256));
 }
 
 /** The boards could only say later what is wrong with the file. */
