@@ -13,20 +13,24 @@ function(metalraft_embed TARGET NAME FILE)
   target_sources(${TARGET} PRIVATE ${source})
 endfunction()
 
-# Translates modules to C, and lists them for engine/wasm2c.c.
+# Translates modules to C, and lists them for engine/wasm2c.c. METALRAFT_TRANSLATED may name a directory that has the C already.
 function(metalraft_translate TARGET)
   find_program(METALRAFT_NODE node)
-  if(NOT METALRAFT_NODE)
+  if(NOT METALRAFT_NODE AND NOT METALRAFT_TRANSLATED)
     message(FATAL_ERROR "The engine wasm2c needs Node, which is not on the path")
   endif()
   set(tool ${METALRAFT_FIRMWARE}/../host/tools/firmware/firmware-wasm2c.mjs)
   set(names "")
   foreach(file ${ARGN})
     list(LENGTH names number)
-    set(source ${CMAKE_CURRENT_BINARY_DIR}/compiled_module_${number}.c)
-    list(APPEND source ${CMAKE_CURRENT_BINARY_DIR}/compiled_module_${number}_previous.c)
-    add_custom_command(OUTPUT ${source} COMMAND ${METALRAFT_NODE} ${tool} ${file} mr_compiled_${number} ${source}
-      DEPENDS ${file} ${tool} VERBATIM)
+    set(source compiled_module_${number}.c compiled_module_${number}_previous.c)
+    if(METALRAFT_TRANSLATED)
+      list(TRANSFORM source PREPEND ${METALRAFT_TRANSLATED}/)
+    else()
+      list(TRANSFORM source PREPEND ${CMAKE_CURRENT_BINARY_DIR}/)
+      add_custom_command(OUTPUT ${source} COMMAND ${METALRAFT_NODE} ${tool} ${file} mr_compiled_${number} ${source}
+        DEPENDS ${file} ${tool} VERBATIM)
+    endif()
     # A fused multiply-add rounds once where WebAssembly rounds twice.
     set_source_files_properties(${source} PROPERTIES COMPILE_OPTIONS "-O2;-w;-ffp-contract=off")
     target_sources(${TARGET} PRIVATE ${source})

@@ -1,6 +1,6 @@
 /** Makes build/packages/: a module and its types for each included package, and the licences of all code in them. */
 
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 import { INCLUDED, INCLUDED_DIRECTORY, REQUIRE } from "./included.mjs";
@@ -56,4 +56,7 @@ for (const [name, sources] of Object.entries(INCLUDED)) {
   writeFileSync(join(INCLUDED_DIRECTORY, `${name}.d.ts`), declarationsOf(sources));
   inputs.push(...Object.keys(metafile.inputs));
 }
-writeNotices(INCLUDED_DIRECTORY, inputs);
+// One program of a large package, which is a bundle already.
+const WASM2C = "node_modules/wabt/bin/wasm2c";
+copyFileSync(join(ROOT, WASM2C), join(INCLUDED_DIRECTORY, "wasm2c.cjs"));
+writeNotices(INCLUDED_DIRECTORY, [...inputs, WASM2C]);

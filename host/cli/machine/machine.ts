@@ -2,7 +2,7 @@
 
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
-import { Command } from "#included/commander";
+import { Command, Option } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
 import { buildMachine, withVariables } from "../../wasm-machine/compile.js";
 import { declarationsOf, headerOf } from "../../wasm-machine/compiler/bindings.js";
@@ -11,11 +11,14 @@ import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES } from "../../wasm-machine/layout
 import { formatCall } from "../../wasm-machine/schema.js";
 import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
+import { COMPONENT_ENGINES, type ComponentOptions, checkComponentDirectory, writeComponent } from "./component.js";
+import { describeRam, ramOf } from "./ram.js";
 
 const HELP = `
 Examples:
   metalraft machine build irrigation.ts      writes irrigation.wasm, irrigation.wasm.d.ts and irrigation.wasm.h
   metalraft machine build irrigation.ts -o v2.wasm --previous v1.wasm
+  metalraft machine build irrigation.ts --component components/metalraft
   metalraft machine check irrigation.wasm
   metalraft boards --machine irrigation.wasm
 
@@ -25,6 +28,8 @@ docs/guide/wasm-machines.md shows how to write one.`;
 interface BuildFlags {
   readonly json?: true;
   readonly output?: string;
+  readonly component?: string;
+  readonly engine?: ComponentOptions["engine"];
   readonly previous?: string;
   readonly previousSource?: string;
 }
@@ -36,6 +41,12 @@ export function machineCommand(): Command {
     .option("-o, --output <file>", "the file to write (default: the source's name with .wasm, in this directory)")
     .option("--previous <file>", "the .wasm file that the cluster runs: the new file takes over its state")
     .option("--previous-source <file>", "the source of that file, if release 0.2.0 has built it")
+    .option("--component <directory>", "also write an ESP-IDF component with the firmware and this machine")
+    .addOption(
+      new Option("--engine <name>", "the component's engine (default: as last time, or wamr)").choices(
+        COMPONENT_ENGINES,
+      ),
+    )
     .option("--json", "print the result as JSON")
     .action(buildFiles);
   const check = new Command("check")
@@ -60,11 +71,14 @@ async function readPrevious({ previous, previousSource }: BuildFlags): Promise<M
 
 async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
   const name = basename(source, extname(source));
-  const { json, output = `${name}.wasm` } = flags;
+  const { component, engine, json, output = `${name}.wasm` } = flags;
   if (resolve(output) === resolve(source))
     throw new UsageError(`${source} would be overwritten: give a .ts file, and another --output`);
   if (flags.previous !== undefined && resolve(output) === resolve(flags.previous))
     throw new UsageError(`${output} would be overwritten, and the cluster still runs it: give another --output`);
+  if (component !== undefined) await naming(component, async () => checkComponentDirectory(component));
+  else if (engine !== undefined)
+    throw new UsageError("--engine needs --component: the file itself runs on every engine");
   const previous = await readPrevious(flags);
   const { bytes, warnings } = await naming(source, () => buildMachine(source, previous));
   const { calls } = readMachineFile(bytes);
@@ -74,7 +88,11 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
     await writeFile(`${output}.d.ts`, declarationsOf(name, calls));
     await writeFile(`${output}.h`, headerOf(name, calls));
   });
-  describe(output, bytes, json, warnings);
+  if (component === undefined) return describe(output, bytes, json, warnings);
+  const header = calls.length === 0 ? undefined : headerOf(name, calls);
+  const written = await naming(component, async () => writeComponent(component, { name, bytes, header, engine }));
+  describe(output, bytes, json, [...warnings, ...written.warnings]);
+  if (!json) say(`${component}: an ESP-IDF component, with the engine ${written.engine}`);
 }
 
 /** Names the file in an error. */
@@ -89,12 +107,14 @@ async function naming<Result>(file: string, action: () => Promise<Result>): Prom
 function describe(file: string, bytes: Uint8Array, json = false, warnings: readonly string[] = []): void {
   const { stackBytes, stateBytes } = verifyMachine(bytes);
   const { calls, previous, sha256, version } = readMachineFile(bytes);
+  const ramBytes = ramOf(readMachineFile(bytes));
   if (json) {
     sayJson({
       file,
       bytes: bytes.length,
       stateBytes,
       stackBytes,
+      ramBytes,
       sha256,
       version,
       previous: previous?.sha256,
@@ -105,6 +125,7 @@ function describe(file: string, bytes: Uint8Array, json = false, warnings: reado
   }
   say(`${file}: ${bytes.length} bytes, sha256 ${sha256}`);
   say(`  state ${stateBytes} of ${MAX_MEMORY_BYTES - At.STATE} bytes, stack about ${stackBytes} of ${MAX_STACK_BYTES}`);
+  for (const line of describeRam(ramBytes)) say(`  ${line}`);
   if (previous !== undefined) say(`  version ${version}, takes over from sha256 ${previous.sha256}`);
   for (const call of calls) say(`  ${formatCall(call).replace(/ ->$/, "").replace("-> :", "-> ")}`);
   for (const warning of warnings) say(`warning: ${warning}`);

@@ -12,11 +12,12 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 
-const WASM2C = join(dirname(createRequire(import.meta.url).resolve("wabt")), "bin/wasm2c");
+/** The npm package has this copy, and this file, for `machine build --component`. */
+const WASM2C = fileURLToPath(new URL("../../../build/packages/wasm2c.cjs", import.meta.url));
 const MEMORY = "&instance->w2c_memory";
 const ACCESS = String.raw`i(32|64)_(load|store)(8|16|32)?(?:_([su]))?\(${MEMORY}, \(u64\)\((\w+)\)(?: \+ (\d+)u?)?(?:, (\w+))?\)`;
 /** A function of the module: its head with its locals, and its statements. */

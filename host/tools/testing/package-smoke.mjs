@@ -18,6 +18,8 @@ const REQUIRED_FILES = [
   "build/metalraft.wasm",
   "build/packages/LICENCES.md",
   "build/program/main.js",
+  "firmware/ports/esp-idf/main/main.c",
+  "firmware/ports/esp-idf/sdkconfig.defaults",
   "dist/host/index.js",
   "dist/host/index.d.ts",
   "dist/host/cli/main.js",
@@ -25,8 +27,9 @@ const REQUIRED_FILES = [
   "dist/sim/index.d.ts",
 ];
 const ALLOWED_FILES =
-  /^(package\.json|(.+\/)?README\.md|LICENSE|SECURITY\.md|docs\/.+|firmware\/(examples|wasm\/assembly)\/.+|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
-const FORBIDDEN_FILES = /^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
+  /^(package\.json|(.+\/)?README\.md|LICENSE|SECURITY\.md|docs\/.+|firmware\/.+|host\/tools\/firmware\/firmware-wasm2c\.mjs|build\/metalraft\.wasm|build\/(explorer|packages|program)\/.+|dist\/(host|sim)\/.+)$/;
+const FORBIDDEN_FILES =
+  /^firmware\/.*(\/test\/|_test\.c$|Cargo|\/build\/)|^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
 /** Uses every entry of the exports map. Runs in a process of its own. */
 const CONSUMER_JS = `
@@ -80,7 +83,7 @@ const CONSUMER_TSCONFIG = {
  * @param {string} directory Where to leave the package.
  * @returns {Promise<{ archive: string, files: string[] }>}
  */
-async function pack(directory) {
+export async function pack(directory) {
   const { status, output } = await runNpm(
     ["pack", "--json", "--ignore-scripts", "--loglevel=error", "--pack-destination", directory],
     {
@@ -127,7 +130,7 @@ function deadLinks(directory, files) {
  * @param {string} project
  * @param {string} archive
  */
-async function installInto(project, archive) {
+export async function installInto(project, archive) {
   const modules = join(project, "node_modules");
   mkdirSync(join(modules, "metalraft"), { recursive: true });
   const unpacked = await run("tar", ["-xzf", archive, "-C", join(modules, "metalraft"), "--strip-components=1"], {

@@ -63,8 +63,14 @@ function powerOn(reader: Reader, id: number, program: string): FakeBoard {
 }
 
 test("three ESP32s are set up on their consoles, and survive the leader", async () => {
-  const reader = new Reader();
-  buildOnFakes(join(reader.directory, "build"), { METALRAFT_MACHINE_FILE: `"${THERMOSTAT}"` }, "example");
+  const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
+  await reader.type(...commands("firmware", "cp -r"));
+  buildOnFakes(
+    join(reader.directory, "build"),
+    {},
+    "example",
+    join(reader.directory, "thermostat/components/metalraft"),
+  );
   const boards: FakeBoard[] = [];
   for (const id of [1, 2, 3]) {
     const block = snippet("firmware", id === 1 ? "setup id 1" : "ok: this is node");
@@ -165,7 +171,10 @@ test("both kinds from the start, and a server that continues without its boards"
   await reader.stopServers();
   for (const board of boards) await board.kill();
 
-  await reader.type(...commands("boards-and-servers", "metalraft recover"), ...commands("boards-and-servers", "/v1/kv/filler"));
+  await reader.type(
+    ...commands("boards-and-servers", "metalraft recover"),
+    ...commands("boards-and-servers", "/v1/kv/filler"),
+  );
   const board = await startBoard(reader, 5, { cluster: 2n });
   await reader.type("metalraft add 5=192.168.1.25:7400,board --node 192.168.1.10:8080");
   expect(await board.ask("get filler")).toMatch(/^value \d+ \.$/);

@@ -1,0 +1,119 @@
+/**
+ * Writes an ESP-IDF component whose build needs nothing outside of its directory but ESP-IDF, and WAMR if that is its engine.
+ *
+ *   *, include/   the files of firmware/ports/esp-idf/components/metalraft, and the machine's header
+ *   firmware/     the portable sources
+ *   modules/      the core and the machine, as .wasm and as C
+ */
+
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { readMachineFile } from "../../wasm-machine/file.js";
+
+const SOURCE = "firmware/ports/esp-idf/components/metalraft";
+const PORTABLE = "aead base cmake console core engine flash frame include kv net node settings wasm".split(" ");
+const TRANSLATOR = "host/tools/firmware/firmware-wasm2c.mjs";
+/** From the bundled command, the sources, and dist/. */
+const PACKAGE_ROOTS = ["../../", "../../../", "../../../../"];
+const MANIFEST = "idf_component.yml";
+/** The manifest's last dependency, and the choice of the engine in Kconfig. */
+const WAMR_DEPENDENCY = /^ {2}espressif\/wasm-micro-runtime:.*/ms;
+const ENGINE_CHOICE = /(config METALRAFT_ENGINE_WASM2C\s+bool) ".*"(\s+default) n/;
+
+export const COMPONENT_ENGINES = ["wamr", "wasm2c"] as const;
+
+export interface ComponentOptions {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+  /** The C header of a typed machine. */
+  readonly header: string | undefined;
+  /** Default: that of the component which is replaced, or else WAMR. */
+  readonly engine: (typeof COMPONENT_ENGINES)[number] | undefined;
+}
+
+function packageRoot(): string {
+  const roots = PACKAGE_ROOTS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
+  const root = roots.find((path) => existsSync(join(path, SOURCE, MANIFEST)));
+  if (root === undefined) throw new Error("this installation lacks the firmware: install the npm package metalraft");
+  return root;
+}
+
+const namesIn = (directory: string) => (existsSync(directory) ? readdirSync(directory) : []);
+
+function write(file: string, content: string | Uint8Array): void {
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, content);
+}
+
+/** Leaves out tests. The copies are new files, so ESP-IDF's build sees that they have changed. */
+function copy(from: string, to: string, wanted: RegExp): void {
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (/^test$|_test\.c$/.test(entry.name)) continue;
+    if (entry.isDirectory()) copy(source, target, wanted);
+    else if (wanted.test(entry.name)) write(target, readFileSync(source));
+  }
+}
+
+/** @throws {Error} unless the directory is empty, or has a component that may be replaced */
+export function checkComponentDirectory(directory: string): void {
+  if (directory === "") throw new Error("--component needs a directory, such as components/metalraft");
+  if (namesIn(directory).every((name) => name.startsWith("."))) return;
+  if (!existsSync(join(directory, "include/metalraft.h")))
+    throw new Error("it has other files: give a directory for the component alone, such as components/metalraft");
+  if (realpathSync(directory) === realpathSync(join(packageRoot(), SOURCE)))
+    throw new Error("it is the source of all components: copy the example to another directory first");
+}
+
+/** Removes the generated parts of an earlier component. Returns a warning if boards with its machine would refuse the new one. */
+function removeEarlier(directory: string, bytes: Uint8Array): string[] {
+  const machines = join(directory, "modules/machine");
+  const names = namesIn(machines).filter((name) => name.endsWith(".wasm"));
+  const { previous, sha256 } = readMachineFile(bytes);
+  const digests = names.map((name) =>
+    createHash("sha256")
+      .update(readFileSync(join(machines, name)))
+      .digest("hex"),
+  );
+  for (const part of ["firmware", "modules", ...names.map((name) => `include/${name}.h`)])
+    rmSync(join(directory, part), { recursive: true, force: true });
+  if (digests.every((digest) => digest === sha256 || digest === previous?.sha256)) return [];
+  return [
+    "the component had another machine. Boards that run that one keep their state only if --previous names its file",
+  ];
+}
+
+export function writeComponent(
+  directory: string,
+  { bytes, engine, header, name }: ComponentOptions,
+): { engine: string; warnings: string[] } {
+  const root = packageRoot();
+  const text = (file: string) => readFileSync(join(directory, file), "utf8");
+  const wasCompiled = existsSync(join(directory, MANIFEST)) && !WAMR_DEPENDENCY.test(text(MANIFEST));
+  const isCompiled = engine === undefined ? wasCompiled : engine === "wasm2c";
+  const warnings = removeEarlier(directory, bytes);
+
+  copy(join(root, SOURCE), directory, /./);
+  for (const part of PORTABLE) copy(join(root, "firmware", part), join(directory, "firmware", part), /\.([ch]|cmake)$/);
+  write(join(directory, "LICENSE"), readFileSync(join(root, "LICENSE")));
+  if (isCompiled) {
+    write(join(directory, MANIFEST), text(MANIFEST).replace(WAMR_DEPENDENCY, ""));
+    // A setting without a prompt ignores the value in an existing sdkconfig.
+    write(join(directory, "Kconfig"), text("Kconfig").replace(ENGINE_CHOICE, "$1$2 y"));
+  }
+
+  const fileName = `${name.replace(/[^\w.-]/g, "_")}.wasm`;
+  const [core, machine] = [join(directory, "modules/metalraft.wasm"), join(directory, "modules/machine", fileName)];
+  write(core, readFileSync(join(root, "build/metalraft.wasm")));
+  write(machine, bytes);
+  if (header !== undefined) write(join(directory, "include", `${fileName}.h`), header);
+  // Also for WAMR: menuconfig can then change the engine. firmware/cmake/engine.cmake knows these names.
+  for (const [number, file] of [core, machine].entries()) {
+    const outputs = ["", "_previous"].map((end) => join(directory, `modules/compiled_module_${number}${end}.c`));
+    execFileSync(process.execPath, [join(root, TRANSLATOR), file, `mr_compiled_${number}`, ...outputs]);
+  }
+  return { engine: isCompiled ? "wasm2c" : "WAMR", warnings };
+}

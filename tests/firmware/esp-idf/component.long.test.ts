@@ -1,0 +1,65 @@
+/** `machine build --component`, from the packed npm package to a board on the fakes of ESP-IDF. */
+
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { installInto, pack } from "../../../host/tools/testing/package-smoke.mjs";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+import { freePorts } from "../../support/processes/ports.js";
+import { buildOnFakes, FakeBoard } from "./fake-board.js";
+import { rootOf, writeSdkconfig } from "./project.js";
+
+const ENGINES = { fast: {}, classic: { WAMR_INTERP_FAST: "n" }, wasm2c: { METALRAFT_ENGINE_WASM2C: "y" } };
+/** WAMR takes the core's linear memory from the heap, and the machine's. */
+const HEAP = "16384 + MACHINE_MEMORY_BYTES";
+
+test.skipIf(rootOf("WAMR") === undefined)(
+  "the package alone writes a component, which builds wherever it is copied",
+  async () => {
+    const project = temporaryDirectory();
+    const at = (path: string) => join(project, path);
+    await installInto(project, at((await pack(project)).archive));
+    symlinkSync(resolve("node_modules/assemblyscript"), at("node_modules/assemblyscript"));
+    const build = (source: string, flags: string) => {
+      const args = ["machine", "build", resolve(`firmware/wasm/test/${source}`), ...flags.split(" ")];
+      const main = at("node_modules/metalraft/dist/host/cli/main.js");
+      const { stderr, stdout } = spawnSync(process.execPath, [main, ...args], { cwd: project, encoding: "utf8" });
+      return stdout + stderr;
+    };
+    const dependencies = () => Object.keys(parse(readFileSync(at("c/idf_component.yml"), "utf8")).dependencies);
+
+    expect(build("tally-1.ts", "--component .")).toContain("it has other files");
+    expect(build("tally-1.ts", "--engine wasm2c")).toContain("--engine needs --component");
+    expect(build("kinds.ts", "--component c")).toMatch(/WAMR fast \d+ KiB.*with the engine WAMR/s);
+    expect(dependencies()).toEqual(["idf", "espressif/wasm-micro-runtime"]);
+    expect(build("tally-1.ts", "--component c --engine wasm2c")).toContain("had another machine");
+    const { ramBytes, warnings } = JSON.parse(build("tally-2.ts", "--component c --previous tally-1.wasm --json"));
+    expect(warnings.join()).not.toContain("another machine");
+    expect(dependencies()).toEqual(["idf"]);
+    expect(readFileSync(at("c/Kconfig"), "utf8")).toMatch(/WASM2C\s+bool\s+default y/);
+    expect([1, 2].map((version) => existsSync(at(`c/include/tally-${version}.wasm.h`)))).toEqual([false, true]);
+
+    rmSync(at("node_modules"), { recursive: true });
+    renameSync(at("c"), at("metalraft"));
+    const chosen = { ...ENGINES.wasm2c, WAMR_ENABLE_INTERP: "n", METALRAFT_POOL_KIB: "0" };
+    buildOnFakes(at("build"), chosen, "example", at("metalraft"));
+    const [port = 0] = await freePorts(1);
+    const fresh = new FakeBoard({ FAKE_FLASH: at("flash") }, at("build/example"));
+    const board = await fresh.setUp({ id: 1, port, members: `1=127.0.0.1:${port}` });
+    expect(await board.until("migrated", /^value/)).toBe("value 1");
+
+    // The printed RAM is that of the component's build, within 1 KiB.
+    const flags = readFileSync(at("build/metalraft/CMakeFiles/metalraft.dir/flags.make"), "utf8");
+    const sizes = flags.match(/-DMACHINE_\w+_BYTES=\d+/g) ?? [];
+    for (const [engine, settings] of Object.entries(ENGINES)) {
+      writeSdkconfig(project, "esp32c3", settings);
+      const excess = `(${ramBytes[engine]} - (int)(POOL_BYTES + ${engine === "wasm2c" ? 0 : HEAP}))`;
+      const input = `#include "pool.h"\ntypedef char ${engine}[${excess} / 1024 == 0 ? 1 : -1];`;
+      const includes = ["-I.", "-Imetalraft", "-Imetalraft/firmware/include"];
+      execFileSync("cc", ["-fsyntax-only", ...sizes, ...includes, "-xc", "-"], { cwd: project, input });
+    }
+  },
+  400_000,
+);
