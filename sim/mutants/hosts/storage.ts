@@ -103,7 +103,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     file: "host/storage/wal/recovery/tail.ts",
     text: "proof !== undefined || end",
     instead: "end",
-    tests: WAL,
+    tests: ["tests/host/storage/wal/side-files.test.ts"],
   },
   {
     name: "wal-damage-in-an-earlier-segment-ignored",

@@ -54,6 +54,13 @@ describe("stale side files", () => {
     }
   });
 
+  test("do not let a sector of zeros before intact batches pass for a torn write", async () => {
+    const { earlier, final } = await history();
+    final.get(SEGMENT)?.fill(0, 4096, 4608);
+    const storage = storageOf(mixed(final, earlier[0] as Files, /last-batch|checkpoint/));
+    await expect(storage.open(new Reports())).rejects.toThrow("says was durable");
+  });
+
   test("cost an intact log nothing", async () => {
     const { earlier, final } = await history(4096);
     for (const old of earlier) {
