@@ -204,22 +204,39 @@ test("a server with certificates and a key for datagrams", async () => {
 
 test("one .wasm file in Node, in the simulator and among boards", async () => {
   const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
-  reader.write("counter.ts", snippet("wasm-machines", "// counter.ts"));
-  const [, build = ""] = commands("wasm-machines", "machine build");
+  const source = snippet("wasm-machines", "// irrigation.ts");
+  reader.write("irrigation.ts", source);
+  const [, build = ""] = commands("wasm-machines", "npm install");
   await reader.type(build);
   const members = 'const members = { 1: "10.0.0.1:7001" };';
-  const rest = "console.log(await replica.queries.query()); await replica.stop();";
+  const rest = "console.log(await replica.commands.water({ zone: 1, amount: 1 })); await replica.stop();";
   const [inNode, simulated] = [snippet("wasm-machines", "startReplica("), snippet("wasm-machines", "simulate(")];
-  expect(await reader.run(members, inNode, rest, simulated)).toBe("5");
+  expect(await reader.run(members, inNode, rest, simulated)).toBe("3.5");
+
+  reader.write("board.c", snippet("wasm-machines", "report_flow("));
+  const firmware = (path: string) => join(ROOT, "firmware", path);
+  const includes = ["include", "ports/esp-idf/components/metalraft/include"].map((path) => `-I${firmware(path)}`);
+  execFileSync("cc", ["-std=c99", "-Wall", "-Wextra", "-Werror", "-O2", ...includes, "-c", "board.c"], {
+    cwd: reader.directory,
+  });
 
   const boards = await startBoards(
     reader,
     [1, 2, 3],
     THREE_BOARDS,
     "--machine",
-    join(reader.directory, "counter.wasm"),
+    join(reader.directory, "irrigation.wasm"),
   );
   await onLeader(reader, boards, "learner 4 192.168.1.10:7400");
   await reader.run(snippet("wasm-machines", "startBoardMember("), "await member.stop();");
-  expect(await boards[0]?.ask("query")).toBe("value 5");
+  expect(await boards[0]?.ask("isOpen")).toBe("value true");
+  expect(await boards[0]?.ask("water 1 2.5")).toMatch(/^ok \d+ 2.5$/);
+  expect(await boards[0]?.ask("water 9 1")).toBe("refused: no such zone");
+
+  reader.write(
+    "irrigation.ts",
+    source.replace("openings: u16", "openings: u32") + snippet("wasm-machines", "migrate()"),
+  );
+  await reader.type(commands("wasm-machines", "--previous")[0] ?? "");
+  expect(await reader.run(members, inNode.replace('"irrigation.wasm"', '"v2.wasm"'), rest)).toBe("7");
 });
