@@ -111,16 +111,16 @@ export function declarePrevious(variables: readonly Variable[]): string {
       const fields = Object.entries(shape.fields).map(([name, field]) => member("", name, field));
       const type = `__Record${helpers.length}`;
       helpers.push(`export class ${type} {\n${fields.join("\n")}\n}`);
-      return { tag: "", type, value: `new ${type}()` };
+      return { tag: "", type, value: `new ${PREVIOUS}${type}()` };
     }
     const element = declare(shape.element);
     const [type, make] = [`StaticArray<${element.type}>`, `__array${helpers.length}()`];
-    helpers.push(`function ${make}: ${type} {
+    helpers.push(`export function ${make}: ${type} {
       const array = new ${type}(${shape.length});
       for (let at = 0; at < array.length; at++) array[at] = ${element.value};
       return array;
     }`);
-    return { tag: element.tag, type, value: make };
+    return { tag: element.tag, type, value: PREVIOUS + make };
   };
   const member = (keywords: string, name: string, shape: Shape) => {
     const { tag, type, value } = declare(shape);

@@ -63,6 +63,21 @@ export function previousNames(compiler: Compiler, sources: readonly Source[]): S
   return names;
 }
 
+/** Whether a name stands left of an operator anywhere in the user's files, as it does in an assignment. */
+export function mayBeAssigned(compiler: Compiler, sources: readonly Source[], name: string): boolean {
+  let isFound = false;
+  walk(
+    compiler,
+    sources.filter((source) => compiler.isUserFile(source)),
+    (node) => {
+      isFound ||=
+        node instanceof compiler.frontend.BinaryExpression && node.left.range.toString().split(".").at(-1) === name;
+      return undefined;
+    },
+  );
+  return isFound;
+}
+
 /** The value of a literal, or of a constant of its file. A text that is put together at run time stands as it is written. */
 function textOf(compiler: Compiler, message: Expression): string {
   const { StringLiteralExpression, VariableStatement } = compiler.frontend;

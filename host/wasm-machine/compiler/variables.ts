@@ -7,7 +7,7 @@ import type { Global, Node, Program, Type } from "assemblyscript";
 import { At, MAX_MEMORY_BYTES, MachineFileError } from "../layout.js";
 import { maxBytesOf, type Shape } from "../schema.js";
 import { type Compiler, LIBRARY_PATH } from "./assemblyscript.js";
-import { errorAt, tagOf } from "./syntax.js";
+import { errorAt, mayBeAssigned, tagOf } from "./syntax.js";
 import type { TopLevel } from "./top-level.js";
 import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
 
@@ -93,7 +93,11 @@ export class InitialState {
     if (isConstant && tagOf(identifier, "constant") !== undefined) return;
     const isData = scalarOf(type) !== undefined && /\bmemory\.data\b/.test(initializerNode?.range.toString() ?? "");
     if (isConstant && !isData && (scalarOf(type) || isText(type) || type.getSignature())) return;
-    const site: Site = { path: name, type, identifier, place, parent: 0, isConstant, places: [] };
+    // Interface 1 has no slots, but an object under a `let` that is never assigned needs none.
+    const isObject = isData || !(scalarOf(type) || isText(type));
+    const isFixed =
+      isConstant || (!this.isTyped && isObject && !mayBeAssigned(this.compiler, global.program.sources, global.name));
+    const site: Site = { path: name, type, identifier, place, parent: 0, isConstant: isFixed, places: [] };
     const shape = isData ? this.#data(site) : this.#visit(site);
     const isTaken = this.variables.some((variable) => variable.name === name);
     if (isTaken && this.isTyped)
