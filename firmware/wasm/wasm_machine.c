@@ -40,7 +40,7 @@ static const uint8_t switch_magic[SWITCH_INDEX] = {0xff, 's', 'w', 'i', 't', 'c'
 #endif
 
 enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, STILL_DUE = 6, MALFORMED = 7, UNKNOWN_CALL = 8 };
-enum { NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3, OTHER_SWITCH = -4 };
+enum { NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3, OTHER_SWITCH = -4, NO_ROOM = -5 };
 
 static int is_typed(const mr_wasm_file *file) { return file->calls.length > 0; }
 
@@ -71,7 +71,9 @@ static int32_t open_module(mr_wasm_machine *wasm, const mr_wasm_file *file) {
   mr_instance_close(&wasm->instance);
   wasm->running = file;
   write_name(wasm->name, file);
-  if (mr_instance_open(&wasm->instance, &options, wasm->error) != 0) return ENGINE_FAILED;
+  if (mr_instance_open(&wasm->instance, &options, wasm->error) != 0) {
+    return strstr(wasm->error, "allocate") != NULL || strstr(wasm->error, "no room") != NULL ? NO_ROOM : ENGINE_FAILED;
+  }
   wasm->apply = mr_instance_function(&wasm->instance, "apply");
   wasm->query = mr_instance_function(&wasm->instance, "query");
   return wasm->apply == NULL || wasm->query == NULL || wasm->instance.memory_bytes < file->memory_bytes ? NOT_A_MACHINE : 0;
@@ -88,10 +90,7 @@ static int32_t start(void *context) {
   mr_wasm_machine *wasm = context;
   if (wasm->newest == NULL) return NOT_A_MACHINE;
   wasm->state = mr_engine_allocate(wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES);
-  if (wasm->state == NULL) {
-    snprintf(wasm->error, sizeof wasm->error, "the pool has no room for a copy of its state");
-    return ENGINE_FAILED;
-  }
+  if (wasm->state == NULL) return NO_ROOM;
   int32_t code = open_module(wasm, wasm->newest);
   if (code == 0 && wasm->newest != wasm->files) code = open_module(wasm, wasm->files);
   if (code == 0) save(wasm);
@@ -246,6 +245,8 @@ static const char *describe(void *context, int32_t code) {
       return "the version that the cluster runs has no such call";
     case NOT_A_MACHINE:
       return "the file is not from `metalraft machine build` of this release";
+    case NO_ROOM:
+      return "the pool has no room for it: give the pool more RAM, make the machine smaller, or use the engine wasm2c";
     case ENGINE_FAILED:
       return wasm->error;
     case OTHER_SNAPSHOT:
