@@ -16,31 +16,13 @@ import { loadMachine } from "../../host/wasm-machine/wasm-machine.js";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
 import { eventually, temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
+import { agree, built, type Console, digestOf, until } from "./consoles.js";
 import { boardOf } from "./lone-board.js";
 
-const built = (path: string) => fileURLToPath(new URL(`../../build/firmware/${path}`, import.meta.url));
 const PROBE = built("machines/probe.wasm");
 const THERMOSTAT = built("machines/thermostat.wasm");
 const CLI = fileURLToPath(new URL("../../dist/host/cli/main.js", import.meta.url));
 const TRAPPED = "refused: the machine trapped, and its state is as before";
-
-interface Console {
-  ask(line: string): Promise<string>;
-}
-
-function until(board: Console, line: string, wanted: RegExp): Promise<string> {
-  return eventually(line, async () => {
-    const response = await board.ask(line);
-    return wanted.test(response) ? response : undefined;
-  });
-}
-
-const digestOf = async (board: Console): Promise<string> => JSON.parse(await board.ask("status")).digest;
-
-/** Resolves when all have the same digest. */
-function agree(digests: () => Promise<string[]>): Promise<boolean> {
-  return eventually("one digest", async () => new Set(await digests()).size === 1 || undefined);
-}
 
 /** Gives a board that leads each kind of trap and its last good neighbour, and compares every outcome with that on V8. */
 async function compareWithV8(board: Console): Promise<void> {

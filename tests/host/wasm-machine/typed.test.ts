@@ -24,6 +24,15 @@ beforeAll(async () => {
 }, COMPILE_TIMEOUT);
 
 describe("a typed machine", () => {
+  // A change of the wrapper or of the build would lock every machine out of its data: see R31.
+  it("builds to the same file in every release", () => {
+    expect([kinds, first, second].map(({ program }) => program.sha256.slice(0, 16))).toEqual([
+      "83f41b93e56b6861",
+      "81536e20debd227c",
+      "31a039061ca6c6d1",
+    ]);
+  });
+
   it("keeps records and texts that change places", () => {
     const { call } = instanceOf(kinds);
     expect(call("push", { sample: SAMPLE })).toMatchObject({ label: "none", ratio: 0.5 });
