@@ -26,7 +26,7 @@ static void compare(const char *word) {
   if (wide * wide > 1e76 || wide * wide < 1e-74) return;
   expect(mr_decimal_parse(word, 4, &bits) && memcmp(&bits, &narrow, 4) == 0, word);
   mr_decimal_format(own, 4, bits);
-  snprintf(wanted, sizeof wanted, "%.6e", narrow);
+  snprintf(wanted, sizeof wanted, "%.6e", (double)narrow);
   expect(strtod(own, NULL) == strtod(wanted, NULL), own);
 }
 

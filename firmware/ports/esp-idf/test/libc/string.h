@@ -13,3 +13,5 @@ size_t strlen(const char *text);
 int strncmp(const char *left, const char *right, size_t length);
 char *strrchr(const char *text, int character);
 void *memchr(const void *bytes, int byte, size_t length);
+char *strcpy(char *into, const char *from);
+char *strstr(const char *text, const char *part);
