@@ -1,0 +1,21 @@
+import { test } from "node:test";
+import { simulate } from "metalraft/sim";
+import { SEATS, seats } from "./machine.mjs";
+
+test("no seat is held twice", async () => {
+  await simulate(seats, {
+    generate: {
+      hold: (random) => ({ seats: [SEATS[random.below(20)]], email: "ada@example.org" }),
+      paid: (_, past) => past.result("hold")?.id ?? 0,
+      mailed: (_, past) => past.result("hold")?.id ?? 0,
+      map: () => undefined,
+    },
+    invariants: {
+      "each held seat has one hold": (state) =>
+        [...state.holds.values()].flatMap((hold) => hold.seats).length ===
+        [...state.seats.values()].filter((status) => status === "held").length,
+    },
+    sometimes: { "a hold expires": (_, step) => step?.name === "expire" },
+    runs: 3,
+  });
+});

@@ -1,0 +1,37 @@
+// Stand-ins for other companies: a payment provider that delivers each webhook twice, and a mail service.
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
+import { listen, OUTSIDE, urlOf, WORKERS } from "./settings.mjs";
+
+const mailed = new Set();
+
+async function pay({ hold }) {
+  const event = { id: `payment-${hold}`, hold };
+  const deliver = async (worker) => {
+    const response = await fetch(`${urlOf(worker)}/webhook/${process.env.WEBHOOK_SECRET}`, {
+      method: "POST",
+      body: JSON.stringify(event),
+    });
+    const outcome = await response.text();
+    console.log(`webhook ${event.id} to ${worker}: ${outcome}`);
+    if (!response.ok) throw new Error(outcome);
+    return outcome;
+  };
+  return Promise.any(WORKERS.map(deliver));
+}
+
+function mail({ id, seats, to }) {
+  if (!mailed.has(id)) console.log(`mail to ${to}: your tickets for ${seats.join(", ")}`);
+  mailed.add(id);
+}
+
+const server = createServer(async (request, response) => {
+  response.setHeader("access-control-allow-origin", "*");
+  try {
+    response.end(await (request.url === "/pay" ? pay : mail)(await json(request)));
+  } catch {
+    response.writeHead(500).end();
+  }
+});
+listen(server, OUTSIDE);
+process.on("disconnect", () => process.exit());
