@@ -1,6 +1,7 @@
 /** The promises of one cluster. A recovery or a restore founds another cluster, with a history of its own. */
 
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
+import { MARK_PERIOD } from "./machine.js";
 
 /** A run is much shorter. */
 const DAY_MS = 86_400_000;
@@ -10,6 +11,8 @@ export class History {
   length = 0;
   /** The items that must be in the ledger. */
   readonly promised: Set<number>;
+  /** The items whose commands failed definitely. */
+  readonly denied = new Set<number>();
   #firstTime: number | undefined;
   readonly #commands = new Map<number, { readonly item: number; readonly text: string }>();
 
@@ -30,7 +33,10 @@ export class History {
     const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;
     const first = this.#commands.get(index)?.text ?? text;
     if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
-    this.#commands.set(index, { item: input as number, text });
+    const length = "result" in outcome ? Number(outcome.result) : 0;
+    if (name === "mark" && length % MARK_PERIOD !== 0)
+      this.violate("timers", `the command at index ${index} was not due`);
+    this.#commands.set(index, { item: name === "mark" ? -length : (input as number), text });
   }
 
   /** @param least the length that the call had to see, by the calls that ended before it */
@@ -51,6 +57,9 @@ export class History {
     const lost = promised.filter((item) => !present.has(item));
     if (lost.length > 0)
       this.violate("durability", `member ${member} lacks ${lost.length} acknowledged items, such as ${lost[0]}`);
+    const denied = items.find((item) => this.denied.has(item));
+    if (denied !== undefined)
+      this.violate("definite errors", `member ${member} has item ${denied}, whose command failed definitely`);
     if (present.size < items.length) this.violate("exactly once", `member ${member} has an item twice`);
   }
 }

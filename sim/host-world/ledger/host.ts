@@ -55,7 +55,11 @@ export class LedgerHost extends ReplicaHost {
 
   program({ isAlive }: MemberProcess): Program {
     const { history, id, world } = this;
-    const code = { ...(this.code ?? world.code), isEdited: (index: number) => index === this.#editedIndex };
+    const code = {
+      ...(this.code ?? world.code),
+      hasTimer: world.settings.replicas.isApplication === true,
+      isEdited: (index: number) => index === this.#editedIndex,
+    };
     return {
       machine: world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code),
       observer: {

@@ -10,6 +10,7 @@ import { ReplicaWorld } from "../replicas/replica-world.js";
 import { History } from "./history.js";
 import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
 import { LedgerOperator } from "./operator.js";
+import { RemoteClient } from "./remote-client.js";
 import type { LedgerSettings } from "./settings.js";
 import type { DiallingTransport } from "./transport.js";
 
@@ -46,6 +47,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   override begin(): void {
     super.begin();
     for (let client = 0; client < this.settings.clients; client++) this.spawn(this.#client(this.fork()));
+    if (this.settings.replicas.isApplication === true)
+      this.spawn(new RemoteClient(this, this.fork(), () => ++this.#operations).run(() => this.isServing));
   }
 
   /** In the end, every member takes a command, and has everything that was acknowledged. */

@@ -6,6 +6,9 @@ import { defineDurableMachine } from "../../../host/machine/durable.js";
 import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
 
+/** With a timer, the command `mark` is due whenever its item would make the length a multiple of this. */
+export const MARK_PERIOD = 5;
+
 export interface Ledger {
   items: number[];
 }
@@ -23,15 +26,19 @@ export interface LedgerCode {
   readonly lacksPrevious?: boolean;
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
+  readonly hasTimer?: boolean;
   /** Whether the command at an index has another result than with other releases. */
   isEdited?(index: number): boolean;
 }
 
 /** @param define makes the machine of an earlier version */
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
-  const { hasAdded, isEdited, isMigrationBroken, lacksPrevious, version } = code;
+  const { hasAdded, hasTimer, isEdited, isMigrationBroken, lacksPrevious, version } = code;
   const append = ({ items }: Ledger, item: number, { index }: CommandContext) =>
     items.push(item) * (isEdited?.(index) ? -1 : 1);
+  const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
+    append(ledger, -1 - ledger.items.length, context);
+  const due = { mark: ({ items }: Ledger) => ((items.length + 1) % MARK_PERIOD === 0 ? items.length : undefined) };
   const migrate = (old: unknown) => {
     if (!isMigrationBroken) return old as Ledger;
     (old as Ledger).items.length = 0;
@@ -43,7 +50,8 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
     ...(version > 1 && { migrate }),
     ...(version > 1 &&
       !lacksPrevious && { previous: define({ ...code, version: version - 1, isMigrationBroken: false }) }),
-    commands: { append, ...(hasAdded && { added: append }) },
+    ...(hasTimer && { due }),
+    commands: { append, ...(hasTimer && { mark }), ...(hasAdded && { added: append }) },
     queries: { items: ({ items }: Ledger) => items },
   };
 }

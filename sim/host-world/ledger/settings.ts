@@ -8,6 +8,8 @@ import type { WorldSettings } from "../kernel/world.js";
 export interface ReplicaScenario {
   /** Whether the ledger has a store of its own. */
   readonly isDurable: boolean;
+  /** Whether it has a timer, and a client over HTTP. */
+  readonly isApplication?: boolean;
 }
 
 export interface LedgerSettings extends WorldSettings {
@@ -44,6 +46,6 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
     thinking: pick([30, 100, 300]),
     chaos: pick([300, 600, 1500]),
     snapshotEntries: pick([0, 0, 20, 100]),
-    replicas: { isDurable: random.oneIn(2) },
+    replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2) },
   };
 }

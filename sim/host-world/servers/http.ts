@@ -6,10 +6,21 @@
 import type { MemberClient, MemberOutcome, MemberRequest } from "../../../host/server/environment/member-client.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
-import type { Addressee, Endpoint, Resolver, ServerContext } from "./context.js";
+import type { Endpoint, Resolver, ServerContext } from "./context.js";
 
 /** Microseconds until a connection to a closed port is refused. */
 const REFUSAL_TIME = 200;
+
+type HttpContext = Pick<ServerContext, "network" | "queue">;
+
+export interface HttpEndpoint extends Pick<Endpoint, "connections" | "incarnation"> {
+  readonly server: Pick<Endpoint["server"], "handle">;
+}
+
+interface HttpHost {
+  readonly id: number;
+  readonly endpoint: HttpEndpoint | undefined;
+}
 
 export interface SimRequest extends Omit<MemberRequest, "maxResponseBytes"> {
   /** The client's address; by default that of its process. */
@@ -20,15 +31,15 @@ export interface SimRequest extends Omit<MemberRequest, "maxResponseBytes"> {
   readonly lingers?: boolean | undefined;
 }
 
-export function simulatedMemberClient(world: ServerContext, from: Incarnation, resolve: Resolver): MemberClient {
+export function simulatedMemberClient(world: HttpContext, from: Incarnation, resolve: Resolver): MemberClient {
   return { request: ({ host }, request) => sendRequest(world, from, resolve(host), request), close: () => undefined };
 }
 
 /** Never rejects. */
 export function sendRequest(
-  world: ServerContext,
+  world: HttpContext,
   from: Incarnation,
-  to: Addressee | undefined,
+  to: HttpHost | undefined,
   request: SimRequest,
 ): Promise<MemberOutcome> {
   return new Promise((resolve) => new Connection(world, from, to, request, resolve).open());
@@ -38,16 +49,16 @@ export function sendRequest(
 class Connection {
   readonly #disconnect = new AbortController();
   readonly #cleanups: (() => void)[] = [];
-  #endpoint: Endpoint | undefined;
+  #endpoint: HttpEndpoint | undefined;
   #isServed = false;
   #isOver = false;
   /** When the last part of the response arrives; Infinity once a part was lost. */
   #lastArrival = 0;
 
   constructor(
-    private readonly world: ServerContext,
+    private readonly world: HttpContext,
     private readonly from: Incarnation,
-    private readonly to: Addressee | undefined,
+    private readonly to: HttpHost | undefined,
     private readonly request: SimRequest,
     private readonly resolve: (outcome: MemberOutcome) => void,
   ) {}
@@ -73,7 +84,7 @@ class Connection {
     else endpoint.incarnation.at(world.queue.now + time, EventLabel.MESSAGE, () => this.#serve(endpoint));
   }
 
-  #serve(endpoint: Endpoint): void {
+  #serve(endpoint: HttpEndpoint): void {
     if (this.to?.endpoint !== endpoint) return;
     const { address = `10.0.0.${this.from.id}`, body, headers, method, onChunk, target } = this.request;
     const respond = (deliver: () => void) => {

@@ -25,9 +25,9 @@ const BUG = new ClusterError("internal error", "see the log of this node", false
 
 export interface DispatcherOptions {
   readonly routes: readonly Route[];
-  readonly metrics: Metrics;
+  readonly metrics: Pick<Metrics, "observeRequest" | "refused">;
   readonly budget: MemoryBudget;
-  readonly runtime: ServerRuntime;
+  readonly runtime: Pick<ServerRuntime, "after" | "now">;
   /** The time limit of a request, in ms. */
   readonly timeout: number;
   readonly tracer?: Tracer | undefined;

@@ -1,0 +1,91 @@
+/** A client of `connect` for each cluster in turn. It appends with and without keys, and watches the ledger. */
+
+import { type Client, connectOn } from "../../../host/client/replica/connect.js";
+import { RaftError } from "../../../host/node/errors.js";
+import { Incarnation } from "../kernel/incarnation.js";
+import type { Rng } from "../kernel/rng.js";
+import type { History } from "./history.js";
+import type { LedgerContext } from "./host.js";
+import { simulatedFetch } from "./simulated-fetch.js";
+
+/** Each name stands for the member at its position. */
+const URLS = ["http://member-a", "http://member-b", "http://member-c", "http://member-d", "http://member-e"];
+const TIMEOUTS = [100, 1000, 10_000, 10_000];
+/** The id in reports, and on the network. */
+const OUTSIDE = 0;
+
+type LedgerClient = Client<{
+  commands: { append(state: never, item: number): number };
+  queries: { items(state: never): number[] };
+}>;
+
+export class RemoteClient {
+  readonly #process: Incarnation;
+
+  /** @param nextItem draws a number that is not in the ledger */
+  constructor(
+    private readonly world: LedgerContext,
+    private readonly random: Rng,
+    private readonly nextItem: () => number,
+  ) {
+    this.#process = new Incarnation({
+      id: OUTSIDE,
+      queue: world.queue,
+      random,
+      rate: 1,
+      isTearable: () => false,
+      onEvent() {},
+      onEnd() {},
+    });
+  }
+
+  async run(isServing: () => boolean): Promise<void> {
+    const { random, world } = this;
+    while (isServing()) {
+      const { history } = world;
+      const fetch = simulatedFetch(world, this.#process, (name) => {
+        const hosts = world.members.filter((host) => host.history === history);
+        return hosts[URLS.indexOf(`http://${name}`) % hosts.length];
+      });
+      const client: LedgerClient = connectOn(this.#process, URLS, { fetch });
+      world.spawn(this.#watch(client, history));
+      while (isServing() && world.history === history) {
+        world.spawn(this.#append(client, history));
+        await world.sleep(1 + random.below(8 * world.settings.thinking));
+      }
+      client.close();
+    }
+  }
+
+  async #append({ commands }: LedgerClient, history: History): Promise<void> {
+    const { random, world } = this;
+    const [item, least] = [this.nextItem(), history.length + 1];
+    const options = {
+      key: random.oneIn(3) ? `item-${item}` : undefined,
+      timeout: TIMEOUTS[random.below(TIMEOUTS.length)],
+    };
+    try {
+      const length = await commands.append(item, options);
+      history.saw(OUTSIDE, length, least);
+      history.promised.add(item);
+      world.probe("commands of remote clients");
+      if (options.key === undefined) return;
+      await world.sleep(random.below(3000));
+      const repeated = await commands.append(item, options);
+      if (repeated !== length) world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      if (error.definite && !history.promised.has(item)) history.denied.add(item);
+    }
+  }
+
+  async #watch({ watch }: LedgerClient, history: History): Promise<void> {
+    let last = -1;
+    for await (const { length } of watch.items(undefined, { timeout: Number.POSITIVE_INFINITY })) {
+      if (length <= last) this.world.violate("live queries", `a watcher saw ${last} items, and then ${length}`);
+      this.world.probe("results of live queries");
+      history.saw(OUTSIDE, length, 0);
+      last = length;
+    }
+  }
+}

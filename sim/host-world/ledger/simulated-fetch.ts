@@ -1,0 +1,91 @@
+/** `fetch` for a client in the world of replicas. Its requests cross the simulated network, and reach the production routes of calls. */
+
+import { MemoryBudget } from "../../../host/base/memory-budget.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
+import type { Fetch, FetchResponse } from "../../../host/client/replica/endpoints.js";
+import { EVENT_STREAM_TYPE, MAX_REQUEST_MS } from "../../../host/client/replica/protocol.js";
+import { BytePipe } from "../../../host/machine/byte-stream.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import { DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../../../host/server/api/v1/dispatcher.js";
+import { requestInProcess } from "../../../host/server/net/http/in-process.js";
+import { CallRoutes } from "../../../host/server/replica/calls/routes.js";
+import { DEFAULT_CLIENT_BYTES } from "../../../host/server/service/limits.js";
+import type { Incarnation } from "../kernel/incarnation.js";
+import { type HttpEndpoint, sendRequest } from "../servers/http.js";
+import type { LedgerContext, LedgerHost } from "./host.js";
+
+const endpoints = new WeakMap<RunningReplica, HttpEndpoint>();
+
+export function simulatedFetch(
+  world: LedgerContext,
+  from: Incarnation,
+  resolve: (name: string) => LedgerHost | undefined,
+): Fetch {
+  return (url, { body, headers, method, signal }) =>
+    new Promise((respond, reject) => {
+      const { hostname, pathname, search } = new URL(url);
+      const [host, pipe] = [resolve(hostname), new BytePipe()];
+      const onStart = (giveUp: (reason: Error) => void) => {
+        signal.addEventListener("abort", () => giveUp(signal.reason));
+        return () => undefined;
+      };
+      const onChunk = (chunk: Uint8Array) => {
+        pipe.write(chunk);
+        void pipe.ready();
+        // The network tells a status only at the end of the response.
+        if (new TextDecoder().decode(chunk).startsWith("data:")) respond(responseOf(200, EVENT_STREAM_TYPE, pipe));
+      };
+      const request = { method, target: pathname + search, headers, body, timeout: MAX_REQUEST_MS, onStart, onChunk };
+      void sendRequest(world, from, host && { id: host.id, endpoint: endpointOf(world, host) }, request).then(
+        (outcome) => {
+          if (outcome.kind === "answer") {
+            pipe.end();
+            return respond(responseOf(outcome.response.status, String(outcome.response.headers["content-type"]), pipe));
+          }
+          const error = Object.assign(new Error(outcome.reason), {
+            code: outcome.kind === "unreachable" ? "ECONNREFUSED" : "ECONNRESET",
+          });
+          pipe.end(error);
+          reject(error);
+        },
+      );
+    });
+}
+
+function responseOf(status: number, type: string, pipe: BytePipe): FetchResponse {
+  const chunks = pipe[Symbol.asyncIterator]();
+  return { status, headers: { get: () => type }, body: { getReader: () => ({ read: () => chunks.next() }) } };
+}
+
+function endpointOf(world: LedgerContext, { ended, up }: LedgerHost): HttpEndpoint | undefined {
+  if (up === undefined || endpoints.has(up)) return up && endpoints.get(up);
+  const incarnation = up.operations.parts.runtime as Incarnation;
+  const { routes } = new CallRoutes(up, {
+    names: true,
+    policy: { host: "127.0.0.1", allowedHosts: undefined, hasTls: false, adminToken: undefined },
+    serving: new AbortController().signal,
+    randomBytes: (length) => Uint8Array.from({ length }, () => incarnation.random() * 256),
+  });
+  const { onRequest } = new Dispatcher({
+    routes,
+    metrics: { observeRequest() {}, refused() {} },
+    budget: new MemoryBudget(DEFAULT_CLIENT_BYTES),
+    runtime: incarnation,
+    timeout: DEFAULT_REQUEST_TIMEOUT_MS,
+    check() {},
+    async authorize() {},
+    isClosing: () => false,
+    onError: (error) => world.violate("requests", `a request to member ${up.id} failed: ${error}`),
+  });
+  const slicer = new TimeSlicer((task) => incarnation.nextTurn(task));
+  const connections = new Set<() => void>();
+  void ended.then(() => {
+    for (const reset of connections) reset();
+  });
+  endpoints.set(up, {
+    server: { handle: (request) => requestInProcess(onRequest, request, slicer) },
+    incarnation,
+    connections,
+  });
+  return endpoints.get(up);
+}
