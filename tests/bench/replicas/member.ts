@@ -7,6 +7,8 @@
  *   load N MS     keeps N commands in flight for MS ms: the completed commands, the seconds, and p50 and p99 in ms
  *   memory        live and resident MB after a garbage collection
  *   snapshot MB   a sentence about a snapshot of so large a state
+ *   serve         serves calls over HTTP: the URL
+ *   watch N       has N watchers of one query from now on
  */
 
 import { createRequire } from "node:module";
@@ -49,6 +51,8 @@ interface Member {
   readonly node: Pick<RaftNode<unknown>, "status" | "stop">;
   submit(): Promise<unknown>;
   snapshot?(megabytes: number): Promise<string>;
+  serve?(): Promise<string>;
+  watch?(count: number): number;
 }
 
 async function startAsReplica(): Promise<Member> {
@@ -63,8 +67,23 @@ async function startAsReplica(): Promise<Member> {
           records.set(records.size, { text: String(records.size).padEnd(188) });
       },
     },
+    queries: { bytes: (state) => state.bytes },
   });
-  const { commands, node } = await startReplica(counter, { id, data: directory, members });
+  const replica = await startReplica(counter, { id, data: directory, members });
+  const { commands, node } = replica;
+  const serve = async () => {
+    const { serveReplica } = await import("../../../host/server/index.js");
+    return (await serveReplica(replica, { listen: "127.0.0.1:0", calls: true })).url;
+  };
+  let watching = new AbortController();
+  const follow = async () => {
+    for await (const _ of replica.watch.bytes(undefined, { signal: watching.signal }));
+  };
+  const watch = (count: number) => {
+    watching.abort();
+    watching = new AbortController();
+    return Array.from({ length: count }, follow).length;
+  };
   const snapshot = async (megabytes: number) => {
     for (let count = 0; count < megabytes; count++) await commands.grow();
     const [term, began] = [node.term, performance.now()];
@@ -72,7 +91,13 @@ async function startAsReplica(): Promise<Member> {
     const outcome = node.isLeader && node.term === term ? "stays" : "CHANGES";
     return `a snapshot of ${Math.round(bytes / 1e6)} MB takes ${Math.round(performance.now() - began)} ms, and the leader ${outcome}`;
   };
-  return { node, snapshot, submit: kind === "object" ? () => commands.order(ORDER) : () => commands.count(COMMAND) };
+  return {
+    node,
+    snapshot,
+    serve,
+    watch,
+    submit: kind === "object" ? () => commands.order(ORDER) : () => commands.count(COMMAND),
+  };
 }
 
 async function startWithSqlite(): Promise<Member> {
@@ -133,6 +158,8 @@ async function respond(member: Member, line: string): Promise<string | number | 
   const [verb, count, ms] = line.split(" ");
   if (verb === "load") return load(member, Number(count), Number(ms));
   if (verb === "snapshot") return member.snapshot?.(Number(count));
+  if (verb === "serve") return member.serve?.();
+  if (verb === "watch") return member.watch?.(Number(count));
   if (verb === "cpu") {
     const { system, user } = process.cpuUsage();
     return system + user;

@@ -1,0 +1,82 @@
+/** `npm run bench -- --calls`: `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is three durable processes. */
+
+import { get, type IncomingMessage } from "node:http";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { runDurable } from "../../../host/cli/bench/durable.js";
+import { connect } from "../../../host/client/replica/index.js";
+import { BenchError, runBenchmark } from "../programs.js";
+import { Cluster, type Sample } from "../replicas/cluster.js";
+
+const IN_FLIGHT = 64;
+const WATCHERS = 1000;
+const PAYLOAD = new Uint8Array(128);
+const WRITES = 30_000;
+const TURN_MS = 3000;
+const MEMBER = fileURLToPath(new URL("../replicas/member.js", import.meta.url));
+
+/** @returns commands a second */
+async function loadByClient(url: string, commands: number): Promise<number> {
+  const [client, begun] = [connect(url), performance.now()];
+  let left = commands;
+  const caller = async () => {
+    while (left-- > 0) await client.commands["count"]?.(PAYLOAD);
+  };
+  await Promise.all(Array.from({ length: IN_FLIGHT }, caller)).finally(client.close);
+  return (commands * 1000) / (performance.now() - begun);
+}
+
+async function loadWithLocalWatchers(cluster: Cluster): Promise<Sample> {
+  await cluster.ask("leader", `watch ${WATCHERS}`);
+  return cluster.load("leader", IN_FLIGHT, TURN_MS).finally(() => cluster.askAll("watch 0"));
+}
+
+async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sample> {
+  const streams: IncomingMessage[] = [];
+  try {
+    while (streams.length < WATCHERS) {
+      const stream = await new Promise<IncomingMessage>((resolve, reject) =>
+        get(`${url}/v1/watch/bytes`, resolve).on("error", reject),
+      );
+      streams.push(stream.resume());
+      if (stream.statusCode !== 200) throw new BenchError(`a live query has status ${stream.statusCode}`);
+    }
+    return await cluster.load("leader", IN_FLIGHT, TURN_MS);
+  } finally {
+    for (const stream of streams) stream.destroy();
+  }
+}
+
+async function measure(cluster: Cluster, rounds: number): Promise<string> {
+  const url = await cluster.ask("leader", "serve");
+  await loadByClient(url, WRITES / 10);
+  const client = await loadByClient(url, WRITES);
+  const server = (await runDurable({ clients: IN_FLIGHT, payload: PAYLOAD.length, writes: WRITES })).opsPerSec;
+  await cluster.load("leader", IN_FLIGHT, TURN_MS);
+  const [none, local, remote]: [Sample[], Sample[], Sample[]] = [[], [], []];
+  for (let round = 0; round < rounds; round++) {
+    none.push(await cluster.load("leader", IN_FLIGHT, TURN_MS));
+    local.push(await loadWithLocalWatchers(cluster));
+    remote.push(await loadWithRemoteWatchers(cluster, url));
+  }
+  const median = (samples: readonly Sample[]) =>
+    samples.map(({ rate }) => rate).sort((a, b) => a - b)[rounds >> 1] ?? 0;
+  const row = (name: string, rate: number, base: number) =>
+    `| ${name} | ${Math.round(rate)} | ${(rate / base).toFixed(2)} |`;
+  return [
+    `| ${IN_FLIGHT} in flight | commands a second | ratio |`,
+    "|---|---|---|",
+    row("the server's HTTP writes", server, server),
+    row("`connect`", client, server),
+    row("at the leader, no watchers", median(none), median(none)),
+    row(`with ${WATCHERS} watchers in its process`, median(local), median(none)),
+    row(`with ${WATCHERS} watchers over HTTP`, median(remote), median(none)),
+  ].join("\n");
+}
+
+await runBenchmark(async () => {
+  const rounds = Number(parseArgs({ options: { rounds: { type: "string", default: "5" } } }).values.rounds);
+  if (!Number.isInteger(rounds) || rounds < 1) throw new BenchError("--rounds takes a whole number from 1 on");
+  const cluster = await Cluster.start([process.execPath, MEMBER, "bytes"]);
+  return measure(cluster, rounds).finally(() => cluster.stop());
+});
