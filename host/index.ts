@@ -70,12 +70,14 @@ export {
   StoppedMember as StoppedNode,
   type StoppedMemberOptions as StoppedNodeOptions,
 } from "./recovery/stopped-member.js";
-export type { Callers, Replica, ReplicaMembers } from "./replica/api.js";
+export type { Callers, Replica, ReplicaMembers, Watchers } from "./replica/api.js";
+export type { CommandOptions } from "./replica/calls/command-options.js";
 export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
 export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
 export { StoreAheadError } from "./replica/cluster/store-position.js";
+export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
 export type {
   ChangeEvent,
   ChangeEventOf,
@@ -86,6 +88,7 @@ export type {
 } from "./replica/events.js";
 export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
+export type { KeySettings } from "./replica/state/deduplication.js";
 export { ClientSession } from "./session/client.js";
 export { type Envelope, encodeEnvelope, encodePlain } from "./session/envelope.js";
 export { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "./session/limits.js";
