@@ -27,7 +27,7 @@ export const MAX_REDIAL_MS = 800;
 interface Description<Release> {
   readonly storages: Storages;
   readonly release: Release;
-  /** The members of its cluster, if it knows of a committed entry. Release 0.2.0 leaves them out. */
+  /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
   readonly members?: readonly NodeId[] | undefined;
 }
 
@@ -204,7 +204,7 @@ export class Roster<Release> {
     this.#mute.delete(from);
     if (!this.#confirmed.has(from)) this.#wake.abort();
     const { commit, lastIndex, running } = node.status;
-    const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity());
+    const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
     return { storages: this.#storages, release, members };
   }

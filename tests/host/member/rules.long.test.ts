@@ -214,7 +214,7 @@ test("a server is added again under a removed id, and is then protected like any
   const added = await runCli([
     "add",
     `3=${addressAt(own)},http=${addressAt(own + 1)}`,
-    "--nodes",
+    "--node",
     addressAt(first + 1),
   ]);
   expect([added, await site.read(3)]).toMatchObject([{ code: 0 }, 10]);
