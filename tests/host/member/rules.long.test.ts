@@ -211,12 +211,7 @@ test("a server is added again under a removed id, and is then protected like any
   await site.stop(3);
   await site.onLeader((leader) => leader.remove(3));
   await restartEmpty();
-  const added = await runCli([
-    "add",
-    `3=${addressAt(own)},http=${addressAt(own + 1)}`,
-    "--node",
-    addressAt(first + 1),
-  ]);
+  const added = await runCli(["add", `3=${addressAt(own)},http=${addressAt(own + 1)}`, "--node", addressAt(first + 1)]);
   expect([added, await site.read(3)]).toMatchObject([{ code: 0 }, 10]);
   const refused = restartEmpty().then(() => site.reported(3, /its data is gone/), String);
   expect(await refused).toContain("its data is gone");

@@ -1,0 +1,61 @@
+/** Replicas that have no list of members, over TCP. */
+
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { type Machine, startReplica } from "../../../host/index.js";
+import { Events } from "../../../host/replica/events.js";
+import { dataInMemory } from "../../../host/replica/start.js";
+import { connectOverTcp } from "../../../host/replica/tcp-connection.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { freePorts } from "../../support/processes/ports.js";
+import { journal } from "../replica/machines.js";
+import { addressAt } from "./kinds.js";
+
+test("a cluster that has grown from one moves as a whole, and replaces a member at its address", async () => {
+  const root = temporaryDirectory();
+  const start = async (id: number, port?: number, more = {}) => {
+    const capacity = { electionTimeout: 300, electionJitter: 300, heartbeat: 50 };
+    const replica = await startReplica(journal, {
+      id,
+      data: join(root, `${id}`),
+      address: addressAt(port),
+      capacity,
+      onNotice: () => undefined,
+      ...more,
+    });
+    onTestFinished(() => replica.stop());
+    return replica;
+  };
+  const startAll = ([one, two, three]: number[]) =>
+    Promise.all([start(1, one), start(2, two, { join: addressAt(one) }), start(3, three, { join: addressAt(one) })]);
+  const before = await startAll(await freePorts(3));
+  for (const replica of before) await replica.commands.add("before");
+  for (const replica of before) await replica.stop();
+
+  const ports = await freePorts(3);
+  const after = await startAll(ports);
+  await eventually(
+    "the new addresses",
+    () => after.every(({ address }, at) => address === addressAt(ports[at])) || undefined,
+  );
+  await after[2].stop();
+  const fourth = await start(4, ports[2], { join: addressAt(ports[1]), replaces: 3 });
+  expect([await fourth.commands.add("after"), fourth.members.map(({ id }) => id).sort()]).toEqual([4, [1, 2, 4]]);
+});
+
+test.each([
+  ["0.0.0.0:7001", ["exposed"]],
+  ["127.0.0.1:7001", []],
+])("a replica that is to listen on %s without TLS reports %j", async (listen, expected) => {
+  const [events, kinds, machine] = [new Events(), [] as string[], journal as Machine];
+  events.on("notice", ({ kind }) => kinds.push(kind));
+  await connectOverTcp({
+    machine,
+    id: 1,
+    members: [],
+    options: { address: addressAt(7001), listen },
+    record: dataInMemory(machine, 1).record,
+    events,
+  });
+  expect(kinds).toEqual(expected);
+});
