@@ -2,6 +2,9 @@
  * A member's standing in the leader's configuration: whether it is listed, and at which address.
  *
  * Each member has only its own address recorded. If leaders recorded their lists, one with an outdated list would undo a move.
+ *
+ * Until the first change, each member takes the configuration from its own list. So a leader may show a new address that the others lack: a
+ * member that has moved asks for an entry in any case.
  */
 
 import { BadConfigurationError } from "../node/errors.js";
@@ -30,6 +33,8 @@ interface Response {
   readonly leaderAddress: string | undefined;
   /** Why the address cannot be recorded. */
   readonly error: string | undefined;
+  /** This request has put the address into the log. */
+  readonly isRecorded: boolean;
 }
 
 export class Standing {
@@ -53,19 +58,23 @@ export class Standing {
 
   /** Resolves when the leader has recorded this address, or never will. */
   async advertise(address: string): Promise<void> {
-    const { electionTimeout, heartbeat, id, node, notice, runtime, signal } = this.context;
+    const { electionTimeout, heartbeat, id, node, notice, record, runtime, signal } = this.context;
     if (address === "" || WILDCARD.test(address)) return;
+    const keep = () => record.update({ advertised: address }).catch(() => undefined);
+    if (record.facts.advertised === undefined && !signal.aborted) await keep();
+    const hasMoved = record.facts.advertised !== address;
     let base: number | undefined;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
       const { leader } = node.status;
       const response = await this.#askLeader(leader, { address, base });
+      if (signal.aborted) return;
       if (response?.error !== undefined) return notice({ kind: "wrong-address", message: response.error });
-      // Boards and earlier releases do not respond.
-      if (leader !== 0 && (response === undefined ? this.#addressOf(id) : response.address) === address) {
-        if (base !== undefined)
-          notice({ kind: "moved", message: `member ${id} has the address ${address} from now on` });
-        return;
+      if (response?.isRecorded === true) {
+        notice({ kind: "moved", message: `member ${id} has the address ${address} from now on` });
+        return keep();
       }
+      // Boards and earlier releases do not respond.
+      if (!hasMoved && leader !== 0 && (response?.address ?? this.#addressOf(id)) === address) return;
       if (response?.address !== undefined && response.index !== base) base = response.index;
       else await sleep(runtime, ms, signal);
     }
@@ -79,7 +88,8 @@ export class Standing {
   async #respond({ address, base }: Request, from: NodeId): Promise<Response> {
     const { node } = this.context;
     let error: string | undefined;
-    if (address !== undefined && address !== this.#addressOf(from) && base === node.configuration().index) {
+    const changes = address !== undefined && base === node.configuration().index;
+    if (changes) {
       await node.updateMember(from, { address }).catch((cause: unknown) => {
         if (!(cause instanceof BadConfigurationError)) throw cause;
         error = cause.message;
@@ -88,7 +98,14 @@ export class Standing {
     const { leader } = node.status;
     const { index, members, pending } = node.configuration();
     if (leader === 0 || pending || members.length === 0) throw new Error("the members are not settled");
-    return { index, address: this.#addressOf(from), leader, leaderAddress: this.#addressOf(leader), error };
+    return {
+      index,
+      address: this.#addressOf(from),
+      leader,
+      leaderAddress: this.#addressOf(leader),
+      error,
+      isRecorded: changes && error === undefined,
+    };
   }
 
   #addressOf(member: NodeId): string | undefined {

@@ -19,6 +19,8 @@ export interface MemberFacts {
   readonly hasMetCluster?: boolean;
   /** The index of the backup that this member began with. Up to there, its log counts as empty. */
   readonly restoredIndex?: number;
+  /** This member's address as the cluster last recorded it (standing.ts). */
+  readonly advertised?: string;
   /** The members before a recovery. A program may still list them. */
   readonly formerMembers?: readonly NodeId[];
 }

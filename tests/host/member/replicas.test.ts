@@ -1,7 +1,7 @@
 /** Replacement, addresses and removal, on replicas in virtual time. */
 
 import { expect, it } from "vitest";
-import { MemberRole } from "../../../host/core/abi.js";
+import { Header, MemberRole, MessageKind } from "../../../host/core/abi.js";
 import { journal } from "../replica/machines.js";
 import { VirtualCluster } from "../replica/virtual-cluster.js";
 
@@ -58,4 +58,16 @@ it.each([
   await cluster.settle(removed.stopped);
   await expect(removed.commands.add("a")).rejects.toThrow("was removed");
   expect([removed.isRemoved, cluster.failures]).toEqual([true, []]);
+});
+
+it("a move reaches all members although the leader has only its list, which shows no change", async () => {
+  const cluster = new VirtualCluster(2);
+  const [mover, other] = await cluster.startAll(journal);
+  const members = mover.members.map((member) => (member.id === mover.id ? { ...member, address: "new" } : member));
+  cluster.drops = (from, _, bytes) => from === other.id && bytes[Header.kind] === MessageKind.VOTE_REQUEST;
+  await cluster.settle(mover.stop());
+  await cluster.sleep(1000);
+  const moved = await cluster.start(journal, mover.id, { members });
+  await cluster.sleep(3000);
+  expect([moved.isLeader, other.members]).toEqual([true, members]);
 });
