@@ -16,6 +16,7 @@ import type { NodeId } from "../traits/transport.js";
 import { drawIdentity, formatCluster } from "../transport/cluster-identity.js";
 import { drawFinalIdentity } from "../transport/udp/identity.js";
 import { replicaStandIns } from "./replica-stand-ins.js";
+import { storeStandIns } from "./store-stand-ins.js";
 
 export interface Renewal {
   readonly own: MemberInfo;
@@ -90,7 +91,13 @@ async function serverRecord(directory: string, fileSystem: FileSystem): Promise<
     await writeNodeRecord(directory, { ...found, ...identity, cluster }, fileSystem);
     await renewRoster(directory, fileSystem, renewal, initialMembersOf(found) ?? []);
   };
-  return { kind: "server", id: found.id, hasIdentity: true, standIns: sessionStandIns, renew };
+  return {
+    kind: "server",
+    id: found.id,
+    hasIdentity: true,
+    standIns: (log) => storeStandIns(log, found.clusterVersion),
+    renew,
+  };
 }
 
 function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord {

@@ -18,7 +18,8 @@ export function sessionStandIns(log: SurvivingLog): Map<number, Uint8Array> {
   return standIns;
 }
 
-function envelopeIn(command: Uint8Array): Envelope | undefined {
+/** Undefined for any other command. */
+export function envelopeIn(command: Uint8Array): Envelope | undefined {
   try {
     return isEnvelope(command) ? decodeEnvelope(command) : undefined;
   } catch (error) {

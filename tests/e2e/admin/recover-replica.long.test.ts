@@ -1,6 +1,6 @@
 /** `metalraft recover` on the damaged directory of a replica. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { defineMachine, startReplica } from "../../../host/index.js";
@@ -20,6 +20,9 @@ test("the replica goes on without the lost command, at its own address", async (
   const before = await startReplica(notes, options);
   for (const note of ["first", "second", "third"]) await before.commands.add(note);
   await before.stop();
+  // As after a crash: the snapshot of a clean stop would cover the damage.
+  for (const name of readdirSync(options.data).filter((file) => file.endsWith(".snap")))
+    rmSync(join(options.data, name));
   const file = join(options.data, "wal-0000000001.log");
   const bytes = readFileSync(file);
   bytes[bytes.indexOf("second")] = 0;

@@ -8,6 +8,7 @@ import { ReplicaRecord } from "../../../host/member/directory/replica-record.js"
 import { sessionStandIns } from "../../../host/session/stand-ins.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
+import { longTest } from "../../support/extent.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { durableJournal, journal, ledgers } from "../replica/machines.js";
 
@@ -26,8 +27,12 @@ async function filled(machine: object = journal): Promise<string> {
   const replica = await start(data, machine);
   for (const line of LINES) await replica.commands.add(line);
   await replica.stop();
-  for (const name of readdirSync(data).filter((file) => file.endsWith(".snap"))) rmSync(join(data, name));
+  removeSnapshots(data);
   return data;
+}
+
+function removeSnapshots(data: string): void {
+  for (const name of readdirSync(data).filter((file) => file.endsWith(".snap"))) rmSync(join(data, name));
 }
 
 function damage(data: string, text: string): void {
@@ -135,4 +140,24 @@ test("a damaged record gets a new identity too, and a later format is refused", 
   await recover(data);
   expect(recordIn(data).identity).not.toBe(0n);
   expect(await (await start(data)).queries.lines()).toEqual(LINES);
+});
+
+longTest("a server's requests survive the loss of the entry that raises the cluster version", async () => {
+  const { startServer } = await import("../../../host/server/index.js");
+  const data = temporaryDirectory();
+  const before = await startServer({ data });
+  for (const line of LINES)
+    await fetch(`${before.url}/v3/kv/put`, {
+      method: "POST",
+      body: JSON.stringify({ key: btoa(line), value: btoa(line) }),
+    });
+  await before.stop();
+  removeSnapshots(data);
+  const file = join(data, "wal-0000000001.log");
+  const bytes = readFileSync(file);
+  writeFileSync(file, bytes.fill(0x5a, 64, bytes.indexOf("first")));
+  await recover(data);
+  const after = await startServer({ data });
+  onTestFinished(() => after.stop());
+  expect(await (await fetch(`${after.url}/v1/kv/third`)).text()).toBe("third");
 });

@@ -1,0 +1,22 @@
+/** The entries that the key-value store's requests depend on: those that open sessions, and the one that raises the cluster version. */
+
+import { encodeRequest, isRequest, LONG_MESSAGE_VERSION, NOBODY } from "../kv/request.js";
+import type { SurvivingLog } from "../node/stand-ins.js";
+import { envelopeIn, sessionStandIns } from "../session/stand-ins.js";
+
+/**
+ * The version is raised again in the last gap before the first intact request. If the store has it already, that changes nothing.
+ * @param version that of node.json, which records only those above the default
+ */
+export function storeStandIns(log: SurvivingLog, version = LONG_MESSAGE_VERSION): Map<number, Uint8Array> {
+  const standIns = sessionStandIns(log);
+  for (const { command, index } of log.commands()) {
+    const envelope = envelopeIn(command);
+    if (!isRequest(envelope !== undefined && "command" in envelope ? envelope.command : command)) continue;
+    let free = log.dropped.findLast(({ last }) => last < index)?.last ?? 0;
+    while (standIns.has(free)) free--;
+    if (log.isDropped(free)) standIns.set(free, encodeRequest({ kind: "clusterVersion", version }, NOBODY));
+    break;
+  }
+  return standIns;
+}
