@@ -1,6 +1,6 @@
 /** Turns the calls of commands into log entries. */
 
-import { checkData, encodeData } from "../../machine/codec.js";
+import { checkData, encodeData, encodeTransient } from "../../machine/codec.js";
 import { encodeClientCommand, encodeClientSession, type KeySettings, type Ticket } from "../state/deduplication.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
@@ -33,7 +33,7 @@ export class CommandEncoder {
         return encodeEntry(EntryKind.KEYED_COMMAND, body, nameBytes);
       }
       const ticket = options?.[TICKET];
-      if (ticket === undefined) return encodeEntry(EntryKind.COMMAND, encodeData(input), nameBytes);
+      if (ticket === undefined) return encodeEntry(EntryKind.COMMAND, encodeTransient(input), nameBytes);
       return encodeEntry(EntryKind.CLIENT_COMMAND, encodeClientCommand(ticket, encodeData(input)), nameBytes);
     };
     return (input, options, given) => {
