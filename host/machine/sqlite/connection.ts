@@ -4,15 +4,19 @@
  */
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
-import { hasTable, type IterableStatement, type SqliteDatabase, selectNumber } from "./driver.js";
+import { hasTable, type SqliteDatabase, type Statement, selectNumber } from "./driver.js";
 import { nest, VACUUM_TABLE } from "./nesting.js";
 
 export const INDEX_TABLE = "metalraft_applied";
+const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
 
 export class Connection<Database extends SqliteDatabase> {
   /** That of the next transaction. */
   kind: TransactionKind = "command";
   readonly #exec: (sql: string, ...rest: unknown[]) => unknown;
+  readonly #prepare: (sql: string, ...rest: unknown[]) => Statement;
+  /** The statements around each command. */
+  readonly #prepared = new Map<string, Statement>();
   readonly #iterators: Iterator<unknown>[] = [];
   /** The index of the transaction, while the application's code runs in it. */
   #index: number | undefined;
@@ -21,10 +25,10 @@ export class Connection<Database extends SqliteDatabase> {
   #hasSeenVacuum = false;
 
   constructor(readonly db: Database) {
-    const prepare: (sql: string, ...rest: unknown[]) => IterableStatement = db.prepare.bind(db);
+    this.#prepare = db.prepare.bind(db);
     this.#exec = db.exec.bind(db);
     db.exec = (sql, ...rest) => this.#exec(this.#admit(sql), ...rest);
-    db.prepare = (sql, ...rest) => this.#track(prepare(this.#admit(sql), ...rest));
+    db.prepare = (sql, ...rest) => this.#track(this.#prepare(this.#admit(sql), ...rest));
   }
 
   get hasIterators(): boolean {
@@ -50,7 +54,7 @@ export class Connection<Database extends SqliteDatabase> {
       this.closeIterators();
       this.#rejoin(index);
       if (suspendsKeys) this.#checkForeignKeys();
-      if (this.kind !== "rehearsal") this.#exec("COMMIT");
+      if (this.kind !== "rehearsal") this.#run("COMMIT");
     } finally {
       this.#index = undefined;
       this.kind = "command";
@@ -86,7 +90,15 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** The index comes first, so every command finds `last_insert_rowid()` and `changes()` at 1. */
   #begin(index: number): void {
-    this.#exec(`BEGIN IMMEDIATE; REPLACE INTO ${INDEX_TABLE} VALUES (1, ${index})`);
+    this.#run("BEGIN IMMEDIATE");
+    this.#run(STORE_INDEX, index);
+  }
+
+  #run(sql: string, ...parameters: number[]): void {
+    const statement = this.#prepared.get(sql) ?? this.#prepare(sql);
+    this.#prepared.set(sql, statement);
+    if (statement.run === undefined) this.#exec(sql.replace("?", parameters.join()));
+    else statement.run(...parameters);
   }
 
   /** A statement with the conflict resolution ROLLBACK ends the transaction, and the command may go on. */
@@ -116,7 +128,7 @@ export class Connection<Database extends SqliteDatabase> {
     return nested;
   }
 
-  #track(statement: IterableStatement): IterableStatement {
+  #track(statement: Statement): Statement {
     const { iterate } = statement;
     if (iterate === undefined) return statement;
     statement.iterate = (...parameters) => {

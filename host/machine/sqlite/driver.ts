@@ -9,9 +9,10 @@ export interface SqliteDatabase {
   readonly isTransaction?: boolean;
 }
 
-/** A statement of a driver that has iterators. */
-export interface IterableStatement<Row = unknown> {
+/** A statement, with the methods that are used if the driver has them. */
+export interface Statement<Row = unknown> {
   get(): unknown;
+  run?(...parameters: unknown[]): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
 }
 

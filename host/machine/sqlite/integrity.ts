@@ -2,7 +2,7 @@
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
 import { isStoreFailure } from "../store-errors.js";
-import { type IterableStatement, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
+import { type SqliteDatabase, type Statement, selectNumber, selectValue } from "./driver.js";
 
 const MAX_BLOCKING_BYTES = 2 << 20;
 /** SQLite leaves the page at this offset unused. */
@@ -33,7 +33,7 @@ export async function checkIntegrity(db: SqliteDatabase): Promise<void> {
 
 /** The intact pages of all tables and indexes. Rejects if SQLite was built without `dbstat`. */
 async function countTreePages(db: SqliteDatabase): Promise<number> {
-  const statement: IterableStatement<{ pagetype: string }> = db.prepare("SELECT pagetype FROM dbstat");
+  const statement: Statement<{ pagetype: string }> = db.prepare("SELECT pagetype FROM dbstat");
   let count = 0;
   for (const { pagetype } of statement.iterate?.() ?? []) {
     if (pagetype === "corrupted") break;
