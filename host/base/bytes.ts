@@ -203,6 +203,12 @@ export class FieldWriter {
     this.#bytes.set(bytes, this.#length - bytes.length);
   }
 
+  /** A byte for each character. */
+  latin1(text: string): void {
+    this.#extend(text.length);
+    for (let at = 0; at < text.length; at++) this.#put(at - text.length, text.charCodeAt(at));
+  }
+
   /** A u32 length and that many bytes. */
   value(value: Uint8Array): void {
     expectBytes("a value", value);

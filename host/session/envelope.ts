@@ -134,7 +134,7 @@ function readBody(reader: FieldReader): Envelope {
 
 /** ASCII; other bytes become characters that a key must not contain. */
 export function readKey(reader: FieldReader): string {
-  return String.fromCharCode(...reader.view(reader.u8()));
+  return Reflect.apply(String.fromCharCode, undefined, reader.view(reader.u8()));
 }
 
 /** Checks the numbers and the key of an envelope. */

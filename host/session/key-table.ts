@@ -4,7 +4,7 @@
  * keys are refused until the oldest has been stored for the promised time.
  */
 
-import { equalBytes, type FieldReader, FieldWriter } from "../base/bytes.js";
+import { type FieldReader, FieldWriter } from "../base/bytes.js";
 import { createSha256 } from "../base/system.js";
 import { checkIdempotencyKey, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
@@ -14,13 +14,13 @@ import { type Admission, readResponse, responseNotKept, writeResponse } from "./
 
 /** Bytes stored of the command's sha256: enough that two different commands never look the same. */
 const FINGERPRINT_BYTES = 16;
-const encoder = new TextEncoder();
 
 interface Keyed {
   readonly key: string;
   /** Log time of the application. */
   readonly time: number;
-  readonly fingerprint: Uint8Array;
+  /** A character for each byte: an array would take several times the memory. */
+  readonly fingerprint: string;
   /** Encoded; null if it was not kept. */
   readonly response: Uint8Array | null;
   /** The key that was applied after this one. */
@@ -88,7 +88,7 @@ export class KeyTable {
     for (let number = 0, last = 0; number < count && reader.fault === undefined; number++) {
       const key = readKey(reader);
       const time = reader.u64();
-      const fingerprint = new Uint8Array(reader.view(FINGERPRINT_BYTES));
+      const fingerprint = charactersOf(reader.view(FINGERPRINT_BYTES));
       const problem = checkIdempotencyKey(key);
       if (problem !== undefined) reader.fail(problem);
       if (this.#keys.has(key)) reader.fail(`the idempotency key ${key} occurs twice`);
@@ -127,21 +127,25 @@ export class KeyTable {
 
 function writeKeyed(writer: FieldWriter, { response, fingerprint, key, time }: Keyed): void {
   writer.u8(key.length);
-  writer.bytes(encoder.encode(key));
+  writer.latin1(key);
   writer.u64(time);
-  writer.bytes(fingerprint);
+  writer.latin1(fingerprint);
   writeResponse(writer, response);
 }
 
-function replay({ response, fingerprint }: Keyed, asked: Uint8Array): Admission {
-  if (!equalBytes(fingerprint, asked)) {
+function replay({ response, fingerprint }: Keyed, asked: string): Admission {
+  if (fingerprint !== asked) {
     return refused("key reused", "the idempotency key was used for another command: use a new key for each command");
   }
   return response === null ? responseNotKept() : { kind: "answered", response };
 }
 
-function fingerprintOf(command: Uint8Array): Uint8Array {
+function fingerprintOf(command: Uint8Array): string {
   const hash = createSha256();
   hash.update(command);
-  return new Uint8Array(hash.digest().subarray(0, FINGERPRINT_BYTES));
+  return charactersOf(hash.digest().subarray(0, FINGERPRINT_BYTES));
+}
+
+function charactersOf(bytes: Uint8Array): string {
+  return Reflect.apply(String.fromCharCode, undefined, bytes);
 }

@@ -52,7 +52,10 @@ export class CommandSender {
   submit(name: string, input: Uint8Array, options: CommandOptions | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const admission = this.limits.admit(options, input.length, (reason, cause) =>
-        this.#giveUp(pending, new NotAppliedError(`${reason} (${this.#attempts.obstacle})`, cause)),
+        this.#giveUp(
+          pending,
+          new NotAppliedError(`${reason} without an outcome of "${name}" (${this.#attempts.obstacle})`, cause),
+        ),
       );
       const key = options?.key ?? null;
       const pending: Pending = {

@@ -80,7 +80,7 @@ export class Scheduler {
   async run(): Promise<void> {
     const { runtime } = this.#options;
     while (!this.#signal.aborted) {
-      if (this.#hasChanged) await this.#readAll();
+      if (this.#hasChanged || this.#unreadable.size > 0) await this.#readAll();
       for (const name of [...this.#times.keys()].sort((one, other) => this.#delayOf(one) - this.#delayOf(other))) {
         if (this.#delayOf(name) <= 0 && !(await this.#fire(name))) await sleep(runtime, RETRY_MS, this.#signal);
       }
@@ -94,7 +94,8 @@ export class Scheduler {
     const delay = Math.min(CLOCK_CHECK_MS, ...[...this.#times.keys()].map((name) => this.#delayOf(name)));
     if (delay > 0 && !this.#hasChanged && !this.#signal.aborted) {
       await new Promise<void>((resolve) => {
-        const cancel = this.#times.size === 0 ? undefined : runtime.after(Math.ceil(delay), resolve);
+        const cancel =
+          this.#times.size + this.#unreadable.size === 0 ? undefined : runtime.after(Math.ceil(delay), resolve);
         this.#wake = () => {
           this.#wake = undefined;
           cancel?.();

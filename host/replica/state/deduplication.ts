@@ -117,7 +117,7 @@ export class Deduplication {
     body.u32(low >>> 0);
     body.u32(high >>> 0);
     body.u8(key.length);
-    body.bytes(encoder.encode(key));
+    body.latin1(key);
     body.bytes(input);
     return body.finish();
   }

@@ -82,6 +82,16 @@ describe("a due command", () => {
     expect(cluster.notices).toEqual([expect.stringMatching(notice)]);
   });
 
+  it("runs in an idle cluster although its timer has failed for a while", async () => {
+    const cluster = new VirtualCluster(1);
+    const readable = Date.now() + 3000;
+    const ring = ({ times }: { times: number[] }) => (Date.now() < readable ? fail() : times[0]);
+    const { commands, queries } = await cluster.start({ ...alarm, due: { ring } } as typeof alarm, 1);
+    await cluster.settle(commands.set([0]));
+    await cluster.sleep(5000);
+    expect(await queries.late(undefined, LOCAL)).toHaveLength(1);
+  });
+
   it("runs on a durable machine with an asynchronous timer", async () => {
     const [cluster, ledgerOf] = [new VirtualCluster(3), ledgers()];
     const due = { add: async ({ file }: { file: Ledger }) => (file.lines.length === 1 ? 0 : null) };

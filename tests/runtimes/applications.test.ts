@@ -1,0 +1,69 @@
+/** Schemas, timers and keys with the libraries that applications use. */
+
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { EXAMPLE_TIMEOUT, makeProject } from "../support/processes/example.js";
+
+function projectWith(...names: string[]): (program: string) => string {
+  const cwd = makeProject(
+    Object.fromEntries(names.map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)])),
+  );
+  return (input) => {
+    const { stderr, stdout } = spawnSync(process.execPath, ["--input-type=module"], {
+      cwd,
+      input,
+      encoding: "utf8",
+      timeout: EXAMPLE_TIMEOUT,
+    });
+    return stdout + stderr;
+  };
+}
+
+it("zod and ArkType name the path of a bad input", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const output = projectWith(
+    "zod",
+    "arktype",
+  )(`
+    import { type } from "arktype";
+    import { defineMachine, startReplica } from "metalraft";
+    import { z } from "zod";
+    const count = (_, { seats }) => seats.length;
+    const inputs = { zod: z.object({ seats: z.array(z.string()) }), ark: type({ seats: "string[]" }) };
+    const replica = await startReplica(defineMachine({ name: "m", initial: () => ({}), inputs, commands: { zod: count, ark: count } }));
+    for (const command of Object.values(replica.commands))
+      console.log(await command({ seats: ["A1"] }), await command({ seats: ["A1", 2] }).catch(({ path }) => path));
+    await replica.stop();`);
+  expect(output).toBe("1 input.seats[1]\n".repeat(2));
+});
+
+it("SQLite keeps a key's outcome and a timer, although its process dies right at the commit", {
+  timeout: EXAMPLE_TIMEOUT,
+}, () => {
+  const program = (dies: boolean) => `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const store = sqliteStore((file) => new Database(file));
+    let hasRun = false;
+    const machine = defineDurableMachine({
+      name: "m",
+      ...store,
+      async transaction(...all) {
+        await store.transaction(...all);
+        if (hasRun && ${dies}) process.kill(process.pid, "SIGKILL");
+      },
+      initial: (db) => db.exec("CREATE TABLE holds (until INTEGER)"),
+      commands: {
+        hold: (db, _, { now }) => (hasRun = true) && db.prepare("INSERT INTO holds VALUES (?)").run(now + 100).changes,
+        expire: (db) => void db.exec("DELETE FROM holds"),
+      },
+      queries: { count: (db) => db.prepare("SELECT count(*) FROM holds").pluck().get() },
+      due: { expire: (db) => db.prepare("SELECT min(until) FROM holds").pluck().get() },
+    });
+    const replica = await startReplica(machine, { data: "data", onNotice() {} });
+    console.log(await replica.commands.hold(undefined, { key: "k" }), hasRun);
+    for await (const count of replica.watch.count()) if (count === 0) await replica.stop();`;
+  const run = projectWith("better-sqlite3");
+  expect([run(program(true)), run(program(false))]).toEqual(["", "1 false\n"]);
+});
