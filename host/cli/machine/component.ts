@@ -4,6 +4,7 @@
  *   *, include/   the files of firmware/ports/esp-idf/components/metalraft, and the machine's header
  *   firmware/     the portable sources
  *   modules/      the core and the machine, as .wasm and as C
+ *   earlier/      replaced machines, named as a board's `status` shows them
  */
 
 import { execFileSync } from "node:child_process";
@@ -68,22 +69,26 @@ export function checkComponentDirectory(directory: string): void {
     throw new Error("it is the source of all components: copy the example to another directory first");
 }
 
-/** Removes the generated parts of an earlier component. Returns a warning if boards with its machine would refuse the new one. */
+/**
+ * Removes the generated parts of an earlier component. Boards may still run its machine, so that file is kept unless the new one
+ * takes over from it.
+ * @returns a warning for such a file
+ */
 function removeEarlier(directory: string, bytes: Uint8Array): string[] {
   const machines = join(directory, "modules/machine");
-  const names = namesIn(machines).filter((name) => name.endsWith(".wasm"));
   const { previous, sha256 } = readMachineFile(bytes);
-  const digests = names.map((name) =>
-    createHash("sha256")
-      .update(readFileSync(join(machines, name)))
-      .digest("hex"),
-  );
-  for (const part of ["firmware", "modules", ...names.map((name) => `include/${name}.h`)])
-    rmSync(join(directory, part), { recursive: true, force: true });
-  if (digests.every((digest) => digest === sha256 || digest === previous?.sha256)) return [];
-  return [
-    "the component had another machine. Boards that run that one keep their state only if --previous names its file",
-  ];
+  const warnings: string[] = [];
+  for (const name of namesIn(machines).filter((each) => each.endsWith(".wasm"))) {
+    const earlier = readFileSync(join(machines, name));
+    const digest = createHash("sha256").update(earlier).digest("hex");
+    rmSync(join(directory, "include", `${name}.h`), { force: true });
+    if (digest === sha256 || digest === previous?.sha256) continue;
+    const kept = join(directory, "earlier", `${digest.slice(0, 8)}.wasm`);
+    write(kept, earlier);
+    warnings.push(`the component had another machine. If boards run that one, build with --previous ${kept}`);
+  }
+  for (const part of ["firmware", "modules"]) rmSync(join(directory, part), { recursive: true, force: true });
+  return warnings;
 }
 
 export function writeComponent(

@@ -34,7 +34,9 @@ test.skipIf(rootOf("WAMR") === undefined)(
     expect(build("tally-1.ts", "--engine wasm2c")).toContain("--engine needs --component");
     expect(build("kinds.ts", "--component c")).toMatch(/WAMR fast \d+ KiB.*with the engine WAMR/s);
     expect(dependencies()).toEqual(["idf", "espressif/wasm-micro-runtime"]);
-    expect(build("tally-1.ts", "--component c --engine wasm2c")).toContain("had another machine");
+    const [, kept = ""] =
+      /another machine.*--previous (.+)/.exec(build("tally-1.ts", "--component c --engine wasm2c")) ?? [];
+    expect(readFileSync(at(kept))).toEqual(readFileSync(at("kinds.wasm")));
     const { ramBytes, warnings } = JSON.parse(build("tally-2.ts", "--component c --previous tally-1.wasm --json"));
     expect(warnings.join()).not.toContain("another machine");
     expect(dependencies()).toEqual(["idf"]);
