@@ -123,6 +123,6 @@ export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandle
   readonly faults?: string | readonly string[];
   /** Settings that your real members all share, so that the simulated ones do too. */
   readonly alike?: readonly Setting[];
-  /** The machine before an upgrade or an edit. Runs start with it. */
-  readonly upgradeFrom?: Pick<Machine, "name" | "version">;
+  /** The machine before an upgrade or an edit. Runs start with it. Default: the one that a typed `.wasm` file carries. */
+  readonly upgradeFrom?: Pick<Machine, "name" | "version"> | undefined;
 }

@@ -10,6 +10,8 @@ export interface Recipe {
   readonly draws: readonly number[];
   /** The ids of the earlier calls whose results or inputs it took. */
   readonly links: readonly number[];
+  /** Set for an arbitrary, which lists simpler values itself: the ones that were taken, and the number that it now offers. */
+  readonly shrinks?: { readonly path: readonly number[]; readonly offered: number } | undefined;
   /** The input must be made again when the call runs: it depends on the past, or the recipe was edited. */
   readonly isOpen: boolean;
 }
@@ -72,6 +74,9 @@ function quickCopy(value: unknown, depth: number): unknown {
   if (prototype === Date.prototype) return new Date((value as Date).getTime());
   if (prototype !== Object.prototype) throw NOT_QUICK;
   const copy: Record<string, unknown> = { ...value };
-  for (const key in copy) copy[key] = quickCopy(copy[key], depth - 1);
+  for (const key in copy) {
+    const item = copy[key];
+    if (typeof item !== "string" && typeof item !== "number") copy[key] = quickCopy(item, depth - 1);
+  }
   return copy;
 }

@@ -18,14 +18,33 @@ export abstract class InputShrinker<Trace extends { readonly rule: string | null
   }
 
   protected *simplifyInputs(): Search<Trace> {
-    yield* this.#lowerEqualDraws(() => true);
-    for (const { id } of this.#calls().reverse()) {
+    yield* this.#lowerEqualDraws(({ recipe }) => recipe?.shrinks === undefined);
+    for (const { id, recipe } of this.#calls().reverse()) {
+      if (recipe?.shrinks !== undefined) {
+        yield* this.#shrinkArbitrary(id, recipe.shrinks.path);
+        continue;
+      }
       yield* this.#relink(id);
       yield* this.#lowerEqualDraws((call) => call.id === id);
       for (let at = 0; at < this.#drawsOf(id).length && !this.isSpent; at++) {
         yield* this.#lower(id, at);
         while (yield* this.#dropItem(id, at));
       }
+    }
+  }
+
+  /** Takes the first simpler value that fails too, again and again. The first replay only counts those values. */
+  *#shrinkArbitrary(id: number, start: readonly number[]): Search<Trace> {
+    const follow = (path: readonly number[]) =>
+      this.#edit(
+        (call) => call.id === id,
+        () => ({ shrinks: { path, offered: 0 } }),
+      );
+    yield* follow(start);
+    for (let position = 0; !this.isSpent; ) {
+      const { offered = 0, path = [] } = this.#recipeOf(id)?.shrinks ?? {};
+      if (position >= offered) return;
+      position = (yield* follow([...path, position])) ? 0 : position + 1;
     }
   }
 
@@ -90,7 +109,11 @@ export abstract class InputShrinker<Trace extends { readonly rule: string | null
   }
 
   #drawsOf(id: number): readonly number[] {
+    return this.#recipeOf(id)?.draws ?? [];
+  }
+
+  #recipeOf(id: number): Recipe | undefined {
     const part = this.partsOf(this.trace).find((each) => this.callOf(each)?.id === id);
-    return part === undefined ? [] : (this.callOf(part)?.recipe?.draws ?? []);
+    return part === undefined ? undefined : this.callOf(part)?.recipe;
   }
 }

@@ -4,13 +4,12 @@ import { reasonOf } from "../../host/base/fs-errors.js";
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import { Random } from "../base/random.js";
 import type { Past } from "./api.js";
+import { drawArbitrary } from "./arbitraries.js";
 import { type Call, copyValue, type Recipe } from "./calls.js";
 import { CallEnvironment, isSetting, within } from "./environment/environment.js";
 import type { Simulation } from "./options.js";
-import { ArbitraryRandom, RecordedRandom } from "./recorded-random.js";
+import { RecordedRandom } from "./recorded-random.js";
 
-/** An arbitrary prefers its edge cases in one draw of so many. */
-const BIAS = 3;
 /** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
 const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
 /** Ends a generator that asks for a call that has not happened. */
@@ -31,7 +30,7 @@ export class Inputs {
   readonly #random = new RecordedRandom();
   readonly #past: Past;
   /** The draw in progress. */
-  #drawing = { now: 0, recipe: NO_RECIPE, links: [] as number[], isOpen: false };
+  #drawing = { now: 0, recipe: NO_RECIPE, links: NO_RECIPE.links, isOpen: false };
 
   constructor(private readonly simulation: Simulation) {
     const { commands, queries } = simulation.machine;
@@ -79,15 +78,19 @@ export class Inputs {
     const generator = this.simulation.generate[name];
     const caller = `generate.${name}`;
     const environment = new CallEnvironment(this.simulation, { member: 1, caller, now, seed: 0 });
-    const draws = this.#random.begin(random, recipe.draws);
-    this.#drawing = { now, recipe, links: [], isOpen: false };
+    this.#random.begin(random, recipe.draws);
+    this.#drawing = { now, recipe, links: NO_RECIPE.links, isOpen: false };
     let input: unknown;
+    let shrinks: Recipe["shrinks"];
     try {
-      input = within(environment, () =>
-        typeof generator === "function"
-          ? generator(this.#random, this.#past)
-          : generator?.generate(new ArbitraryRandom(this.#random) as never, BIAS).value,
-      );
+      within(environment, () => {
+        if (typeof generator === "function") input = generator(this.#random, this.#past);
+        else if (generator !== undefined) {
+          const { simpler, value } = drawArbitrary(generator, this.#random, recipe.shrinks?.path);
+          input = value;
+          shrinks = { path: recipe.shrinks?.path ?? [], offered: simpler };
+        }
+      });
     } catch (error) {
       if (error === NOTHING_YET) return undefined;
       throw new GeneratorError(`${caller} threw: ${reasonOf(error)}`, { cause: error });
@@ -101,7 +104,7 @@ export class Inputs {
     }
     const { isOpen, links } = this.#drawing;
     try {
-      return { input: copyValue(input, caller), recipe: { draws, links, isOpen } };
+      return { input: copyValue(input, caller), recipe: { draws: this.#random.draws(), links, shrinks, isOpen } };
     } catch (error) {
       throw new GeneratorError(reasonOf(error), { cause: error });
     }
@@ -120,7 +123,7 @@ export class Inputs {
         ? ids.length - 1 - source.below(Math.min(ids.length, source.pick(REACHES)))
         : ids.lastIndexOf(link);
     if (at < 0) throw NOTHING_YET;
-    links.push(ids[at] as number);
+    this.#drawing.links = [...links, ids[at] as number];
     this.#drawing.isOpen = true;
     return copyValue(values[at]) as NonNullable<unknown>;
   }

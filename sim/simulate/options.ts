@@ -83,8 +83,10 @@ export function checkSimulation(machine: Machine, options: SimulateOptions): Sim
   if (seconds !== undefined && !(typeof seconds === "number" && seconds > 0)) {
     throw new RangeError(`seconds is ${kindOf(seconds)}: give a number above 0`);
   }
-  const previous = checkPrevious(machine, options.upgradeFrom as Machine | undefined);
-  const generate = checkGenerators(machine, options.generate ?? Reflect.get(machine, "generate") ?? {});
+  // A typed .wasm file carries the machine that it replaces.
+  const carried = machine.previous?.generate === undefined ? undefined : machine.previous;
+  const previous = checkPrevious(machine, (options.upgradeFrom as Machine | undefined) ?? carried);
+  const generate = checkGenerators(machine, options.generate ?? machine.generate ?? {});
   const generated = Object.keys(generate).flatMap((name) =>
     (["command", "query"] as const)
       .filter((kind) => Object.hasOwn(handlersOf(machine, kind), name))

@@ -84,7 +84,7 @@ const ENVELOPE_BYTES = 1024;
 const OPEN_INPUT_BYTES = 12_000;
 /** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
 const KEY_LIFETIME = 3650 * 864e5;
-const AIMED_FAULTS = ["pause", "pause", "kill", "delay"] as const;
+const AIMED_FAULTS = ["pause", "kill", "delay"] as const;
 const MAX_AIMED_FAULTS = 10;
 /** Long enough for the others to elect a leader, and for that to act. */
 const PAUSES = [600, 800, 1000, 2500];
@@ -148,11 +148,13 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
 function drawAimedFaults({ faults, program }: Simulation, random: Random, moment: () => number): AimedFault[] {
   const allowed = AIMED_FAULTS.filter((fault) => faults.has(fault));
   if (program === undefined || allowed.length === 0) return [];
+  // Mostly one kind, because a lost call can make up for a repeated one.
+  const kinds = random.oneIn(4) ? allowed : [random.pick(allowed)];
   return Array.from({ length: random.between(1, MAX_AIMED_FAULTS) }, () => ({
     kind: "aimed",
     // A program may do all its work at its start.
     at: random.oneIn(4) ? 0 : moment(),
-    fault: random.pick(allowed),
+    fault: random.pick(kinds),
     skip: random.below(6),
     ms: random.pick(PAUSES),
     needsLeader: !random.oneIn(4),

@@ -70,7 +70,8 @@ export class ProgramProcess implements Environment {
   readonly #held: (() => void)[] = [];
   readonly #listeners = new WeakMap<Listener, Listener>();
   #heldCalls = 0;
-  #openCalls = 0;
+  /** Calls without a response, and tasks that are about to run. */
+  #pending = 0;
 
   constructor(
     private readonly programs: ProgramWorld,
@@ -80,7 +81,7 @@ export class ProgramProcess implements Environment {
   }
 
   get isBusy(): boolean {
-    return this.#openCalls > 0 && this.parts.member.isAlive();
+    return this.#pending > 0 && this.parts.member.isAlive();
   }
 
   wakesBefore(ms: number): boolean {
@@ -93,12 +94,12 @@ export class ProgramProcess implements Environment {
       random: this.parts.random,
       sleep: (ms, options) => delay(this.after.bind(this), ms, undefined, options),
     };
-    this.parts.runtime.after(0, () => this.#enter(() => program(this.#facade() as never, context)));
+    this.#soon(() => this.#enter(() => program(this.#facade() as never, context)));
   }
 
   resume(): void {
     this.#heldCalls = 0;
-    for (const task of this.#held.splice(0)) this.parts.runtime.after(0, task);
+    for (const task of this.#held.splice(0)) this.#soon(task);
   }
 
   // Environment
@@ -134,13 +135,22 @@ export class ProgramProcess implements Environment {
       // After a pause here, the program goes on before its replica has heard any news.
       programs.strike(this.parts.replica, "sleep", false);
       if (programs.isHeld) this.#held.push(wake);
-      else this.parts.runtime.after(0, wake);
+      else this.#soon(wake);
     });
     return () => {
       isOn = false;
       this.#wakings.delete(waking);
       cancel();
     };
+  }
+
+  /** Runs a task in the next event of the process. The run does not end before. */
+  #soon(task: () => unknown): void {
+    this.#pending++;
+    this.parts.runtime.after(0, () => {
+      this.#pending--;
+      task();
+    });
   }
 
   /** Runs code of the program whose error nothing else would catch. */
@@ -208,7 +218,7 @@ export class ProgramProcess implements Environment {
   /** A rejection that the program does not wait for would end the test's process. It ends the simulated one instead. */
   #watched(promise: Promise<unknown>): Promise<unknown> {
     const watched = new WatchedPromise<unknown>((resolve) => resolve(promise));
-    watched.catch((error) => this.parts.runtime.after(0, () => watched.isAwaited || this.#fail(error)));
+    watched.catch((error) => this.#soon(() => watched.isAwaited || this.#fail(error)));
     watched.isAwaited = false;
     return watched;
   }
@@ -230,7 +240,7 @@ export class ProgramProcess implements Environment {
         await new Promise<void>((wake) => this.#held.push(wake));
       const call: ProgramCall = { ...made, input, at: programs.world.milliseconds, member: this.id };
       programs.calls.push(call);
-      this.#openCalls++;
+      this.#pending++;
       // The program's synchronous code ends before a fault can strike.
       await wait(0);
       const outcome = (await isUnknownAfter("call"))
@@ -241,7 +251,7 @@ export class ProgramProcess implements Environment {
           );
       await wait(programs.calls.length * SLOWDOWN);
       call.outcome = "result" in outcome && (await isUnknownAfter("response")) ? unknown() : outcome;
-      this.#openCalls--;
+      this.#pending--;
       if ("error" in call.outcome) throw call.outcome.error;
       return copyValue(call.outcome.result);
     };

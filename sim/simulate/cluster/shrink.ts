@@ -186,7 +186,8 @@ class Shrinker extends InputShrinker<Candidate, Part> {
   }
 
   *#withFewerMembers(): Search<Candidate> {
-    const { plan } = this.trace;
+    // The programs of another cluster may fail a little later.
+    const plan = { ...this.trace.plan, duration: this.trace.plan.duration + (this.hasProgram ? 2 * FIRST_CALL : 0) };
     for (let members = 1; members < plan.settings.members; members++)
       if (yield* this.accepts({ plan: { ...plan, settings: { ...plan.settings, members } }, rule: null })) return;
   }

@@ -2,7 +2,9 @@
 
 /** Enough to get through a library to its caller. */
 const TRACE_DEPTH = 30;
-const SIMULATOR = /sim[\\/]simulate[\\/](checks|cluster|environment|solo)[\\/]/;
+const SIMULATOR = /sim[\\/]simulate[\\/]((checks|cluster|environment|solo)[\\/]|maybe-async|lone-store)/;
+/** Wrappers around the user's functions and connections. */
+const WRAPPER = /host[\\/](machine|wasm-machine)[\\/]/;
 const FRAME_IN_FILE = /^\s+at (?!(.* \()?node:).*:\d+:\d+\)?$/;
 
 export function captureTrace(): Error {
@@ -17,7 +19,7 @@ export function captureTrace(): Error {
 export function framesOf(error: unknown): string {
   const frames: string[] = [];
   for (const line of String((error as Error | undefined)?.stack).split("\n")) {
-    if (!FRAME_IN_FILE.test(line)) continue;
+    if (!FRAME_IN_FILE.test(line) || WRAPPER.test(line)) continue;
     if (!SIMULATOR.test(line)) frames.push(`\n  ${line.trim()}`);
     else if (frames.length > 0) break;
   }

@@ -41,12 +41,16 @@ export function realTime(): number {
   return process.uptime() * 1000;
 }
 
-/** Measures work in ms. Time in which other processes have the CPU does not count, so a busy computer finds the same bugs. */
-export function startStopwatch(): () => number {
+/**
+ * Measures work. Time in which other processes have the CPU does not count, so a busy computer finds the same bugs.
+ * @returns a function that tells whether the work has taken more than so many ms
+ */
+export function startStopwatch(): (ms: number) => boolean {
   const [start, usage] = [realTime(), process.cpuUsage()];
-  return () => {
+  return (ms) => {
+    // The usage includes other threads, and takes a system call.
+    if (realTime() - start <= ms) return false;
     const { system, user } = process.cpuUsage(usage);
-    // The usage includes other threads.
-    return Math.min(realTime() - start, (system + user) / 1000);
+    return (system + user) / 1000 > ms;
   };
 }

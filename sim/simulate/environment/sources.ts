@@ -3,6 +3,7 @@
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import os from "node:os";
+import { performance } from "node:perf_hooks";
 import type { Random } from "../../base/random.js";
 import { patchDates } from "./dates.js";
 import { patchErrors } from "./engine-errors.js";
@@ -43,7 +44,9 @@ export async function intercepted<Result>(work: () => Promise<Result>): Promise<
 
 function patchClocks(patches: Patches): void {
   const nanoseconds = (ms: number) => BigInt(Math.round(ms * 1000)) * 1000n;
-  patches.method(performance, "now", (environment) => environment.monotonicTime("performance.now()"));
+  // Under fake timers, these are two objects.
+  for (const owner of new Set([performance, globalThis.performance]))
+    patches.method(owner, "now", (environment) => environment.monotonicTime("performance.now()"));
   patches.method(process, "uptime", (environment) => environment.monotonicTime("process.uptime()") / 1000);
   patches.method(process.hrtime, "bigint", (environment) =>
     nanoseconds(environment.monotonicTime("process.hrtime.bigint()")),

@@ -1,7 +1,7 @@
 /** One copy of a machine in a solo run: a store, and the code that runs on it. */
 
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
-import type { Outcome } from "../../../host/replica/state/outcome.js";
+import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { copyValue, lazyRandom, subjectOf } from "../calls.js";
 import type { Runner } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
@@ -16,7 +16,7 @@ import { SETUP_INDEX, type SoloCall, type Upgrade } from "./steps.js";
 
 /** The effects of a step, apart from the state. */
 export interface Effect {
-  /** With a copy of the result. */
+  /** It shares nothing with the state. */
   outcome: Outcome;
   readonly reads: readonly Read[];
   /** It called `context.random()`. */
@@ -118,7 +118,10 @@ export class SoloMember {
   #keep(call: SoloCall, outcome: Outcome, effect: Effect): void {
     if ("error" in outcome && call.kind === "command" && this.store.isFatal(outcome.error)) throw outcome.error;
     try {
-      effect.outcome = "error" in outcome ? outcome : { result: copyValue(outcome.result, call.name, "result") };
+      effect.outcome =
+        "error" in outcome
+          ? { error: detachError(outcome.error) }
+          : { result: copyValue(outcome.result, call.name, "result") };
     } catch (error) {
       effect.finding = returnsNoData(call, error);
     }

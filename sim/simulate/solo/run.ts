@@ -7,7 +7,7 @@ import { reasonOf } from "../../../host/base/fs-errors.js";
 import { hashOf } from "../../../host/machine/equality.js";
 import { validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
-import { subjectOf } from "../calls.js";
+import { copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, lacksCommand } from "../checks/agreement.js";
 import { checkCachedReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
@@ -225,8 +225,10 @@ class SoloRun {
       step === undefined || step.kind === "upgrade"
         ? undefined
         : stepOf(step.name, input, effect.outcome, this.#lastCommandTime ?? step.now);
-    const given = isDurable || this.mode === "fast" ? state : copyState(state);
-    return andThen(checkConditions(simulation, given, last, isDurable), (breach) => {
+    const isFast = this.mode === "fast";
+    const given = isDurable || isFast ? state : copyState(state);
+    const givenStep = isFast ? last : last && { ...last, input: copyValue(input), result: copyValue(last.result) };
+    return andThen(checkConditions(simulation, given, givenStep, isDurable), (breach) => {
       this.#finding = breach && brokenInvariant(breach, whereOf(taken), shownState(simulation, taken.state, isDurable));
     });
   }

@@ -41,12 +41,12 @@ export class SoloSearch {
   ): Promise<{ readonly seed: number; readonly run: FailedRun } | undefined> {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
-    const [seeds, elapsed, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
+    const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
     for (let next = seed; ; next = seeds.next()) {
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
-      const run = await this.#try(new DrawnSteps(this.simulation, next, () => elapsed() > limit), totals);
+      const run = await this.#try(new DrawnSteps(this.simulation, next, () => exceeds(limit)), totals);
       if (run !== undefined) return { seed: next, run };
-      if (!hasCalls || this.#cost >= end || elapsed() > budget.ms) return undefined;
+      if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) return undefined;
     }
   }
 
