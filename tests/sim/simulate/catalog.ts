@@ -1,10 +1,25 @@
 /** The subjects of `simulate`'s tests: the correct machines, and the bugs with their explanations. */
 
 import { bank, ledger, locks, queue, type Subject, tally, upgrade } from "./machines.js";
+import { increments, outbox, reports, retries } from "./programs.js";
 import { chat, lru, tickets } from "./subtle-machines.js";
 import { thermostat } from "./thermostat.js";
 
-export const CORRECT = { bank, queue, locks, tally, ledger, upgrade, thermostat, lru, chat, tickets };
+export const CORRECT = {
+  bank,
+  queue,
+  locks,
+  tally,
+  ledger,
+  upgrade,
+  thermostat,
+  lru,
+  chat,
+  tickets,
+  increments,
+  retries,
+  outbox,
+};
 
 /** Each with what its error must say. */
 export const BUGGY: readonly (readonly [name: string, subject: () => Subject, message: RegExp])[] = [
@@ -114,4 +129,20 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     /digest\(\) differs between members/,
   ],
   ["a digest throws", () => tickets("digest throws"), /its digest failed: no such table/],
+  [
+    "a program reads, then writes",
+    () => increments("reads, then writes"),
+    /"no order is lost" does not hold at the end.*no fault, on 2 members/s,
+  ],
+  [
+    "a program retries without a key",
+    () => retries("without a key"),
+    /placed twice.*1 fault, on 1 member.*throws OutcomeUnknownError/s,
+  ],
+  [
+    "a program repeats an effect",
+    () => outbox("the receiver takes repeats"),
+    /one parcel.*parcels: .*\b(\d+), .*\1\b/s,
+  ],
+  ["a program leads without fencing", () => reports("without fencing"), /no former leader writes.*stands still/s],
 ];

@@ -7,6 +7,7 @@ import { type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import type { Subject } from "./machines.js";
+import { reports } from "./programs.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
 const RUNS = Number(process.env["METALRAFT_RUNS"] ?? 15);
@@ -21,6 +22,7 @@ function example(name: string, generate: SimulateOptions["generate"]): () => Sub
 }
 
 const EXAMPLES = {
+  "a leader with fencing": reports,
   "the example bank": example("bank", {
     transfer: (random) => ({ from: random.pick(NAMES), to: random.pick(NAMES), amount: random.below(500) }),
     balance: (random) => random.pick(NAMES),

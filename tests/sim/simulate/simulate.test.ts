@@ -4,16 +4,19 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
-import { MachineFailure, simulate } from "../../../sim/index.js";
+import { simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
+import { failureOf } from "./support.js";
 
 const TIMEOUT = { timeout: 180_000 };
 
-/** These bugs take seconds to shrink. */
-const SLOW = /^a store|keeps the old data|counter wraps|sets a variable|counted twice|batches/;
+/** These bugs need a compiler, files, or many cluster runs. */
+const SLOW = /^a (store|restoration|digest|program|constant|\.wasm)/;
+/** The others take seconds each. */
+const QUICK_CORRECT = ["bank", "upgrade", "retries"];
 
 const counter = defineMachine({
   name: "counter",
@@ -23,13 +26,6 @@ const counter = defineMachine({
     note: (state, note: { text: string; big: bigint }) => void state.notes.splice(0, 1, note),
   },
 });
-
-function failureOf(simulation: Promise<unknown>): Promise<MachineFailure> {
-  return simulation.then(
-    () => expect.unreachable("the bug was not found"),
-    (error: unknown) => (error instanceof MachineFailure ? error : Promise.reject(error)),
-  );
-}
 
 describe("a bug", TIMEOUT, () => {
   it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
@@ -102,9 +98,12 @@ describe("a bug", TIMEOUT, () => {
 });
 
 describe("a correct machine", TIMEOUT, () => {
-  it.each(Object.entries(CORRECT))("raises no alarm: %s", async (_, subject) => {
-    expect((await subject()({ runs: 2 })).commands).toBeGreaterThan(15);
-  });
+  it.each(Object.entries(CORRECT).filter(([name]) => TAKES_ALL || QUICK_CORRECT.includes(name)))(
+    "raises no alarm: %s",
+    async (_, subject) => {
+      expect((await subject()({ runs: 2 })).commands).toBeGreaterThan(15);
+    },
+  );
 
   longTest("meets every kind of fault by default", async () => {
     const { counts } = await simulate(counter, { generate: { add: () => 1 } });
@@ -117,17 +116,20 @@ describe("a correct machine", TIMEOUT, () => {
     await simulate(machine, { generate: { add: () => undefined }, seed: 112536368333468, runs: 1 });
   });
 
-  it("does not wait for a fault that cannot occur", async () => {
+  longTest("does not wait for a fault that cannot occur", async () => {
     const summary = await simulate(counter, { generate: { add: () => 1 }, members: 1, faults: "torn-page,drop" });
     expect(summary).toMatchObject({ runs: 20, counts: {} });
   });
 
-  it.each(["bank", "ledger"] as const)("has the same run for the same seed: %s", async (name) => {
-    const run = (seed: number) => CORRECT[name]()({ seed, runs: 1 });
-    const [one, again, other] = await Promise.all([run(7), run(7), run(8)]);
-    expect(again).toEqual(one);
-    expect(other.digest).not.toBe(one.digest);
-  });
+  it.each(TAKES_ALL ? (["bank", "ledger", "retries"] as const) : (["bank"] as const))(
+    "has the same run for the same seed: %s",
+    async (name) => {
+      const run = (seed: number) => CORRECT[name]()({ seed, runs: 1 });
+      const [one, again, other] = await Promise.all([run(7), run(7), run(8)]);
+      expect(again).toEqual(one);
+      expect(other.digest).not.toBe(one.digest);
+    },
+  );
 
   it("runs alone, without faults, and with long inputs", async () => {
     const generate = { note: () => ({ text: "x".repeat(20_000), big: 1n }) };

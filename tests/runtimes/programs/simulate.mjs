@@ -1,0 +1,76 @@
+// @ts-nocheck: its packages are installed only for the test.
+/** `simulate` with SQLite, with libraries in commands, and under the mock timers of node:test. The argument names the driver. */
+
+import assert from "node:assert/strict";
+import { mock } from "node:test";
+import { DateTime } from "luxon";
+import { defineDurableMachine, sqliteStore } from "metalraft";
+import { simulate } from "metalraft/sim";
+import { z } from "zod";
+
+const driver = await import(process.argv[2]);
+const Database = driver.DatabaseSync ?? driver.default;
+const SCHEMA = `
+  CREATE TABLE owners (id INTEGER PRIMARY KEY);
+  INSERT INTO owners VALUES (1), (2);
+  CREATE TABLE notes (value, owner REFERENCES owners DEFERRABLE INITIALLY DEFERRED);
+  CREATE TABLE visits (at DEFAULT CURRENT_TIMESTAMP);`;
+const options = { generate: { note: (random) => random.between(1, 3) }, runs: 1 };
+
+const notes = (note, more) =>
+  defineDurableMachine({
+    name: "notes",
+    ...sqliteStore((file) => new Database(file)),
+    initial: (db) => db.exec(SCHEMA),
+    commands: { note },
+    ...more,
+  });
+const running = (sql) => notes((db) => void db.exec(sql));
+const storing = (expression) => running(`INSERT INTO notes (value) VALUES (${expression})`);
+
+mock.timers.enable();
+
+for (const [machine, message] of [
+  [storing("random()"), /reads SQLite's random\(\).*\n {2}at .*simulate\.mjs/s],
+  [storing("julianday('now') > julianday('2090-01-01')"), /reads the clock in SQLite's julianday\(\)/],
+  [storing("date(0, 'unixepoch', 'localtime')"), /reads the time zone in SQLite's 'localtime'/],
+  [storing("(SELECT id FROM owners LIMIT 1)"), /reads the order of rows without ORDER BY/],
+  [
+    running("INSERT INTO visits DEFAULT VALUES"),
+    /reads the clock in SQLite's CURRENT_TIMESTAMP.*state\.visits\[0\]\.at/s,
+  ],
+  [storing("missing"), /throws .*no such column: missing/],
+  [notes(async () => (await null) ?? Date.now()), /reads Date\.now\(\)/],
+  [
+    notes((db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike, {
+      initial: (db) => db.exec("PRAGMA case_sensitive_like = ON"),
+    }),
+    /restored a snapshot.*a connection's PRAGMA/,
+  ],
+]) {
+  await assert.rejects(simulate(machine, options), { message });
+}
+
+// Owner 3 fails at the commit. The migration rebuilds a table that others refer to.
+const note = (db, owner, { now }) => {
+  const day = DateTime.fromISO(new Date(now).toISOString(), { zone: "utc" }).toISODate();
+  db.prepare("INSERT INTO notes VALUES (unixepoch(?) || '', ?)").run(day, owner);
+  return db.prepare("SELECT value FROM notes ORDER BY rowid DESC").get().value;
+};
+const previous = notes(note);
+const migrate = (db) =>
+  db.exec(`CREATE TABLE next (id INTEGER PRIMARY KEY, name); INSERT INTO next (id) SELECT id FROM owners;
+           DROP TABLE owners; ALTER TABLE next RENAME TO owners`);
+await simulate(notes(note, { version: 2, previous, migrate, inputs: { note: z.int() } }), {
+  ...options,
+  runs: 2,
+  upgradeFrom: previous,
+  view: (db) => db.prepare("SELECT * FROM notes").all(),
+  invariants: {
+    "owners exist": (db) => db.prepare("SELECT 1 FROM notes WHERE owner = 3").get() === undefined,
+    "functions keep their results": (_, step) =>
+      !step?.result || step.result === String(Math.floor(step.now / 864e5) * 86_400),
+  },
+  sometimes: { "a commit is refused": (_, step) => /FOREIGN KEY/.test(step?.error?.message) },
+});
+console.log("passed");

@@ -1,0 +1,116 @@
+/** Reads of the world outside the state: their effect decides, and the message names the one that matters. */
+
+import { execFileSync } from "node:child_process";
+import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { hostname } from "node:os";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { CommandContext } from "../../../host/index.js";
+import { simulate } from "../../../sim/index.js";
+import { CallEnvironment, within } from "../../../sim/simulate/environment/environment.js";
+import { intercepted } from "../../../sim/simulate/environment/sources.js";
+import { BRIEF, failureOf, keeper, none } from "./support.js";
+
+type Compute = (context: CommandContext) => unknown;
+
+const generate = { keep: none };
+const logLine = () => `${Date.now()} ${process.pid} ${Math.random()} ${new Date(0).getHours()} ${process.hrtime()}`;
+const logged = (compute: Compute) => keeper((context) => [logLine(), compute(context), logLine()][1]);
+
+describe("a read", () => {
+  it("without an effect passes", async () => {
+    const machine = logged(({ now }) => [new Date(now), Date.parse("2030-01-01T10:00+02:00"), "a".localeCompare("b")]);
+    await simulate(machine, { ...BRIEF, generate });
+  });
+
+  it.each<[string, Compute]>([
+    ["Math.random()", () => Math.random() < 1e-7],
+    ["Math.random()", () => Math.random() > 1 - 1e-7],
+    ["crypto.randomInt()", () => randomInt(1e6) === 0],
+    ["crypto.randomBytes()", () => randomBytes(4).toString("hex")],
+    ["Date.now()", () => Date.now() > Date.UTC(2100, 0)],
+    ["Date.now()", ({ random }) => random() < 1e-3 && Date.now()],
+    ["performance.now()", () => [0, 1].map(() => performance.now()).reduce((start, end) => end - start) > 500],
+    ["os.hostname()", () => hostname()],
+    ["the time zone in getDay()", ({ now }) => new Date(now).getDay() === 0],
+    ["the time zone in new Date(year, month)", () => new Date(2030, 0)],
+    ["the time zone in Date.parse()", () => Date.parse("2030-01-01T10:00")],
+    ["the time zone in Intl.DateTimeFormat()", ({ now }) => new Intl.DateTimeFormat("en").format(now)],
+    ["the locale in toLocaleString()", () => (1.5).toLocaleString()],
+    ["the locale in localeCompare()", () => "ä".localeCompare("z")],
+  ])("of %s is named among harmless ones", async (source, compute) => {
+    const { message, rule } = await failureOf(simulate(logged(compute), { generate }));
+    expect(rule).toBe("determinism");
+    expect(message).toContain(`command "keep" reads ${source}, which`);
+    expect(message).toMatch(/\n {2}at (?!logLine).*environment\.test\.ts:\d+/);
+  });
+
+  it("is not blamed for a variable of the module", async () => {
+    let count = 0;
+    const { message } = await failureOf(
+      simulate(
+        logged(() => count++),
+        { generate },
+      ),
+    );
+    expect(message).toContain("a variable of the module");
+  });
+
+  it("is found if the module keeps its value", async () => {
+    let id: string | undefined;
+    const { message } = await failureOf(
+      simulate(
+        keeper(() => (id ??= randomUUID())),
+        { generate },
+      ),
+    );
+    expect(message).toMatch(/reads crypto\.randomUUID\(\).*The module keeps the value/s);
+  });
+
+  it("of a setting that all members share passes", async () => {
+    await simulate(
+      keeper(({ now }) => new Date(now).getDay()),
+      { ...BRIEF, generate, alike: ["timeZone"] },
+    );
+  });
+});
+
+it.each([
+  [2, "America/Los_Angeles", [2, 10], [10, 3]],
+  [3, "Pacific/Chatham", [3, 7], [8, 29]],
+])("member %i has the dates of a process in %s, around both changes of summer time", async (member, TZ, ...days) => {
+  const sample = (changes: number[][]) =>
+    changes.flatMap(([month = 0, day]) =>
+      Array.from({ length: 24 }, (_, quarter) => {
+        const date = new Date(2030, month, day, 0, quarter * 15);
+        const texts = [String(date).split(" (")[0], date.toLocaleString("en-GB"), Date.parse(date.toDateString())];
+        return [date.getTime(), date.getHours(), date.getTimezoneOffset(), texts, date.setDate(date.getDate() + 1)];
+      }),
+    );
+  const real = execFileSync(process.execPath, ["-p", `JSON.stringify((${sample})(${JSON.stringify(days)}))`], {
+    env: { ...process.env, TZ },
+  });
+  const environment = new CallEnvironment({ alike: [] }, { member, caller: "", now: 0, seed: 0 });
+  expect(await intercepted(async () => within(environment, () => sample(days)))).toEqual(JSON.parse(String(real)));
+});
+
+it("fake timers stop neither a run nor a budget, and stay as they were", async () => {
+  vi.useFakeTimers({
+    now: 5,
+    toFake: ["Date", "performance", "hrtime", "setTimeout", "setImmediate", "queueMicrotask"],
+  });
+  onTestFinished(() => void vi.useRealTimers());
+  const fakes = [Date, setTimeout, queueMicrotask];
+  const dated = keeper(({ now }) => new Date(now));
+  expect((await simulate(dated, { generate, members: 1, seconds: 0.05 })).commands).toBeGreaterThan(0);
+  expect(
+    (
+      await failureOf(
+        simulate(
+          keeper(() => performance.now()),
+          { generate },
+        ),
+      )
+    ).rule,
+  ).toBe("determinism");
+  expect([Date, setTimeout, queueMicrotask, Date.now()]).toEqual([...fakes, 5]);
+});
