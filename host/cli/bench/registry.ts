@@ -64,6 +64,7 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
     flags: "[--seconds n] [--rounds n] [--only words] [--without-peers] [--memory commands]",
   },
   { name: "stalls", summary: "the longest wait of a replica's command, by the size of the state", flags: "[--mb n,n]" },
+  { name: "simulate", summary: "solo commands a second, and the time of a whole simulation", flags: "" },
   { name: "calls", summary: "connect beside the server, and the cost of live queries", flags: "[--rounds n]" },
 ];
 
