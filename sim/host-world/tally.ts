@@ -54,6 +54,8 @@ const SERVER_PROBES: readonly string[] = [
   "learners added at once",
   "members replaced",
   "backups restored",
+  "servers recovered",
+  "servers moved",
   "lost logs repaired",
   "pods scaled up",
   "pods scaled down",

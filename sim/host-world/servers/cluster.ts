@@ -23,7 +23,7 @@ import { Observations } from "./observations.js";
 /** ms between two checks of the operator. */
 const POLL_MS = 200;
 /** ms after which no request to a lost cluster is in flight any more. */
-const DRAIN_MS = 4000;
+export const DRAIN_MS = 4000;
 const MAX_UNMOUNTED_MS = 6000;
 const MAX_BACKUP_AGE_MS = 3000;
 /** Average ms between two compactions, and the revisions that one keeps, at most. */
@@ -102,9 +102,15 @@ export abstract class SimCluster {
     });
   }
 
-  /** Takes a backup, loses all volumes a little later, and restores the backup, unless the operator is busy. */
-  loseAndRestore(): void {
-    this.#work("a restore", () => this.#loseAndRestore());
+  /** Recovers the cluster from one member. Or takes a backup, loses all volumes a little later, and restores it. */
+  meetDisaster(): void {
+    this.#work("a disaster", () =>
+      this.recover !== undefined && this.root.random.oneIn(2) ? this.recover() : this.#loseAndRestore(),
+    );
+  }
+
+  moveMembers(): void {
+    this.#work("a move", async () => this.move?.());
   }
 
   /** A member loses its log, unless the operator is busy, or the others could not elect a leader without it. */
@@ -195,6 +201,10 @@ export abstract class SimCluster {
 
   /** One change of the members. It begins and ends with a settled cluster. */
   protected abstract change(): Promise<void>;
+
+  /** Left out for pods, whose names and members follow from their StatefulSet. */
+  protected move?(): Promise<void>;
+  protected recover?(): Promise<void>;
 
   /** Whether a machine without its data keeps its id and waits for other members. A pod draws a new id. */
   protected asksWhenEmpty(_host: ServerHost): boolean {

@@ -34,7 +34,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   constructor(
     world: ServerContext,
     id: number,
-    readonly name: string,
+    public name: string,
     private readonly names: NameService,
     private readonly program: Program,
   ) {
@@ -68,6 +68,14 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   retire(): void {
     this.state = "retired";
     this.stop();
+  }
+
+  /** Kills the process. The next ones run under another host name. */
+  rename(name: string): void {
+    this.end("kill");
+    this.names.delete(this.name);
+    this.names.set(name, this);
+    this.name = name;
   }
 
   /** Kills the process, and replaces the volume with an empty one. */

@@ -11,6 +11,10 @@ export class NameService {
     this.#records.set(name, host);
   }
 
+  delete(name: string): void {
+    this.#records.delete(name);
+  }
+
   /**
    * Lets a name lead to a machine of another cluster.
    * @returns a function that corrects the name

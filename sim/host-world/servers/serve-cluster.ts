@@ -4,12 +4,14 @@ import { UsageError } from "../../../host/base/usage-error.js";
 import { MEMBERS_PATH, type NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
 import { BASE_HEADER } from "../../../host/client/headers.js";
+import type { NodeStatus } from "../../../host/node/status.js";
+import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
-import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
+import { type MemberSpec, memberInfo } from "../../../host/server/lifecycle/cluster-spec.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
-import { SimCluster } from "./cluster.js";
+import { DRAIN_MS, SimCluster } from "./cluster.js";
 import type { ServerHost } from "./host.js";
 import { simulatedMemberClient } from "./http.js";
 import type { NodeConfig } from "./process.js";
@@ -35,6 +37,11 @@ export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
   /** The machines whose flags found a cluster of one. */
   readonly #loneFounders = new Set<ServerHost>();
+  /** `--moved`, until the cluster has the new addresses. */
+  #moved: readonly Member[] | undefined;
+  /** The machine on which `metalraft recover` has yet to succeed. */
+  #unrecovered: ServerHost | undefined;
+  #moves = 0;
   #lastId = 0;
 
   protected deploy(size: number, backup: Backup | undefined): void {
@@ -67,6 +74,53 @@ export class ServeCluster extends SimCluster {
     world.probe("members replaced");
     await world.sleep(random.below(MAX_LEFT_RUNNING_MS));
     host.retire();
+  }
+
+  /** All members restart under new host names. */
+  protected override async move(): Promise<void> {
+    const { wanted, world } = this;
+    const suffix = `site-${++this.#moves}`;
+    world.faults.count("move", () => `all members move to ${suffix}`);
+    this.#moved = wanted.map((host) => {
+      const before = this.#members.get(host) as Member;
+      host.rename(`node-${before.id}-${suffix}`);
+      // The flags of all machines share this object.
+      return Object.assign(before, { raft: `${host.name}:${RAFT_PORT}`, http: `${host.name}:${HTTP_PORT}` });
+    });
+    const hasMoved = ({ up }: ServerHost) =>
+      up?.status.changePending === false &&
+      up.status.leader !== 0 &&
+      up.node.members().every(({ address }) => address.includes(suffix));
+    await this.until(() => wanted.every(hasMoved));
+    this.#moved = undefined;
+    world.probe("servers moved");
+  }
+
+  /**
+   * The survivor is a leader with its whole log on disk, so all promises to the clients still hold. The others return as the cluster that
+   * they were, which no client asks.
+   */
+  protected override async recover(): Promise<void> {
+    const { hosts, root, wanted, world } = this;
+    const hasAll = (own: NodeStatus | undefined) =>
+      own !== undefined && own.durable === own.lastIndex && wanted.every(({ up }) => up?.status.term === own.term);
+    await this.until(() => hasAll(this.leader?.up?.status));
+    const survivor = this.leader as ServerHost;
+    const former = wanted.filter((host) => host !== survivor);
+    world.faults.count("disaster", () => `a cluster is recovered from node ${survivor.id}`);
+    for (const host of hosts.splice(0, hosts.length, survivor)) {
+      host.retire();
+      host.end("kill");
+    }
+    await world.sleep(2 * DRAIN_MS);
+    this.#unrecovered = survivor;
+    for (const host of wanted) host.start();
+    await world.sleep(root.random.below(MAX_LEFT_RUNNING_MS));
+    await this.settled();
+    const joiners = former.map(() => this.#join(false));
+    await this.#reconcile(() => present(joiners));
+    for (const host of former) host.retire();
+    world.probe("servers recovered");
   }
 
   protected override asksWhenEmpty(host: ServerHost): boolean {
@@ -120,14 +174,31 @@ export class ServeCluster extends SimCluster {
     backup: Backup | undefined,
   ): ServerHost {
     let unrestored = backup;
-    const host = this.addHost(`node-${member.id}`, async (process) => {
+    const host: ServerHost = this.addHost(`node-${member.id}`, async (process) => {
       if (unrestored !== undefined) {
         // An interrupted restore says: empty the directory, and give the command again.
         await deleteTree(process.fileSystem, VOLUME_PATH);
         await restoreBackup(process, unrestored, VOLUME_PATH, member);
         unrestored = undefined;
       }
-      await process.serve({ ...config, id: member.id, data: VOLUME_PATH, loginHeaders: this.loginHeaders });
+      if (this.#unrecovered === host) {
+        const { fileSystem, incarnation } = process;
+        const stopped = new StoppedMember({
+          id: member.id,
+          directory: VOLUME_PATH,
+          fileSystem,
+          random: () => incarnation.random(),
+        });
+        await stopped.write([memberInfo(member)]).finally(() => stopped.release());
+        if (incarnation.alive) this.#unrecovered = undefined;
+      }
+      await process.serve({
+        ...config,
+        moved: this.#moved,
+        id: member.id,
+        data: VOLUME_PATH,
+        loginHeaders: this.loginHeaders,
+      });
     });
     this.#members.set(host, member);
     if (config.members.length === 1) this.#loneFounders.add(host);

@@ -73,5 +73,6 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
   // These draws come last, so that they change no other setting of a seed.
   if (random.oneIn(6)) faults.set("log-loss", pick([1, 3]));
   if (random.oneIn(2)) faults.set("empty-volume", pick([3, 10]));
+  if (random.oneIn(4)) faults.set("move", pick([1, 3]));
   return settings;
 }

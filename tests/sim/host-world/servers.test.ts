@@ -61,7 +61,8 @@ describe("no rule is broken in runs that reach", () => {
     [["revisions watched", "watches overtaken by a compaction"], "power,lost,drop,pause", { watchers: 4, large: true }],
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
-    [["backups restored"], "disaster:5,kill", { users: true }],
+    [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
+    [["servers moved"], "move,snapshot,membership,kill", {}],
     [["lost logs repaired"], "log-loss:5,kill,partition", { deployment: "pods", users: true }],
     [
       ["members that missed the users", "calls without a login limited", "large requests that waited for room"],
