@@ -56,9 +56,9 @@ export class Disasters {
         }
         await stopped.write([memberOf(survivor)]);
         stopped.release();
-        const isKept = (index: number) =>
-          index <= end && dropped.every(({ first, last }) => index < first || index > last);
-        for (const item of old.itemsAt(isKept)) world.history.promised.add(item);
+        const isDropped = (index: number) => dropped.some(({ first, last }) => index >= first && index <= last);
+        for (const item of old.itemsAt((index) => index <= end && !isDropped(index))) world.history.promised.add(item);
+        for (const item of old.itemsAt(isDropped)) world.history.dropped.add(item);
         world.probe(dropped.length > 0 ? "replicas recovered with a loss" : "replicas recovered");
       };
     });

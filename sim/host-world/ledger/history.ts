@@ -13,6 +13,8 @@ export class History {
   readonly promised: Set<number>;
   /** The items whose commands failed definitely. */
   readonly denied = new Set<number>();
+  /** The items of the entries that a recovery has dropped. Only another entry may bring one back. */
+  readonly dropped = new Set<number>();
   #firstTime: number | undefined;
   readonly #commands = new Map<number, { readonly item: number; readonly text: string }>();
 
@@ -33,6 +35,7 @@ export class History {
     const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;
     const first = this.#commands.get(index)?.text ?? text;
     if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
+    this.dropped.delete(input as number);
     const length = "result" in outcome ? Number(outcome.result) : 0;
     if (name === "mark" && length % MARK_PERIOD !== 0)
       this.violate("timers", `the command at index ${index} was not due`);
@@ -60,6 +63,8 @@ export class History {
     const denied = items.find((item) => this.denied.has(item));
     if (denied !== undefined)
       this.violate("definite errors", `member ${member} has item ${denied}, whose command failed definitely`);
+    const ghost = items.find((item) => this.dropped.has(item));
+    if (ghost !== undefined) this.violate("history", `member ${member} has item ${ghost}, which is not in its log`);
     if (present.size < items.length) this.violate("exactly once", `member ${member} has an item twice`);
   }
 }

@@ -105,7 +105,7 @@ export class LedgerHost extends ReplicaHost {
       restore: backup && (() => backup),
       core: world.core,
       members: listed ?? [{ id, address }],
-      transport: new DiallingTransport(world, incarnation, address, parts.record),
+      transport: new DiallingTransport(world, incarnation, address, parts.record, this.history),
     };
   }
 

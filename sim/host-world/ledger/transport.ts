@@ -1,12 +1,13 @@
 /** A replica's transport on the simulated network. Like TCP's, it dials addresses, keeps connections, and compares identities. */
 
 import type { NodeId, Transport, TransportEvents } from "../../../host/traits/transport.js";
-import { checkCluster } from "../../../host/transport/cluster-identity.js";
+import { checkCluster, NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import type { World } from "../kernel/world.js";
+import type { History } from "./history.js";
 
-export interface DialContext extends Pick<World, "network" | "probe" | "queue"> {
+export interface DialContext extends Pick<World, "network" | "probe" | "queue" | "violate"> {
   /** The latest transport that has listened at each address. */
   readonly listeners: Map<string, DiallingTransport>;
 }
@@ -21,6 +22,7 @@ export class DiallingTransport implements Transport {
     private readonly incarnation: Incarnation,
     private readonly address: string,
     private readonly record: { readonly identity: bigint },
+    private readonly history: History,
   ) {}
 
   async start(events: TransportEvents): Promise<void> {
@@ -69,6 +71,12 @@ export class DiallingTransport implements Transport {
       this.world.probe("former replicas refused");
       return false;
     }
+    // An empty member cannot tell two clusters apart.
+    if (other.history !== this.history && [this, other].every(({ record }) => record.identity !== NO_IDENTITY))
+      this.world.violate(
+        "isolation",
+        `members ${this.incarnation.id} and ${peer} connect, although one is of a former cluster`,
+      );
     this.#connections.set(peer, other);
     other.#connections.set(this.incarnation.id, this);
     return true;
