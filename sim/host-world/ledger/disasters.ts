@@ -56,6 +56,7 @@ export class Disasters {
         }
         await stopped.write([memberOf(survivor)]);
         stopped.release();
+        world.history.rewrittenUpTo = dropped.length > 0 ? lastIndex : old.rewrittenUpTo;
         const isDropped = (index: number) => dropped.some(({ first, last }) => index >= first && index <= last);
         for (const item of old.itemsAt((index) => index <= end && !isDropped(index))) world.history.promised.add(item);
         for (const item of old.itemsAt(isDropped)) world.history.dropped.add(item);

@@ -15,8 +15,10 @@ export class History {
   readonly denied = new Set<number>();
   /** The items of the entries that a recovery has dropped. Only another entry may bring one back. */
   readonly dropped = new Set<number>();
+  /** After a dropped entry, the commands up to this index meet another state than that in which they were due. */
+  rewrittenUpTo = 0;
   #firstTime: number | undefined;
-  readonly #commands = new Map<number, { readonly item: number; readonly text: string }>();
+  readonly #commands = new Map<number, { readonly item: number | undefined; readonly text: string }>();
 
   /** @param inherited the items that the cluster must begin with */
   constructor(
@@ -37,9 +39,9 @@ export class History {
     if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
     this.dropped.delete(input as number);
     const length = "result" in outcome ? Number(outcome.result) : 0;
-    if (name === "mark" && length % MARK_PERIOD !== 0)
+    if (name === "mark" && index > this.rewrittenUpTo && length % MARK_PERIOD !== 0)
       this.violate("timers", `the command at index ${index} was not due`);
-    this.#commands.set(index, { item: name === "mark" ? -length : (input as number), text });
+    this.#commands.set(index, { item: name === "mark" ? undefined : (input as number), text });
   }
 
   /** @param least the length that the call had to see, by the calls that ended before it */
@@ -49,9 +51,9 @@ export class History {
     this.length = Math.max(this.length, length);
   }
 
-  /** The items of the commands at some indexes. */
+  /** The items of the clients' commands at some indexes. */
   itemsAt(isWanted: (index: number) => boolean): number[] {
-    return [...this.#commands].flatMap(([index, { item }]) => (isWanted(index) ? [item] : []));
+    return [...this.#commands].flatMap(([index, { item }]) => (item !== undefined && isWanted(index) ? [item] : []));
   }
 
   /** @param promised as of the beginning of the read */
