@@ -97,8 +97,8 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     name: "scan-forgets-a-bad-last-record",
     rule: "A bad record at the end of a log may hold acknowledged entries.",
     file: SCAN,
-    text: "    this.suspects.push(corrupt);\n",
-    instead: "    if (this.suspects.push(corrupt) > 0) return this.#interrupt();\n",
+    text: "    this.suspects.push(record);\n",
+    instead: "    if (this.suspects.push(record) > 0) return this.#interrupt();\n",
     tests: STARTS,
   },
   {

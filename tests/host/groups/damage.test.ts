@@ -496,7 +496,7 @@ describe("at a start", () => {
     ]);
   });
 
-  test("the two tables of heads mend each other", async () => {
+  test("the two tables of heads repair each other", async () => {
     const { disk, wal } = await written();
     await wal.close();
     const opened = await openWal(

@@ -206,11 +206,11 @@ class Scan implements LogScan {
   }
 
   /** A record with nothing but entries, which cannot be verified. */
-  corrupt(corrupt: StoredCorruptRecord): void {
-    this.suspects.push(corrupt);
+  corruptRecord(record: StoredCorruptRecord): void {
+    this.suspects.push(record);
     this.#interrupt();
-    const index = Math.max(this.head.index, corrupt.first - 1) + Math.floor(corrupt.length / EntryFrame.HEADER);
-    this.head = corrupt.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
+    const index = Math.max(this.head.index, record.first - 1) + Math.floor(record.length / EntryFrame.HEADER);
+    this.head = record.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
   }
 
   /** So many bytes of unknown records. */
@@ -420,7 +420,7 @@ class SegmentScan {
       isRecordHeader(header, 0, salt, location.offset) &&
       recordKind(header, 0) === RecordKind.entries;
     if (isEntries && !spills && recordSize(header, 0) === location.size) {
-      scan.corrupt(new StoredCorruptRecord(fs, location, first));
+      scan.corruptRecord(new StoredCorruptRecord(fs, location, first));
       return false;
     }
     scan.gap(location.size);
