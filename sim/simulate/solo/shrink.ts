@@ -10,10 +10,11 @@ import { startStopwatch } from "../environment/real-time.js";
 import { InputShrinker } from "../input-shrinker.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
+import { PACES } from "./pace.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { ListedSteps } from "./sources.js";
-import { PACES, SETUP_INDEX, type SoloStep } from "./steps.js";
+import { SETUP_INDEX, type SoloStep } from "./steps.js";
 
 /** For all replays together. The time only bounds a slow machine. */
 const MAX_COST = 1_000_000;

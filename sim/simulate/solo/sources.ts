@@ -6,12 +6,12 @@
 import { type DueCommand, dueTime, nextDue } from "../../../host/machine/due.js";
 import type { MaybePromise } from "../../../host/machine/machine.js";
 import { Random } from "../../base/random.js";
-import { EPOCH } from "../environment/environment.js";
 import type { Inputs } from "../inputs.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import type { SoloMember } from "./member.js";
-import { PACES, SETUP_INDEX, type SoloStep } from "./steps.js";
+import { drawStart, Pace } from "./pace.js";
+import { SETUP_INDEX, type SoloStep } from "./steps.js";
 
 export interface StepSource {
   readonly hasUpgrade: boolean;
@@ -42,32 +42,30 @@ export class ListedSteps implements StepSource {
   }
 }
 
-const DAY = 864e5;
 /** The choices of a run, each as likely as it is frequent here. A run has up to twice its length. */
 const LENGTHS = [30, 30, 30, 30, 30, 30, 30, 30, 60, 60, 60, 60, 120, 120, 120, 300, 300, 300, 800, 2500];
 const WEIGHTS = [0, 1, 1, 1, 3, 10];
 /** Parts with a mix of their own, so that a run may fill the state and then drain it. */
 const PHASES = [1, 1, 2, 4];
-/** Time passes before one call in so many. */
-const CALLS_PER_TICK = [1, 1, 3, 10];
-/** One tick in so many has another pace. */
-const TICKS_PER_LEAP = [5, 200, 200];
 /** Calls of a durable store are slow, and the budget should hold many runs. */
 const MAX_DURABLE_LENGTH = 1200;
-/** Later times would overflow fields that are wide enough in practice. */
-const END_OF_TIME = Date.UTC(2060, 0);
 /** A timer may stay due. */
 const MAX_TIMERS_IN_A_ROW = 8;
+/** A skewed run has favourites among up to so many values, and ignores them in one choice of so many. */
+const MAX_SKEWED_BOUND = 32;
+const CHOICES_PER_EXCEPTION = 8;
 /** Steps between two looks at the budget. */
 const STEPS_PER_LOOK = 64;
 
 export class DrawnSteps implements StepSource {
   readonly hasUpgrade: boolean;
   readonly #random: Random;
+  /** For the generators. */
+  readonly #choices: Random;
   readonly #length: number;
   readonly #phaseLength: number;
   readonly #upgradeAt: number;
-  readonly #tick: () => number;
+  readonly #pace: Pace;
   /** Calls may get into the log between a deadline and its timer, as they do during an election. */
   readonly #hasLateTimers: boolean;
   #mix: Simulation["generated"] = [];
@@ -89,7 +87,8 @@ export class DrawnSteps implements StepSource {
     this.#upgradeAt = this.hasUpgrade ? random.below(Math.min(this.#length, MAX_DURABLE_LENGTH)) : -1;
     this.#hasLateTimers = random.oneIn(2);
     this.#now = drawStart(random);
-    this.#tick = drawTicks(random);
+    this.#pace = new Pace(random);
+    this.#choices = random.oneIn(3) ? new SkewedRandom(random.next()) : random;
   }
 
   isOver({ store }: SoloMember): boolean {
@@ -98,13 +97,21 @@ export class DrawnSteps implements StepSource {
     return count > 0 && count % STEPS_PER_LOOK === 0 && this.isOutOfTime();
   }
 
-  next({ code, store }: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {
+  next(member: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {
+    if (!this.#pace.learnsAt(this.#count)) return this.#draw(member, inputs);
+    return andThen(member.view(), (state) => {
+      this.#pace.learn(state, this.#now);
+      return this.#draw(member, inputs);
+    });
+  }
+
+  #draw({ code, store }: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {
     const id = this.#count++;
     if (id % this.#phaseLength === 0) this.#mix = this.#drawMix();
     // A real log has other entries between the commands.
     this.#index += this.#random.oneIn(16) ? 2 : 1;
     if (id === this.#upgradeAt) return { kind: "upgrade", now: this.#now, index: this.#index };
-    const time = Math.min(END_OF_TIME, this.#now + this.#tick());
+    const time = this.#pace.timeOf(id, this.#now);
     if (code.due === undefined) return this.#call(id, time, inputs);
     return andThen(nextDue(code, store.state), (due) => this.#timerOrCall(id, time, due, inputs));
   }
@@ -127,7 +134,7 @@ export class DrawnSteps implements StepSource {
     this.#now = now;
     if (this.#mix.length === 0) return undefined;
     const { kind, name } = random.pick(this.#mix);
-    const drawn = inputs.draw(name, random, now);
+    const drawn = inputs.draw(name, this.#choices, now);
     if (drawn === undefined) return undefined;
     return { kind, id, name, input: drawn.input, seed: random.next(), recipe: drawn.recipe, now, index: this.#index };
   }
@@ -142,25 +149,15 @@ export class DrawnSteps implements StepSource {
   }
 }
 
-/** Any day of four years, but often the last of a month: calendars go wrong there. */
-function drawStart(random: Random): number {
-  if (random.oneIn(8)) return EPOCH;
-  const month = random.oneIn(2) ? random.pick([1, 2, 12]) : random.between(1, 12);
-  const day = random.oneIn(2) ? Date.UTC(random.between(2030, 2033), month, 0) : EPOCH + random.below(1461) * DAY;
-  return day + random.pick([0, random.below(24) * 36e5, DAY - 1000, random.below(DAY)]);
-}
+/** Mostly makes the same choice among a few values. So one user or key gets a long series of calls, as a hot one does. */
+class SkewedRandom extends Random {
+  /** By bound. Some have none. */
+  readonly #favourites = Array.from({ length: MAX_SKEWED_BOUND + 1 }, (_, bound) =>
+    super.below(4) === 0 ? undefined : super.below(bound),
+  );
 
-/** @returns a function that draws the time between two calls */
-function drawTicks(random: Random): () => number {
-  const [pace, callsPerTick, ticksPerLeap] = [
-    random.pick(PACES),
-    random.pick(CALLS_PER_TICK),
-    random.pick(TICKS_PER_LEAP),
-  ];
-  const isRound = !random.oneIn(4);
-  return () => {
-    if (!random.oneIn(callsPerTick)) return 0;
-    const ms = random.oneIn(ticksPerLeap) ? random.pick(PACES) : pace;
-    return isRound ? ms : random.below(2 * ms + 1);
-  };
+  override below(bound: number): number {
+    const favourite = this.#favourites[bound];
+    return favourite === undefined || super.below(CHOICES_PER_EXCEPTION) === 0 ? super.below(bound) : favourite;
+  }
 }

@@ -19,6 +19,3 @@ export interface Upgrade extends Placed {
 }
 
 export type SoloStep = SoloCall | Upgrade;
-
-/** From a millisecond to a month. Round steps of time meet round deadlines exactly. */
-export const PACES = [1, 10, 100, 1e3, 5e3, 1e4, 3e4, 6e4, 3e5, 6e5, 36e5, 216e5, 864e5, 6048e5, 2592e6];

@@ -15,7 +15,7 @@ function vouchers(hasBug: boolean) {
     initial: () => ({ open: new Map<string, number>() }),
     commands: {
       issue({ open }, _: undefined, { now, random }) {
-        const voucher = { code: random().toString(16).slice(2), until: now + 900_000 };
+        const voucher = { code: random().toString(16).slice(2), until: now + 937_120 };
         open.set(voucher.code, voucher.until);
         return voucher;
       },
@@ -47,7 +47,7 @@ describe("solo runs", () => {
         ...more,
       });
     const failure = await failureOf(run(true, {}));
-    expect(failure.message).toMatch(/It takes 2 commands.*jumps ahead by 15 min.*changed:\n {2}state\.open\.get/s);
+    expect(failure.message).toMatch(/It takes 2 commands.*jumps ahead by 937 s.*changed:\n {2}state\.open\.get/s);
     expect((await failureOf(run(true, { seed: failure.seed, runs: 1 }))).message).toBe(failure.message);
     const onlyExample = { ...BRIEF, generate: {}, examples: [exampleOf(failure)] };
     expect((await failureOf(run(true, onlyExample))).message).toContain("in examples[0]");
@@ -69,6 +69,14 @@ describe("solo runs", () => {
     const machine = defineMachine({ name: "n", initial: () => ({ n: 0 }), commands: { add: (state) => ++state.n } });
     const failure = failureOf(simulate(machine, { generate: { add: none }, invariants: { few: ({ n }) => n < 2048 } }));
     expect((await failure).message).toContain("The budget of shrinking has ended");
+  });
+
+  it("have hot keys", async () => {
+    const simulation = simulate(list, {
+      generate: { push: (random) => random.below(5) },
+      invariants: { varied: ({ items }) => items.length < 20 || new Set(items.slice(-20)).size > 1 },
+    });
+    expect((await failureOf(simulation)).message).toContain("It takes 20 commands");
   });
 
   it("meet a leap day", async () => {
