@@ -1,6 +1,6 @@
 /** The errors of a host of groups. `metalraft recover` does not read its folder, so they have hints of their own. */
 
-import { withoutHint } from "../../storage/wal/errors.js";
+import { COPY_HINT, withoutHint } from "../../storage/wal/errors.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
 
 /** For damage that no peer has repaired. */
@@ -11,7 +11,12 @@ export const GROUP_DAMAGE_HINT =
 /** Gives an error about damage that hint, and returns any other as it is. */
 export function withGroupHint<E>(error: E): E | DamageError {
   if (!(error instanceof DamageError)) return error;
-  return new DamageError(`${withoutHint(error)}. ${GROUP_DAMAGE_HINT}.`, error.file, error.offset);
+  return new DamageError(`${withGroupCopyHint(withoutHint(error))}. ${GROUP_DAMAGE_HINT}.`, error.file, error.offset);
+}
+
+/** A host of groups has no backups. */
+export function withGroupCopyHint(damage: string): string {
+  return damage.replace(COPY_HINT, "a directory that was copied while its host ran looks like this");
 }
 
 /** @param violation what is wrong with that envelope */

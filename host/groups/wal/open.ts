@@ -5,6 +5,7 @@ import { withoutHint } from "../../storage/wal/errors.js";
 import type { WalStorage } from "../../storage/wal/wal.js";
 import { DamageError, type StorageEvents } from "../../traits/storage.js";
 import { type HeadChanges, readHeads, type StoredHeads } from "../heads/head-files.js";
+import { withGroupCopyHint } from "./errors.js";
 import { LACKS_GROUPS } from "./format.js";
 import { rebuild } from "./rebuild.js";
 import { RecoveredRuns } from "./recovered-runs.js";
@@ -51,7 +52,7 @@ export async function openLog(options: OpenOptions): Promise<OpenedLog> {
         if (error instanceof DamageError) return [];
         throw error;
       });
-      for (const sentence of found.length > 0 ? found : [withoutHint(cause)]) damage.add(sentence);
+      for (const sentence of found.length > 0 ? found : [withoutHint(cause)]) damage.add(withGroupCopyHint(sentence));
     }
   }
 }

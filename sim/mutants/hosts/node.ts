@@ -78,8 +78,8 @@ export const NODE_MUTANTS: readonly HostMutant[] = [
     name: "failed-apply-ignored",
     rule: "A node whose state machine fails stops.",
     file: EFFECTS,
-    text: "      }, StatusCode.MACHINE_FAILED),",
-    instead: "      }, 0),",
+    text: "return StatusCode.MACHINE_FAILED;",
+    instead: "return 0 * StatusCode.MACHINE_FAILED;",
     tests: NODE_TESTS,
   },
   {
