@@ -12,9 +12,8 @@ import type { QueryOptions, QueryRunner } from "./queries.js";
 import { Throttle } from "./throttle.js";
 import type { Validation } from "./validation.js";
 
-/** The assumed time that each further watcher takes for a result, and for each of its bytes. */
-const MS_PER_WATCHER = 0.015;
-const MS_PER_BYTE = 0.00001;
+/** The most that each further watcher is charged for a result, because its tick has other work too. */
+const MAX_MS_PER_WATCHER = 0.5;
 /** Other work runs after queries have taken this long. */
 const SLICE_MS = 10;
 
@@ -51,6 +50,8 @@ export class Watches {
   readonly #throttle: Throttle;
   /** Counts the changes of the state. */
   #revision = 0;
+  /** The watchers that got a result in this tick. */
+  #delivered = 0;
   #isScheduled = false;
   #cancel: (() => void) | undefined;
   #isClosed = false;
@@ -178,6 +179,18 @@ export class Watches {
     }
   }
 
+  /** Watchers copy a result, or write it to their sockets, during the rest of the tick. */
+  #chargeDelivery(watchers: number): void {
+    const isMeasuring = this.#delivered > 0;
+    this.#delivered += watchers;
+    if (isMeasuring) return;
+    const begun = this.runtime.now();
+    this.runtime.nextTurn(() => {
+      this.#throttle.charge(Math.min(this.runtime.now() - begun, (this.#delivered - 1) * MAX_MS_PER_WATCHER));
+      this.#delivered = 0;
+    });
+  }
+
   async #refresh(subscription: Subscription): Promise<void> {
     const { input, name, result, waiting } = subscription;
     const revision = this.#revision;
@@ -189,8 +202,8 @@ export class Watches {
         subscription.result = { bytes, number: (result?.number ?? 0) + 1 };
       subscription.revision = revision;
       for (const watcher of waiting) offer(subscription, watcher);
-      const further = Math.max(0, count - waiting.size - 1);
-      this.#throttle.charge(ms + this.runtime.now() - begun + further * (MS_PER_WATCHER + bytes.length * MS_PER_BYTE));
+      this.#throttle.charge(ms + this.runtime.now() - begun);
+      if (waiting.size < count) this.#chargeDelivery(count - waiting.size);
     } catch (error) {
       for (const watcher of waiting) if (watcher.revision <= revision && waiting.delete(watcher)) watcher.reject(error);
     }

@@ -26,9 +26,15 @@ async function loadByClient(url: string, commands: number): Promise<number> {
   return (commands * 1000) / (performance.now() - begun);
 }
 
+/** A warm-up keeps the coming and going of watchers out of the sample. */
+async function load(cluster: Cluster): Promise<Sample> {
+  await cluster.load("leader", IN_FLIGHT, TURN_MS / 3);
+  return cluster.load("leader", IN_FLIGHT, TURN_MS);
+}
+
 async function loadWithLocalWatchers(cluster: Cluster): Promise<Sample> {
   await cluster.ask("leader", `watch ${WATCHERS}`);
-  return cluster.load("leader", IN_FLIGHT, TURN_MS).finally(() => cluster.askAll("watch 0"));
+  return load(cluster).finally(() => cluster.askAll("watch 0"));
 }
 
 async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sample> {
@@ -41,7 +47,7 @@ async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sa
       streams.push(stream.resume());
       if (stream.statusCode !== 200) throw new BenchError(`a live query has status ${stream.statusCode}`);
     }
-    return await cluster.load("leader", IN_FLIGHT, TURN_MS);
+    return await load(cluster);
   } finally {
     for (const stream of streams) stream.destroy();
   }
@@ -52,10 +58,9 @@ async function measure(cluster: Cluster, rounds: number): Promise<string> {
   await loadByClient(url, WRITES / 10);
   const client = await loadByClient(url, WRITES);
   const server = (await runDurable({ clients: IN_FLIGHT, payload: PAYLOAD.length, writes: WRITES })).opsPerSec;
-  await cluster.load("leader", IN_FLIGHT, TURN_MS);
   const [none, local, remote]: [Sample[], Sample[], Sample[]] = [[], [], []];
   for (let round = 0; round < rounds; round++) {
-    none.push(await cluster.load("leader", IN_FLIGHT, TURN_MS));
+    none.push(await load(cluster));
     local.push(await loadWithLocalWatchers(cluster));
     remote.push(await loadWithRemoteWatchers(cluster, url));
   }
