@@ -34,7 +34,9 @@ async function load(cluster: Cluster): Promise<Sample> {
 
 async function loadWithLocalWatchers(cluster: Cluster): Promise<Sample> {
   await cluster.ask("leader", `watch ${WATCHERS}`);
-  return load(cluster).finally(() => cluster.askAll("watch 0"));
+  const sample = await load(cluster);
+  await cluster.askAll("watch 0");
+  return sample;
 }
 
 async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sample> {
