@@ -109,7 +109,9 @@ export class MemberChanges {
     const { electionTimeout, node, runtime, signal, transport } = this.#context;
     for (;;) {
       await sleep(runtime, electionTimeout, signal);
-      if (signal.aborted || node.status.leader !== 0) return;
+      if (signal.aborted) return;
+      // The leader may be lost again before it has recorded this member's address.
+      if (node.status.leader !== 0) continue;
       const found = await contact(signal).catch(() => undefined);
       if (found !== undefined && node.roles(found.id) !== 0)
         return transport.addresses.suggest(found.id, found.address);

@@ -26,6 +26,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   code: LedgerContext["code"] = { version: 1 };
   #operations = 0;
   #answered = 0;
+  #term = 0;
 
   constructor(
     settings: LedgerSettings,
@@ -69,6 +70,12 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   override totals(): WorldTotals {
     return { ...super.totals(), operations: this.#operations, answered: this.#answered };
+  }
+
+  protected override check(): void {
+    const term = this.leader()?.node.term ?? 0;
+    if (term > this.#term) this.elections++;
+    this.#term = Math.max(this.#term, term);
   }
 
   protected override createHost(id: number): LedgerHost {

@@ -1,6 +1,6 @@
 /** Replicas in a cluster. */
 
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import type { ChangeEvent, LeaderEvent } from "../../../host/index.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
 import { journal } from "./machines.js";
@@ -181,4 +181,17 @@ it("all members learn one identity", async () => {
   await cluster.sleep(1000);
   const identities = new Set([...cluster.disks.values()].map(({ record = "" }) => JSON.parse(record).facts.identity));
   expect([...identities]).toEqual([expect.stringMatching(/^[1-9]/)]);
+});
+
+it("a joined member that restarts, follows a leader and loses it turns to its contact", async () => {
+  const cluster = new VirtualCluster(3);
+  await cluster.startAll(journal);
+  await cluster.settle((await cluster.start(journal, 4, { contact: 1 })).stop());
+  const contact = vi.fn(async () => ({ id: 1, address: "virtual:1" }));
+  const joined = await cluster.start(journal, 4, { join: { address: "virtual:4", contact } });
+  const later = performance.now() + 1000;
+  await cluster.until(() => joined.isReady && performance.now() > later);
+  expect(contact).not.toHaveBeenCalled();
+  cluster.isolated.add(4);
+  await cluster.until(() => contact.mock.calls.length > 0);
 });
