@@ -13,8 +13,9 @@ import { BenchError, BUILT, build, expectTools, runBenchmark, SQLITE_DRIVER } fr
 import { Cluster, type Command, type Role, type Sample } from "./cluster.js";
 
 const STATE_MB = 100;
-/** A rate is steady when a turn is within this share of the one before it. */
-const STEADY = 0.1;
+/** A rate is steady when the last turns are within this share of their best. Two may agree while the compiler is still at work. */
+const STEADY = 0.15;
+const STEADY_TURNS = 3;
 const MEMORY_LINES = 10;
 const MEMBER = fileURLToPath(new URL("member.js", import.meta.url));
 const PEERS = `${BUILT}/replica-peers`;
@@ -84,10 +85,10 @@ type Flags = ReturnType<typeof readFlags>;
 
 /** @returns whether the rate became steady */
 async function warmUp(turn: () => Promise<Sample>, maxTurns: number): Promise<boolean> {
-  for (let turns = 0, previous = 0; turns < maxTurns; turns++) {
-    const { rate } = await turn();
-    if (Math.abs(rate - previous) <= STEADY * rate) return true;
-    previous = rate;
+  for (const rates: number[] = []; rates.length < maxTurns; ) {
+    rates.push((await turn()).rate);
+    const last = rates.slice(-STEADY_TURNS);
+    if (last.length === STEADY_TURNS && Math.min(...last) >= (1 - STEADY) * Math.max(...last)) return true;
   }
   return false;
 }
