@@ -52,7 +52,10 @@ export class ServeCluster extends SimCluster {
     for (const host of hosts) host.start();
     if (late !== undefined) this.world.spawn(this.world.sleep(random.below(MAX_LATE_MS)).then(() => late.start()));
     const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
-    if (joiners.length > 0) this.world.spawn(this.#reconcile(() => present(joiners)));
+    // The command may outlast the next task, and must not undo its removals or its move.
+    const isWanted = ({ raft }: NewMember) => this.wanted.some((host) => this.#members.get(host)?.raft === raft);
+    if (joiners.length > 0)
+      this.world.spawn(this.#reconcile(() => (found) => present(joiners.filter(isWanted))(found)));
   }
 
   /** Adds a witness, removes it, or replaces a member. Or several operators add learners. */
