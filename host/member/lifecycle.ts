@@ -171,7 +171,7 @@ export class MemberLifecycle<Release = undefined> {
     const message =
       `member ${id} has the data of a cluster whose members are ${actual.join(", ")}, and is started with the members ` +
       `${listed.map((member) => member.id).join(", ")}. The list changes no cluster: give the former one, and start each new member ` +
-      "with join and an empty directory";
+      "with join and an empty directory. Among boards, start it without members, and add it on the leader";
     const isUnchanged = actual.length === initial.length && actual.every((member) => initial.includes(member));
     // The list may be newer than this member's log.
     if (!isUnchanged && actual.length > 1) return notice({ kind: "members-ignored", message });

@@ -5,9 +5,19 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 
 const FIRMWARE = fileURLToPath(new URL("../../firmware/", import.meta.url));
-const DIRECTORIES = ["include", "base", "flash", "frame", "kv", "aead", "net", "node", "settings", "console"].map(
-  (directory) => `-I${FIRMWARE}${directory}`,
-);
+const DIRECTORIES = [
+  "include",
+  "base",
+  "flash",
+  "frame",
+  "kv",
+  "aead",
+  "net",
+  "node",
+  "settings",
+  "console",
+  "wasm",
+].map((directory) => `-I${FIRMWARE}${directory}`);
 const SOURCES = ["node/node", "node/wire", "kv/kv_machine", "settings/settings", "console/console"].map(
   (name) => `${FIRMWARE}${name}.c`,
 );

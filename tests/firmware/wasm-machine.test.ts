@@ -158,7 +158,9 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
     await alone.node.snapshot();
     await alone.stop();
     const members = { 1: address(1), 2: address(2), 3: address(3) };
-    await expect(member(1, PROBE, { members })).rejects.toThrow("first started with member 1 alone");
+    await expect(member(1, PROBE, { members })).rejects.toThrow(
+      "whose members are 1, and is started with the members 1, 2, 3",
+    );
   });
 
   it("refuse a board of an earlier bootstrap, also if the Node member led first both times", async () => {
