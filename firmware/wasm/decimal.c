@@ -50,7 +50,9 @@ static uint64_t convert(uint64_t value, int *exponent, uint32_t from, uint32_t t
   int left = *exponent;
   for (*exponent = 0;;) {
     const uint64_t whole = whole_part(&number);
-    if (whole < least || whole >= least * to) *exponent -= scale(&number, to, whole < least ? 1 : -1);
+    /* No digit is given up before it has to be, so that a half stays exact. */
+    const uint64_t limit = left == 0 ? least * to : UINT64_MAX / 10;
+    if (whole < least || whole >= limit) *exponent -= scale(&number, to, whole < least ? 1 : -1);
     else if (left != 0) left -= scale(&number, from, left > 0 ? 1 : -1);
     else break;
   }
