@@ -78,7 +78,7 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;
-      for (const line of await describe(run, plan, machineFile(directory) !== undefined)) say(line);
+      for (const line of await describe(run, plan, machineFile(directory))) say(line);
       const input = createInterface({ input: process.stdin });
       input.on("line", (line) => void respond(run, line));
       await stop.requested;
@@ -116,7 +116,7 @@ async function respond(run: BoardsRun, line: string): Promise<void> {
 async function describe(
   run: BoardsRun,
   { boards, datagramKey, server }: BoardsPlan,
-  hasMachine: boolean,
+  machine: string | undefined,
 ): Promise<string[]> {
   const leader = await run.leader();
   const http = `http://${LOOPBACK}:${server.http}`;
@@ -125,9 +125,13 @@ async function describe(
     `try:  curl -X PUT --data-binary hello ${http}/v1/kv/greeting`,
     `      curl ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
   ];
+  const calls = machine === undefined ? [] : readMachineFile(readFileSync(machine)).calls;
   const withMachine = [
     `  node ${server.id}    udp ${LOOPBACK}:${server.port}  runs the same machine in this process`,
-    `try:  1 propose COMMAND, and then ${server.id} query`,
+    calls.length === 0 ? `try:  1 propose COMMAND, and then ${server.id} query` : "try:",
+    ...calls.map(({ name, parameters }) =>
+      ["  1", name, ...parameters.map((field) => field.name.toUpperCase())].join(" "),
+    ),
   ];
   return [
     `${boards.length} emulated boards run core ${shippedCore().sha256.slice(0, 16)}`,
@@ -136,7 +140,7 @@ async function describe(
       const role = id === leader?.id ? `  leads (term ${leader.term})` : "";
       return `  board ${id}   udp ${LOOPBACK}:${udp}${role}`;
     }),
-    ...(hasMachine ? withMachine : withStore),
+    ...(machine !== undefined ? withMachine : withStore),
     "or type:",
     ...INPUT_HELP.map((line) => `  ${line}`),
     "Ctrl-C switches all off; their flash stays.",
