@@ -8,6 +8,7 @@ import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
+import { WASM_MACHINE_MUTANTS } from "./hosts/wasm-machine.js";
 import type { HostMutant } from "./mutant.js";
 
 export const HOST_MUTANTS: readonly HostMutant[] = [
@@ -18,5 +19,6 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...STORE_MUTANTS,
   ...SERVER_MUTANTS,
   ...MEMBER_MUTANTS,
+  ...WASM_MACHINE_MUTANTS,
   ...REPLICA_MUTANTS,
 ];
