@@ -12,7 +12,7 @@ import { verifyMachine } from "./verify.js";
 
 export interface BuiltMachine {
   readonly bytes: Uint8Array;
-  /** One for each variable that an upgrade does not carry over as the source suggests. */
+  /** Where an upgrade loses a value, or does something else than the source suggests. */
   readonly warnings: readonly string[];
 }
 
@@ -38,6 +38,7 @@ function assemble(
     variables: layout.variables.filter((variable) => !isPreviousVariable(variable)),
     version: (previous?.version ?? 0) + 1,
     origin: previous?.origin ?? previous?.sha256,
+    migration: previous && exports.migration,
     previous,
     copies: mergeCopies(copies),
   });
@@ -70,6 +71,8 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
     { variables, state: new WasmProgram(previous).initialState() },
     { variables: built.layout.variables, state: built.layout.image.subarray(At.STATE) },
   );
+  if (exports.migration !== undefined && exports.migration === previous.migration)
+    warnings.push("migrate() is that of the previous upgrade, and runs again: remove it, unless that is meant");
   // The time and the sessions.
   if (wasTyped) copies.push({ from: 0, to: 0, bytes: WrapperAt.TIMERS });
   return { bytes: assemble(built, exports, previous, copies), warnings };
@@ -89,7 +92,12 @@ export async function buildMachine(source: string, previous?: MachineFile): Prom
   const built = await buildFormat2(compiler, exports);
   if (released === undefined) return { bytes: assemble(built, exports), warnings: [] };
   return {
-    bytes: assemble(built, exports, fileOfFormat1(released), copyEverything(released.layout, built.layout)),
+    bytes: assemble(
+      built,
+      { ...exports, migration: undefined },
+      fileOfFormat1(released),
+      copyEverything(released.layout, built.layout),
+    ),
     warnings: [],
   };
 }

@@ -27,6 +27,8 @@ interface Schema {
   readonly version: number;
   /** The SHA-256 of version 1; undefined in that version. */
   readonly origin?: string | undefined;
+  /** The key of the text of the `migrate` that this version has run. */
+  readonly migration?: number | undefined;
   /** The command of each timer. */
   readonly timers: readonly string[];
   /** Format 1 does not name them. */
@@ -92,20 +94,8 @@ export function format1(module: Uint8Array, memoryBytes: number): MachineContent
 }
 
 export function writeMachineFile(content: MachineContent): Uint8Array {
-  const {
-    calls,
-    copies,
-    format,
-    memoryBytes,
-    module,
-    origin,
-    previous,
-    stateBytes,
-    texts,
-    timers,
-    variables,
-    version,
-  } = content;
+  const { calls, copies, format, memoryBytes, module, previous, stateBytes, texts } = content;
+  const { migration, origin, timers, variables, version } = content;
   const section = (name: string, ...parts: Uint8Array[]) => [
     Section.CUSTOM,
     ...sized([...sized(Buffer.from(PREFIX + name)), ...Buffer.concat(parts)]),
@@ -120,7 +110,7 @@ export function writeMachineFile(content: MachineContent): Uint8Array {
     ...section("calls", writeTable(calls.map(formatCall))),
     ...section("texts", writeTable(texts)),
     ...section("copies", ...copies.map(({ bytes, from, to }) => integers(2, [from, to, bytes]))),
-    ...section("schema", Buffer.from(JSON.stringify({ version, origin, timers, variables }))),
+    ...section("schema", Buffer.from(JSON.stringify({ version, origin, migration, timers, variables }))),
     ...(previous ? section("previous", Buffer.from(previous.sha256, "hex"), embedded(previous)) : []),
     ...trailer,
   ]);

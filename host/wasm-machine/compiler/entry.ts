@@ -104,6 +104,8 @@ function readTimers(): void {
   ${timers.map(({ name }, at) => `wrapper.setDue(${at}, <i64>user.${name}());`).join("\n")}
 }
 
+// A frame less on the stack of every command.
+@inline
 function run(hasTrapped: bool): void {
   if (!wrapper.begin()) return;
   const timer = TIMERS > 0 && wrapper.isTimerEntry() ? wrapper.schedule(TIMERS) : -1;

@@ -3,7 +3,7 @@
 import type { Class, File, FunctionPrototype, Node, Program, Type } from "assemblyscript";
 import { ENVELOPE_BYTES } from "../envelope.js";
 import { MAX_COMMAND_RESULT_BYTES, MAX_INPUT_BYTES, MAX_QUERY_RESULT_BYTES, MachineFileError } from "../layout.js";
-import { type Call, encodedBytes, type Field, isScalar, type Text } from "../schema.js";
+import { type Call, encodedBytes, type Field, isScalar, keyOf, type Text } from "../schema.js";
 import type { Compiler } from "./assemblyscript.js";
 import { errorAt, previousNames, tagOf } from "./syntax.js";
 import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
@@ -29,7 +29,8 @@ export interface Exports {
   readonly handlers: readonly Handler[];
   /** Each function with `@due`, and its command. */
   readonly timers: readonly { readonly name: string; readonly command: string }[];
-  readonly hasMigrate: boolean;
+  /** The key of the text of `migrate`, if there is one. */
+  readonly migration: number | undefined;
   /** The old variables that `migrate` reads. */
   readonly previousNames: ReadonlySet<string>;
 }
@@ -124,10 +125,11 @@ function refuseHiddenTags(compiler: Compiler, program: Program, exported: readon
 export async function readExports(compiler: Compiler): Promise<Exports> {
   const program = await compiler.parse();
   const functions = new Map(functionsOf(compiler, program.filesByName.get(compiler.mainPath)));
-  const hasMigrate = functions.delete("migrate");
+  const migrate = functions.get("migrate")?.bodyNode?.range.toString().replace(/\s/g, "");
+  functions.delete("migrate");
   const common = {
-    hasMigrate,
-    previousNames: hasMigrate ? previousNames(compiler, program.sources) : new Set<string>(),
+    migration: migrate ? keyOf(migrate) : undefined,
+    previousNames: migrate ? previousNames(compiler, program.sources) : new Set<string>(),
   };
   const query = functions.get("query");
   const isUntyped = query ? tagOf(query.identifierNode, "query") === undefined : functions.size === 1;

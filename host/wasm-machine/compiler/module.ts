@@ -62,9 +62,9 @@ export async function buildFormat2(
   exports: Exports,
   previous?: readonly Variable[],
 ): Promise<BuiltModule> {
-  const { handlers, hasMigrate, previousNames, timers } = exports;
+  const { handlers, migration, previousNames, timers } = exports;
   const isTyped = handlers.length > 0;
-  const callsMigrate = hasMigrate && previous !== undefined;
+  const callsMigrate = migration !== undefined && previous !== undefined;
   let texts = new Set<string>();
   const pass: Pass = {
     ...(isTyped

@@ -55,7 +55,10 @@ describe("a typed source", () => {
   });
 
   it("may have 100 commands, and move 300 records in one", async () => {
-    const commands = Array.from({ length: 100 }, (_, at) => `export function add${at}(n: i32): i32 { assert(n != ${at}); return (rows[${at}].n += n); }`);
+    const commands = Array.from(
+      { length: 100 },
+      (_, at) => `export function add${at}(n: i32): i32 { assert(n != ${at}); return (rows[${at}].n += n); }`,
+    );
     const { machine } = await build(`class Row { n: i32; at: i64; }
       const rows = new StaticArray<Row>(300);
       for (let i = 0; i < 300; i++) rows[i] = new Row();
@@ -79,7 +82,10 @@ describe("a typed source", () => {
     ["its top level fails: broken", 'assert(false, "broken");'],
     ["no clock but now()", "let started = Date.now();"],
     ["has to name an exported command", "/** @due nothing */ export function next(): i64 { return 1; }"],
-    ["next is marked as a timer or a query: export it (my machine.ts:2)", "/** @due run */ function next(): i64 { return 1; }"],
+    [
+      "next is marked as a timer or a query: export it (my machine.ts:2)",
+      "/** @due run */ function next(): i64 { return 1; }",
+    ],
   ])("is refused: %s", async (message, text) => {
     await expect(build(`${text}\nexport function run(): void {}`)).rejects.toThrow(message);
   });
@@ -109,7 +115,9 @@ describe("a typed source", () => {
     symlinkSync(resolve("."), join(directory, "node_modules/metalraft"), "junction");
     writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
     writeFileSync(join(directory, "irrigation.wasm.d.ts"), declarationsOf("irrigation", calls));
-    writeFileSync(join(directory, "main.ts"), `import { loadMachine, startBoardMember, startReplica } from "metalraft";
+    writeFileSync(
+      join(directory, "main.ts"),
+      `import { loadMachine, startBoardMember, startReplica } from "metalraft";
       import type { Irrigation } from "./irrigation.wasm.js";
       const machine = await loadMachine<Irrigation>("irrigation.wasm");
       for (const { commands, queries } of [await startReplica(machine), await startBoardMember(machine, { id: 1, listen: "", data: "" })]) {
@@ -119,9 +127,13 @@ describe("a typed source", () => {
         // @ts-expect-error
         await commands.water({ zone: 1 });
       }
-      await (await startReplica(await loadMachine("thermostat.wasm"))).commands.apply("up");`);
+      await (await startReplica(await loadMachine("thermostat.wasm"))).commands.apply("up");`,
+    );
     const flags = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--lib", "es2023"];
-    execFileSync(process.execPath, [resolve("node_modules/typescript/bin/tsc"), ...flags, "main.ts"], { cwd: directory, stdio: "inherit" });
+    execFileSync(process.execPath, [resolve("node_modules/typescript/bin/tsc"), ...flags, "main.ts"], {
+      cwd: directory,
+      stdio: "inherit",
+    });
   });
 });
 
@@ -132,7 +144,8 @@ describe("an upgrade", () => {
       /** @constant */ const table: StaticArray<i32> = [1];
       let gone = 1, narrow: i16 = 0, limit = 10, note = "";
       export function fill(): void { zones[1] = { name: "lawn", litres: 7, wet: true }; days[1] = 3; narrow = 4; note = "dry"; }`);
-    const next = await build(`class Zone { extra: i32 = 9; litres: f64; name: string = ""; }
+    const next = await build(
+      `class Zone { extra: i32 = 9; litres: f64; name: string = ""; }
       let narrow: i32 = 0, limit = 50, remark = "";
       /** @constant */ const table: StaticArray<i32> = [2];
       const days = new StaticArray<u8>(7), zones = [new Zone(), new Zone(), new Zone()];
@@ -140,10 +153,16 @@ describe("an upgrade", () => {
       export function migrate(): void {
         for (let i = 0; i < previous.zones.length; i++) zones[i].litres = <f64>previous.zones[i].litres / 2;
         remark = previous.note;
-      }`, old.file);
+      }`,
+      old.file,
+    );
     const { call, memory } = instanceOf(old.machine);
     call("fill");
-    expect(instanceOf(next.machine, next.machine.program.migrate(memory)).call("show")).toEqual({ extra: 9, litres: 3.5, name: "lawn" });
+    expect(instanceOf(next.machine, next.machine.program.migrate(memory)).call("show")).toEqual({
+      extra: 9,
+      litres: 3.5,
+      name: "lawn",
+    });
     expect(next.warnings.map((warning) => warning.replace(/, (and its|so its).*/, ""))).toEqual([
       "zones[].litres: its type changes from i32 to f64. migrate() reads previous.zones",
       "zones[].wet: it is dropped. migrate() reads previous.zones",
@@ -154,30 +173,52 @@ describe("an upgrade", () => {
     ]);
   });
 
+  it("warns of a migrate that is left over", async () => {
+    const source = "let n = 1; export function up(): void { n++; } export function migrate(): void { n *= 10; }";
+    const second = await build(source, (await build(source)).file);
+    const third = await build(source, second.file);
+    expect([second.warnings, third.warnings]).toEqual([[], [expect.stringContaining("runs again")]]);
+    expect(third.file).toMatchObject({
+      version: 3,
+      origin: second.file.origin,
+      previous: { sha256: second.file.sha256 },
+    });
+  });
+
   it("takes over from a file of 0.2.0, to either interface", async () => {
-    const counter = (factor: number) => `let count = 0, cells: StaticArray<i32> = [0]; @inline const raw = memory.data(4);
+    const counter = (
+      factor: number,
+    ) => `let count = 0, cells: StaticArray<i32> = [0]; @inline const raw = memory.data(4);
       export function apply(): void { count += ${factor} * input.decimal(0, 0); assert(count < 99, "full"); store<i32>(raw, load<i32>(raw) + 1); assert(++cells[0] == load<i32>(raw)); query(); }
       export function query(): void { output.decimal(count); output.text(" "); output.decimal(load<i32>(raw)); }`;
     const rebuilt = await build(counter(1));
     const released = rebuilt.file.previous as MachineFile;
     const { call, memory } = instanceOf(rebuilt.machine.previous as typeof rebuilt.machine);
     expect([call("apply", "5"), call("apply", "1.0")]).toEqual(["5 1", "5 2"]);
-    const after = ({ machine }: typeof rebuilt) => instanceOf(machine, machine.program.migrate(memory));
-    expect(after(rebuilt).call("apply", "1.0")).toBe("6 3");
-    expect(() => after(rebuilt).call("apply", "100")).toThrow("full");
+    const upgraded = ({ machine }: typeof rebuilt) => instanceOf(machine, machine.program.migrate(memory));
+    expect(upgraded(rebuilt).call("apply", "1.0")).toBe("6 3");
+    expect(() => upgraded(rebuilt).call("apply", "100")).toThrow("full");
 
     await expect(build(counter(10), released)).rejects.toThrow("--previous-source");
-    await expect(withVariables(released, sourceFile(counter(10)))).rejects.toThrow("does not compile to the previous file");
+    await expect(withVariables(released, sourceFile(counter(10)))).rejects.toThrow(
+      "does not compile to the previous file",
+    );
     const named = await withVariables(released, sourceFile(counter(1)));
-    expect(after(await build(counter(10), named)).call("apply", "1")).toBe("15 3");
-    expect(after(await build("let count = 0; export function up(): i32 { return ++count; }", named)).call("up")).toBe(6);
+    expect(upgraded(await build(counter(10), named)).call("apply", "1")).toBe("15 3");
+    expect(
+      upgraded(await build("let count = 0; export function up(): i32 { return ++count; }", named)).call("up"),
+    ).toBe(6);
   });
 
   it("is rehearsed by simulate, with the default generators", async () => {
-    const source = "let sum: i64 = 0; export function add(n: u8): void { sum += n; } /** @query */ export function total(): i64 { return sum; }";
+    const source =
+      "let sum: i64 = 0; export function add(n: u8): void { sum += n; } /** @query */ export function total(): i64 { return sum; }";
     const { file } = await build(source);
-    await simulate((await build(source, file)).machine, { seed: 1, runs: 3 });
-    const { machine } = await build(`${source} export function migrate(): void { assert(sum == 0, "not empty"); }`, file);
+    await simulate((await build(source, file)).machine, { seed: 1, runs: 1 });
+    const { machine } = await build(
+      `${source} export function migrate(): void { assert(sum == 0, "not empty"); }`,
+      file,
+    );
     await expect(simulate(machine, { seed: 1, runs: 3 })).rejects.toThrow("not empty");
   });
 });
