@@ -2,7 +2,7 @@
 
 import { expectWhole, isBytes } from "../base/checks.js";
 import { checkData, encodeData } from "./codec.js";
-import type { DurableDefinition } from "./durable.js";
+import type { DurableDefinition } from "./durable-definition.js";
 import {
   type CommandIsolation,
   type Durability,

@@ -57,7 +57,10 @@ describe("flags of metalraft sim", () => {
     ["--against v8", "--against cannot be used with a single run: use it with --trace --against"],
     ["--trace x --seed 1", "--seed cannot be used with --trace"],
     ["--trace x --against y --diagram", "--diagram cannot be used with --trace --against"],
-    ["--jobs 2", "--jobs cannot be used with a single run: use it with --host --campaign, --campaign or --machine"],
+    [
+      "--jobs 2",
+      "--jobs cannot be used with a single run: use it with --host --replicas --campaign, --host --campaign, --campaign or --machine",
+    ],
     ["--campaign --real-time", "--real-time cannot be used with --campaign: use it alone"],
     ["--real-time --steps 5", "--steps cannot be used with --real-time"],
     ["--host --sessions", "--sessions cannot be used with --host"],

@@ -85,7 +85,7 @@ describe("arguments", () => {
   it.each([
     [["--checks", "luck"], '"luck" is not a check: there are contract, simulator, checker, world, tests'],
     [["--core", "--checks", "world"], 'no mutant that world tests has "" in its name'],
-    [["--only", "nobody"], 'has "nobody" in its name'],
+    [["--only", "no-such-rule"], 'has "no-such-rule" in its name'],
     [["--worlds", "0"], "--worlds is 0, and must be 1 or more"],
   ])("%j are refused", async (args, message) => {
     const { status, text } = await runMutants(...args);
