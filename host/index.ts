@@ -1,4 +1,7 @@
-/** The library: replicas of a state machine, and the Raft node and the parts that they are made of. */
+/**
+ * The library: replicas of a state machine, and the Raft node and the parts that they are made of.
+ * @module metalraft
+ */
 
 export type { BoardCallOptions, BoardQueryOptions } from "./boards/board-calls.js";
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
@@ -33,16 +36,8 @@ export {
 } from "./kv/command.js";
 export { KvMachine, type KvResult } from "./kv/machine.js";
 export type { KvEntry, KvStoreResult } from "./kv/store.js";
-export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
-export { InputError, type InputIssue } from "./machine/inputs.js";
-export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/machine.js";
-export { defineMachine, type MachineDefinition } from "./machine/plain.js";
-export { DataError } from "./machine/plain-data.js";
-export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
-export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
 export { BoardIdentityFile } from "./member/directory/identity-file.js";
 export type { MemberNotice } from "./member/notices.js";
-export { LostDataError } from "./member/roster.js";
 export * from "./node/errors.js";
 export {
   type ChangeOptions,
@@ -70,25 +65,7 @@ export {
   StoppedMember as StoppedNode,
   type StoppedMemberOptions as StoppedNodeOptions,
 } from "./recovery/stopped-member.js";
-export type { Callers, Replica, ReplicaMembers, Watchers } from "./replica/api.js";
-export type { CommandOptions } from "./replica/calls/command-options.js";
-export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
-export type { QueryOptions } from "./replica/calls/queries.js";
-export type { LeaderWork } from "./replica/cluster/leadership.js";
-export type { Member } from "./replica/cluster/membership.js";
-export { StoreAheadError } from "./replica/cluster/store-position.js";
-export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
-export type {
-  ChangeEvent,
-  ChangeEventOf,
-  LeaderEvent,
-  ReplicaEvents,
-  ReplicaNotice,
-  ReplicaNoticeKind,
-} from "./replica/events.js";
-export type { ReplicaOptions } from "./replica/start.js";
-export { startReplica } from "./replica/start-replica.js";
-export type { KeySettings } from "./replica/state/deduplication.js";
+export * from "./replica.js";
 export { ClientSession } from "./session/client.js";
 export { type Envelope, encodeEnvelope, encodePlain } from "./session/envelope.js";
 export { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "./session/limits.js";
@@ -157,15 +134,3 @@ export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transpor
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
 export type { MachineNames, UdpStats } from "./transport/udp/udp-options.js";
-export { MachineFileError } from "./wasm-machine/layout.js";
-export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
-export {
-  type AnyWasmMachine,
-  type Data,
-  loadMachine,
-  type SameKind,
-  type TypedMachine,
-  type WasmMachine,
-  type WasmState,
-  wasmMachine,
-} from "./wasm-machine/wasm-machine.js";

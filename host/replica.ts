@@ -3,8 +3,43 @@
  * @module metalraft/replica
  */
 
-export { defineDurableMachine } from "./machine/durable.js";
-export { defineMachine } from "./machine/plain.js";
-export { sqliteStore } from "./machine/sqlite/store.js";
+export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
+export { InputError, type InputIssue } from "./machine/inputs.js";
+export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/machine.js";
+export { defineMachine, type MachineDefinition } from "./machine/plain.js";
+export { DataError } from "./machine/plain-data.js";
+export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
+export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
+export { LostDataError } from "./member/roster.js";
+export { NodeFailedError, OutcomeUnknownError, StoppedError } from "./node/errors.js";
+export type { Callers, Replica, ReplicaMembers, Watchers } from "./replica/api.js";
+export type { CommandOptions } from "./replica/calls/command-options.js";
+export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
+export type { QueryOptions } from "./replica/calls/queries.js";
+export type { LeaderWork } from "./replica/cluster/leadership.js";
+export type { Member } from "./replica/cluster/membership.js";
+export { StoreAheadError } from "./replica/cluster/store-position.js";
+export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
+export type {
+  ChangeEvent,
+  ChangeEventOf,
+  LeaderEvent,
+  ReplicaEvents,
+  ReplicaNotice,
+  ReplicaNoticeKind,
+} from "./replica/events.js";
+export type { ReplicaOptions } from "./replica/start.js";
 export { startReplica } from "./replica/start-replica.js";
-export { loadMachine } from "./wasm-machine/wasm-machine.js";
+export type { KeySettings } from "./replica/state/deduplication.js";
+export { MachineFileError } from "./wasm-machine/layout.js";
+export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
+export {
+  type AnyWasmMachine,
+  type Data,
+  loadMachine,
+  type SameKind,
+  type TypedMachine,
+  type WasmMachine,
+  type WasmState,
+  wasmMachine,
+} from "./wasm-machine/wasm-machine.js";
