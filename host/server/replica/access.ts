@@ -8,8 +8,9 @@ import { HttpError } from "../net/http/http-error.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 
 const CHALLENGE = { "www-authenticate": 'Bearer realm="metalraft"' };
-/** The client whose certificate administers a port that also has callers. */
+/** The only client whose certificate administers. Any other may be a caller, if only of another port or member. */
 const ADMINISTRATOR = "root";
+const CERTIFICATE_HINT = `run "metalraft certs --client ${ADMINISTRATOR}", and give its files with --cert and --key`;
 
 export interface AccessPolicy {
   /** The host on which the port listens. */
@@ -17,7 +18,6 @@ export interface AccessPolicy {
   readonly allowedHosts: readonly string[] | undefined;
   readonly hasTls: boolean;
   readonly adminToken: string | undefined;
-  readonly hasCalls?: boolean;
   readonly token?: string | undefined;
   readonly allowedOrigins?: readonly string[] | undefined;
 }
@@ -33,13 +33,13 @@ export function expectOwnSite({ allowedHosts, host }: AccessPolicy, context: Req
     throw new HttpError(403, "no permission", "a page of another site may not use this replica", true);
 }
 
-/** @throws {HttpError} unless the caller has a certificate or the token, or the port is on loopback and asks for neither */
-export function expectAdministrator({ adminToken, hasCalls, hasTls, host, token }: AccessPolicy, caller: Caller): void {
+/** @throws {HttpError} unless the caller has an administrator's certificate or token, or the port is on loopback and asks for neither */
+export function expectAdministrator({ adminToken, hasTls, host, token }: AccessPolicy, caller: Caller): void {
   const { certified } = caller;
   if (hasToken(caller, adminToken)) return;
   if (certified !== undefined) {
-    if (hasCalls !== true || certified.kind === "node" || certified.name === ADMINISTRATOR) return;
-    const hint = `give the adminToken, a node's certificate, or that of "metalraft certs --client ${ADMINISTRATOR}"`;
+    if (certified.kind === "node" || certified.name === ADMINISTRATOR) return;
+    const hint = `give the adminToken, or ${CERTIFICATE_HINT}`;
     throw new HttpError(
       403,
       "no permission",
@@ -51,7 +51,8 @@ export function expectAdministrator({ adminToken, hasCalls, hasTls, host, token 
     const hint = 'give it with --token, or as "Authorization: Bearer TOKEN"';
     throw new HttpError(401, "not logged in", `administration needs the adminToken: ${hint}`, true, CHALLENGE);
   }
-  if (hasTls) throw new HttpError(401, "no certificate", "administration needs a certificate: give --certs", true);
+  if (hasTls)
+    throw new HttpError(401, "no certificate", `administration needs a certificate: ${CERTIFICATE_HINT}`, true);
   if (token !== undefined)
     throw new HttpError(403, "no permission", "token is only for calls: give adminToken or tls to serveReplica", true);
   if (isLoopbackHost(host)) return;

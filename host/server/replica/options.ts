@@ -10,8 +10,7 @@ import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
 export interface ServeReplicaOptions {
   /** The address for HTTP, such as "127.0.0.1:8201". Port 0 is any free port. */
   readonly listen: string;
-  /** A directory that `metalraft certs` wrote, or the three files. A client with a certificate of that authority is an administrator;
-   * with `calls`, only a node or the client "root" is. */
+  /** A directory that `metalraft certs` wrote, or the three files. Only the certificates of nodes and of the client "root" administer. */
   readonly tls?: ReplicaOptions["tls"];
   /** The bearer token of administrators. Beyond loopback, administration needs this or a certificate. */
   readonly adminToken?: string | undefined;

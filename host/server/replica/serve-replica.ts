@@ -59,7 +59,6 @@ export async function serveReplica(
     allowedOrigins,
     adminToken,
     token,
-    hasCalls: calls !== false,
     hasTls: credentials !== undefined,
   };
   const serving = new AbortController();

@@ -123,11 +123,17 @@ describe("serveReplica", () => {
     expect(await guarded.json("snapshot", "--token", "secret")).toMatchObject({ id: 1 });
   });
 
-  it("takes a certificate in place of the token", async () => {
+  it("takes the certificate of root in place of the token, but not a caller's", async () => {
     const tls = temporaryDirectory();
-    expect(await runCli(["certs", "--directory", tls])).toMatchObject({ code: 0 });
+    expect(await runCli(["certs", "--directory", tls, "--client", "client", "--client", "root"])).toMatchObject({
+      code: 0,
+    });
     const { cli, json } = await serve(await start(), { tls });
-    expect(await json("status", "--certs", tls)).toMatchObject({ leader: 1 });
+    const guarded = await serve(await start(), { tls, adminToken: "secret" });
+    for (const run of [cli, guarded.cli])
+      expect((await run("status", "--certs", tls)).stderr).toContain("only for calls");
+    const root = ["--cert", join(tls, "root.pem"), "--key", join(tls, "root-key.pem")];
+    expect(await json("status", "--certs", tls, ...root)).toMatchObject({ leader: 1 });
     expect((await cli("status", "--ca", join(tls, "ca.pem"))).stderr).toContain("needs a certificate");
   });
 
