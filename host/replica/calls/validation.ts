@@ -3,10 +3,11 @@
 import { copyData } from "../../machine/codec.js";
 import { validateInput } from "../../machine/inputs.js";
 import { isPromise, type Machine } from "../../machine/machine.js";
+import type { CommandOptions } from "./command-options.js";
 import { type CallLimits, type CallOptions, checkSignal, checkTimeout, NotAppliedError } from "./limits.js";
 
 export type Caller<Options> = (input?: unknown, options?: Options) => Promise<unknown>;
-/** Takes the schema's output, and the input as the caller gave it. */
+/** Takes the schema's output and, for a call with a key, the input as the caller gave it. */
 export type CheckedCaller<Options> = (input: unknown, options: Options | undefined, given: unknown) => Promise<unknown>;
 
 export class Validation {
@@ -21,7 +22,7 @@ export class Validation {
     private readonly clock: { now(): number },
   ) {}
 
-  wrap<Options extends CallOptions>(
+  wrap<Options extends CommandOptions>(
     kind: "command" | "query",
     name: string,
     next: CheckedCaller<Options>,
@@ -33,11 +34,16 @@ export class Validation {
       const earlier = kind === "command" ? this.#earlier : undefined;
       if (earlier === undefined && !isPromise(input)) return next(input, options, given);
       const deadline = this.clock.now() + (options?.timeout ?? this.timeout);
-      // The caller may change its object while the call waits.
-      const ready = Promise.all([isPromise(input) ? input : copyData(input, subject, "input"), earlier]);
-      const passed = this.#withinLimits(subject, ready, options).then(([checked]) => {
+      // The caller may change its object while the call waits. A key is bound to the input as it was given.
+      const copy = async (value: unknown) => copyData(value, subject, "input");
+      const ready = Promise.all([
+        isPromise(input) ? input : copy(input),
+        options?.key === undefined ? undefined : copy(given),
+        earlier,
+      ]);
+      const passed = this.#withinLimits(subject, ready, options).then(([checked, original]) => {
         const timeout = Math.max(0, Math.ceil(deadline - this.clock.now()));
-        return { outcome: next(checked, { ...options, timeout } as Options, given) };
+        return { outcome: next(checked, { ...options, timeout } as Options, original) };
       });
       if (kind === "command") this.#precede(Promise.allSettled([earlier, passed]));
       return (await passed).outcome;

@@ -18,6 +18,8 @@ const NUMBER_PREFIX = [0x82, RETURNED, 0xfb];
 const NUMBER = Uint8Array.of(...NUMBER_PREFIX, 0, 0, 0, 0, 0, 0, 0, 0);
 const NUMBER_VIEW = new DataView(NUMBER.buffer, NUMBER_PREFIX.length);
 
+const handlerErrors = new WeakSet<Error>();
+
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
 /** @throws {DataError} if the result is not plain data */
@@ -58,11 +60,17 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
 export function detachError(error: unknown): unknown {
   const copy = (value: unknown) => (typeof value === "object" && isData(value) ? decodeData(encodeData(value)) : value);
   if (!(error instanceof Error)) return copy(error);
+  handlerErrors.add(error);
   for (const key of Object.getOwnPropertyNames(error)) {
     const value: unknown = key === "stack" ? undefined : Reflect.get(error, key);
     if (typeof value === "object") Reflect.set(error, key, copy(value));
   }
   return error;
+}
+
+/** Whether an error has passed {@link detachError}. Its class does not tell, because a handler may throw the library's own errors. */
+export function isHandlerError(error: unknown): boolean {
+  return error instanceof Error && handlerErrors.has(error);
 }
 
 function isData(value: unknown): boolean {

@@ -6,7 +6,7 @@ import { DataError } from "../../../machine/plain-data.js";
 import { RaftError, StoppedError, TooLargeError } from "../../../node/errors.js";
 import { OverloadedError } from "../../../replica/calls/limits.js";
 import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../../../replica/errors.js";
-import { decodeOutcome, encodeError } from "../../../replica/state/outcome.js";
+import { decodeOutcome, encodeError, isHandlerError } from "../../../replica/state/outcome.js";
 import { HttpError } from "../../net/http/http-error.js";
 
 const DEFINITE = [
@@ -21,13 +21,15 @@ const DEFINITE = [
 
 export function failureOf(error: unknown): Failure {
   const message = error instanceof Error ? String(error.message) : "the handler threw a value that is no Error";
+  const handlerFailure = (): Failure => ({ status: 409, error: "handler threw", message, thrown: fieldsOf(error) });
+  if (isHandlerError(error)) return handlerFailure();
   if (error instanceof HttpError)
     return { status: error.status, error: error.error, message, definite: error.definite };
   if (error instanceof InputError)
     return { status: 400, error: "bad input", message, definite: true, issues: error.issues };
   if (error instanceof DataError && error.path.startsWith("input"))
     return { status: 400, error: "bad request", message, definite: true };
-  if (!(error instanceof RaftError)) return { status: 409, error: "handler threw", message, thrown: fieldsOf(error) };
+  if (!(error instanceof RaftError)) return handlerFailure();
   if (!error.definite) return { status: 504, error: "outcome unknown", message, definite: false };
   const [, status, name] = DEFINITE.find(([kind]) => error instanceof kind) ?? [undefined, 503, "not applied"];
   return { status, error: name, message, definite: true };

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
-import { defineMachine, InputError, NotAppliedError } from "../../../../host/index.js";
+import { defineMachine, InputError, KeyReusedError, NotAppliedError } from "../../../../host/index.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
 let checks = 0;
@@ -9,6 +9,7 @@ const list = defineMachine({
   initial: () => ({ items: [] as number[] }),
   inputs: {
     add: v.number(),
+    boxed: v.objectAsync({ item: v.number() }),
     at: v.number(),
     drawn: v.optional(v.number(), () => ++checks),
     slow: v.pipeAsync(
@@ -19,6 +20,7 @@ const list = defineMachine({
   commands: {
     add: ({ items }, item) => items.push(item),
     slow: ({ items }, item) => items.push(item),
+    boxed: (_, { item }) => item,
     drawn: (_, item) => item,
   },
   queries: { at: ({ items }, position) => items[position] },
@@ -40,6 +42,17 @@ it("a default is drawn before the log, and does not make a repeat another input"
   const replicas = await cluster.startAll(list);
   for (const { commands } of replicas) expect(await cluster.settle(commands.drawn(undefined, { key: "k" }))).toBe(1);
   expect(checks).toBe(3);
+});
+
+it("a key is bound to the input as it was given, also with an asynchronous schema", async () => {
+  const cluster = new VirtualCluster(1);
+  const { boxed } = (await cluster.start(list, 1)).commands;
+  const input = { item: 1 };
+  const first = boxed(input, { key: "k" });
+  input.item = 2;
+  expect(await cluster.settle(first)).toBe(1);
+  expect(await cluster.settle(boxed({ item: 1 }, { key: "k" }))).toBe(1);
+  await expect(cluster.settle(boxed(input, { key: "k" }))).rejects.toThrow(KeyReusedError);
 });
 
 it("commands keep their order and their time limits behind an asynchronous schema", async () => {

@@ -9,6 +9,7 @@ const register = defineMachine({
   initial: () => ({ value: 0 }),
   commands: { set: (state, value: number) => void Object.assign(state, { value }) },
   queries: {
+    fields: (_, input: object) => Object.keys(input).join(),
     value({ value }) {
       runs++;
       if (value < 0) throw new RangeError("negative");
@@ -40,6 +41,13 @@ describe("a live query", () => {
     expect(seen).toEqual(all.map(() => [[1], [2], [3]]));
     expect(seen[0]?.[0]).not.toBe(seen[1]?.[0]);
     expect(runs).toBe(4);
+  });
+
+  it("is not shared between inputs whose fields have different orders", async () => {
+    const cluster = new VirtualCluster(1);
+    const { watch } = await cluster.start(register, 1);
+    expect((await cluster.settle(watch.fields({ a: 1, b: 2 }).next())).value).toBe("a,b");
+    expect((await cluster.settle(watch.fields({ b: 2, a: 1 }).next())).value).toBe("b,a");
   });
 
   it("gives a slow reader the latest result, not the same one again, and the query's error", async () => {

@@ -36,6 +36,15 @@ describe("calls over HTTP", () => {
     expect(await leader.post("commands/add", "1", briefly)).toMatchObject({ status: 504, definite: false });
   });
 
+  it.each(["InputError", "NotAppliedError"])("report a handler's own %s as thrown, like its repeat", async (name) => {
+    const { post } = await serve();
+    const call = () => post("commands/addAndThrow", JSON.stringify(name), { "idempotency-key": "k" });
+    const first = await call();
+    expect(first).toMatchObject({ status: 409, thrown: { name } });
+    expect(await call()).toEqual(first);
+    expect(await post("queries/count")).toMatchObject({ result: 1 });
+  });
+
   it("keep bad requests out of the log", async () => {
     const { post, replica } = await serve({ calls: ["add", "echo", "count"] });
     await replica.commands.add(0);
@@ -84,7 +93,7 @@ describe("access to calls", () => {
     expect(await post("commands/add", "1", { authorization: "Bearer other" })).toMatchObject({ status: 401 });
     expect(await post("commands/add", "1", headers)).toMatchObject({ result: 1 });
     expect((await fetch(`${url}/v1/status`, { headers })).status).toBe(403);
-    const policy = { host: "::", allowedHosts: [], hasTls: true, hasCalls: true, adminToken: undefined };
+    const policy = { host: "::", allowedHosts: [], hasTls: true, adminToken: undefined };
     const holder = (name: string) => ({ certified: { kind: "user", name, since: undefined } }) as const;
     expect(() => expectCaller(policy, {})).toThrow("certificate");
     expect(() => expectCaller(policy, holder("shop"))).not.toThrow();

@@ -2,7 +2,13 @@
 
 import * as v from "valibot";
 import { onTestFinished } from "vitest";
-import { defineMachine, type ReplicaOptions, startReplica } from "../../../../../host/index.js";
+import {
+  defineMachine,
+  InputError,
+  NotAppliedError,
+  type ReplicaOptions,
+  startReplica,
+} from "../../../../../host/index.js";
 import { type ServeReplicaOptions, serveReplica } from "../../../../../host/server/index.js";
 
 export const counter = defineMachine({
@@ -12,6 +18,10 @@ export const counter = defineMachine({
   commands: {
     add: (state, amount) => (state.count += amount),
     echo: (_, input) => input,
+    addAndThrow(state, name: string) {
+      state.count++;
+      throw name === "InputError" ? new InputError("own", []) : new NotAppliedError("own");
+    },
     refuse() {
       throw Object.assign(new RangeError("not today"), { code: "NO" });
     },
