@@ -6,6 +6,7 @@
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import { hasTable, type SqliteDatabase, type Statement, selectNumber } from "./driver.js";
 import { nest, VACUUM_TABLE } from "./nesting.js";
+import { savePragmas } from "./pragmas.js";
 
 export const INDEX_TABLE = "metalraft_applied";
 const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
@@ -35,6 +36,31 @@ export class Connection<Database extends SqliteDatabase> {
     return this.#iterators.length > 0;
   }
 
+  /**
+   * Opens another connection of the same driver, and also tracks the statements that `connect` prepares. No driver lists its statements,
+   * so the `prepare` of its class is wrapped during this synchronous call.
+   */
+  openSibling(connect: () => Database): Connection<Database> {
+    const prototype: Partial<SqliteDatabase> = Object.getPrototypeOf(this.db) ?? {};
+    const { prepare } = prototype;
+    if (prepare === undefined) return new Connection(connect());
+    let prepared: [unknown, Statement][] | undefined = [];
+    Reflect.set(prototype, "prepare", function (this: unknown, ...args: [string]) {
+      const statement = prepare.apply(this, args);
+      prepared?.push([this, statement]);
+      return statement;
+    });
+    try {
+      const sibling = new Connection(connect());
+      for (const [db, statement] of prepared) if (db === sibling.db) sibling.#track(statement);
+      return sibling;
+    } finally {
+      // The sibling has bound the wrapper, which must collect no more.
+      prepared = undefined;
+      Reflect.set(prototype, "prepare", prepare);
+    }
+  }
+
   /** Changes the pragma only if necessary, because SQLite then compiles all statements again. */
   setReadOnly(isReadOnly: boolean): void {
     this.closeIterators();
@@ -44,6 +70,7 @@ export class Connection<Database extends SqliteDatabase> {
 
   async transaction(index: number, apply: () => MaybePromise<void>): Promise<void> {
     this.setReadOnly(false);
+    const restorePragmas = this.#isMigrating ? savePragmas(this.db) : undefined;
     // With foreign keys, DROP TABLE deletes the rows that refer to the table. The pragma has no effect inside a transaction.
     const suspendsKeys = this.#isMigrating && selectNumber(this.db, "PRAGMA foreign_keys") === 1;
     if (suspendsKeys) this.#exec("PRAGMA foreign_keys = OFF");
@@ -59,6 +86,7 @@ export class Connection<Database extends SqliteDatabase> {
       this.#index = undefined;
       this.kind = "command";
       this.reset();
+      restorePragmas?.();
       if (suspendsKeys) this.#exec("PRAGMA foreign_keys = ON");
     }
     if (this.#hasSeenVacuum) this.vacuumIfDue();

@@ -40,7 +40,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
       if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db);
       // The writer is opened last, for a program that keeps its latest connection in a variable.
       if (selectValue(writer.db, "PRAGMA locking_mode") !== "exclusive")
-        [reader, writer] = [writer, new Connection(connect(path))];
+        [reader, writer] = [writer, writer.openSibling(() => connect(path))];
       reader?.setReadOnly(true);
       writer.db.exec(SETUP);
       if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);

@@ -124,6 +124,36 @@ test("the documented rebuild of a table keeps all rows, and checks the foreign k
   assert.match(noticeOf("migration-failed"), /migrate.*a row of orders refers to no row of users/);
 });
 
+test("an iterator of a statement from connect is closed", async () => {
+  const { prepare } = Database.prototype;
+  const store = sqliteStore((file) => {
+    const db = new Database(file);
+    return Object.assign(db, { names: db.prepare("SELECT name FROM sqlite_master") });
+  });
+  const first = (db) => db.names.iterate().next().value.name;
+  const drop = (db) => void db.exec("DROP TABLE orders");
+  const { commands, queries } = await start(define({ ...store, commands: { first, drop }, queries: { first } }));
+  assert.equal(await commands.first(), await queries.first());
+  await commands.drop();
+  assert.equal(Database.prototype.prepare, prepare);
+});
+
+test("no pragma outlasts a rehearsal or a migration", async () => {
+  const pragmas = ["ignore_check_constraints", "legacy_alter_table", "recursive_triggers"];
+  const data = newDirectory();
+  await (await start(shop, data)).stop();
+  for (const [ending, version] of [
+    ["typo", 1],
+    ["SELECT 1", 2],
+  ]) {
+    const migrate = (db) => db.exec(pragmas.map((name) => `PRAGMA ${name} = ON;`).join("") + ending);
+    const replica = await start(define({ version: 2, previous: shop, migrate }), data);
+    assert.equal(replica.version, version);
+    for (const name of pragmas) assert.equal(await replica.commands.value(`PRAGMA ${name}`), 0, name);
+    await replica.stop();
+  }
+});
+
 test("a command can VACUUM", async () => {
   const data = newDirectory();
   const replica = await start(shop, data);
