@@ -122,7 +122,8 @@ export class ProgramGuards {
    * @throws the reason for stopping
    */
   async recover(cause: unknown): Promise<void> {
-    const isBorrowed = cause instanceof ChangedOutcomeError && cause.index > this.#context.interpreter.journal.last;
+    const isBorrowed =
+      cause instanceof ChangedOutcomeError && this.#context.interpreter.journal.isBorrowed(cause.index);
     const error = isBorrowed
       ? new StateNeededError(
           `command "${cause.command}" at index ${cause.index} had another outcome under an earlier program`,

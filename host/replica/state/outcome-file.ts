@@ -4,7 +4,7 @@ import { type MemberRuntime, sleep } from "../../member/runtime.js";
 import type { FileSystem, WalFile } from "../../storage/fs/file-system.js";
 import { JOURNAL_BYTES, OUTCOMES_FILE, OutcomeJournal } from "./outcome-journal.js";
 
-/** The shortest time between two writes. A crash loses the records of about this time. */
+/** The shortest time between two writes. A killed process loses the records of about this time. */
 const PAUSE_MS = 10;
 
 export class OutcomeFile {
@@ -12,6 +12,8 @@ export class OutcomeFile {
   readonly #closing = new AbortController();
   #file: WalFile | undefined;
   #writing: Promise<void> | undefined;
+  #inFlight: ReturnType<OutcomeJournal["takeChanges"]> = [];
+  #removeExitHook: (() => void) | undefined;
 
   /** Only reads. */
   constructor(
@@ -23,6 +25,8 @@ export class OutcomeFile {
 
   /** From now on, new records are written. */
   start(runtime: MemberRuntime): void {
+    if (this.#closing.signal.aborted) return;
+    this.#removeExitHook ??= this.fileSystem.onExit?.(() => this.#flushNow());
     const write = async () => {
       // The other commands of this batch come first.
       await undefined;
@@ -42,6 +46,7 @@ export class OutcomeFile {
     this.#closing.abort();
     await this.#writing;
     await this.#flush();
+    this.#removeExitHook?.();
     this.#file?.close();
   }
 
@@ -63,18 +68,32 @@ export class OutcomeFile {
     }
   }
 
-  async #flush(): Promise<void> {
+  #open(): WalFile {
     const { directory, fileSystem } = this;
+    this.#file ??= fileSystem.open(
+      this.#path,
+      fileSystem.list(directory).includes(OUTCOMES_FILE) ? "update" : "create",
+    );
+    return this.#file;
+  }
+
+  async #flush(): Promise<void> {
+    this.#inFlight = this.journal.takeChanges();
     try {
-      for (const { at, bytes } of this.journal.takeChanges()) {
-        this.#file ??= fileSystem.open(
-          this.#path,
-          fileSystem.list(directory).includes(OUTCOMES_FILE) ? "update" : "create",
-        );
-        await this.#file.write(bytes, at);
-      }
+      for (const { at, bytes } of this.#inFlight) await this.#open().write(bytes, at);
     } catch {
       // The log is on the same disk, and reports its failure.
+    }
+    this.#inFlight = [];
+  }
+
+  /** Repeats the writes in flight, because an exiting process does not complete them. */
+  #flushNow(): void {
+    try {
+      for (const { at, bytes } of [...this.#inFlight, ...this.journal.takeChanges()])
+        this.#open().writeNow?.(bytes, at);
+    } catch {
+      // An error here would hide the cause of the exit.
     }
   }
 }

@@ -60,6 +60,7 @@ export class OutcomeJournal {
   /** By slot, for the commands of this run. */
   readonly #names: string[] = [];
   #firstChanged: number | undefined;
+  #lastBorrowed = 0;
 
   /** @param stored the contents of the file */
   constructor(stored: Uint8Array = new Uint8Array(0)) {
@@ -103,8 +104,15 @@ export class OutcomeJournal {
     const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
     for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
       const [own, slot] = [this.#offsetOf(index), theirs.getBigInt64(at)];
-      if (index > this.last && slot !== 0n) this.#view.setBigInt64(own, slot);
+      if (index <= this.last || slot === 0n) continue;
+      this.#view.setBigInt64(own, slot);
+      this.#lastBorrowed = Math.max(this.#lastBorrowed, index);
     }
+  }
+
+  /** Whether a record is a peer's. Own records may also lie beyond {@link last}, because the header is written after them. */
+  isBorrowed(index: number): boolean {
+    return index > this.last && index <= this.#lastBorrowed;
   }
 
   /** Forgets all records. */

@@ -56,6 +56,11 @@ export interface FileSystem {
   prefetch?(file: string, at: number, length: number): Promise<void>;
   /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
+  /**
+   * Calls `hook` when the process exits, also by an uncaught exception. Only synchronous calls complete then.
+   * @returns a function that removes the hook.
+   */
+  onExit?(hook: () => void): () => void;
   /** The names in a directory, in any order. */
   list(directory: string): string[];
   open(file: string, mode: OpenMode): WalFile;

@@ -7,6 +7,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
+import { addExitHook } from "./exit-hooks.js";
 import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
 import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
@@ -60,6 +61,10 @@ export class NodeFileSystem implements FileSystem {
 
   lull(): Promise<void> {
     return new Promise((resolve) => void setTimeout(resolve, LULL_MS).unref());
+  }
+
+  onExit(hook: () => void): () => void {
+    return addExitHook(hook);
   }
 
   list(directory: string): string[] {

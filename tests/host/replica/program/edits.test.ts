@@ -55,6 +55,13 @@ it.each([
   },
 );
 
+it("a crash between the records and their header leads to the same hints", async () => {
+  const cluster = await afterRefusedWithdrawal(1);
+  await cluster.crash(1);
+  cluster.outcomes.get(1)?.fill(0, 0, 16);
+  await expect(cluster.start(edited, 1)).rejects.toThrow(/has another outcome.*previous.*delete the file/);
+});
+
 it.each([{ order: [1, 2, 3] }, { order: [3, 2, 1] }])(
   "a member that stopped first takes over the outcomes that it has missed: $order",
   async ({ order }) => {
