@@ -28,7 +28,7 @@ export interface MachineDutiesOptions {
 
 export class MachineDuties {
   readonly #options: MachineDutiesOptions;
-  /** The machine's latest time, and when this member learned of it. */
+  /** The machine's latest time, and when this member's clock had it. */
   #clock = { time: 0, at: performance.now() };
   /** The last rehearsal that failed. */
   #failure: { readonly index: number; readonly at: number } | undefined;
@@ -55,8 +55,7 @@ export class MachineDuties {
 
   /** To be called after each change of the machine or the leader. */
   wake(): void {
-    const { time } = this.#options.machine;
-    if (time > this.#clock.time) this.#clock = { time, at: performance.now() };
+    this.#setClock(this.#options.machine.time);
     // Not at once: the node may be in the middle of a step.
     queueMicrotask(() => this.#tick());
   }
@@ -73,6 +72,14 @@ export class MachineDuties {
 
   #isReady(): boolean {
     return this.#readyTerm === this.#options.node.status.term;
+  }
+
+  /** A leader does not go back to its own stamps: it would lose the duration of each commit. A follower drops any lead. */
+  #setClock(time: number): void {
+    if (time <= this.#clock.time) return;
+    const isOwnStamp = this.#options.node.isLeader && this.#isReady();
+    const stampedAt = isOwnStamp ? this.#clock.at + (time - this.#clock.time) : Infinity;
+    this.#clock = { time, at: Math.min(stampedAt, performance.now()) };
   }
 
   /** Among boards without a date, the date would fire every timer at once. So it waits until none is set. */

@@ -2,7 +2,7 @@
  * The time that a leader stamps on the commands of a typed machine: the date, or without one the cluster's own clock.
  *
  * Every member keeps that clock, as the newest stamp plus the time since, so a new leader continues where the old one was. Hellos
- * carry it to members that have restarted. It stands still only while all members are off, and writes nothing to flash.
+ * carry it to members that have restarted. It writes nothing to flash, so after all members were off it resumes at the last stamp.
  */
 #include <string.h>
 
@@ -10,8 +10,10 @@
 
 void mr_clock_set(mr_node *node, uint64_t time) {
   if (time <= node->clock.time) return;
+  /* A leader would lose the duration of each commit. A follower does go back, or a fast crystal's lead would grow without bound. */
+  const int keeps_pace = node->running && node->core.state->role == METALRAFT_ROLE_LEADER && time <= mr_clock_elapsed(node);
+  node->clock.at = keeps_pace ? node->clock.at + (time - node->clock.time) : mr_node_now(node);
   node->clock.time = time;
-  node->clock.at = mr_node_now(node);
 }
 
 uint64_t mr_clock_elapsed(const mr_node *node) { return node->clock.time + (mr_node_now(node) - node->clock.at); }

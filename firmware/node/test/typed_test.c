@@ -180,6 +180,10 @@ static void run_with_faults(void) {
 static void run_timer(void) {
   const uint32_t leader = cluster_board(1)->core.state->leader;
   const uint32_t other = leader % MEMBERS + 1;
+  /* The followers' crystals have gained 5 s. */
+  for (uint32_t id = 1; id <= MEMBERS; id++) {
+    if (id != leader) cluster_board(id)->clock.at -= 50 * CLUSTER_HEARTBEAT;
+  }
   submit(other, "arm", 200 * CLUSTER_HEARTBEAT, NULL);
   pass(5);
   const uint64_t last = cluster_board(other)->core.state->last;
@@ -192,6 +196,22 @@ static void run_timer(void) {
   cluster_disturb(NULL);
   pass(5);
   expect(ask(&machines[other], "rung") == 1, "the timer is late");
+}
+
+/* A timer of 4 s, among commands that each take a heartbeat to commit. */
+static void run_timer_under_load(void) {
+  const uint32_t leader = cluster_board(1)->core.state->leader;
+  const int32_t rung = ask(&machines[leader], "rung");
+  submit(leader, "arm", 40 * CLUSTER_HEARTBEAT, NULL);
+  for (uint32_t beats = 0; beats < 40; beats += 2) {
+    submit(leader, "add", 0, NULL);
+    cluster_tick(leader);
+    cluster_pass();
+    pass(1);
+  }
+  expect(ask(&machines[leader], "rung") == rung, "the timer was early under load");
+  pass(2);
+  expect(ask(&machines[leader], "rung") == rung + 1, "the timer is late under load");
 }
 
 static void run(unsigned long outcomes[3], unsigned long *repeated) {
@@ -208,6 +228,8 @@ static void run(unsigned long outcomes[3], unsigned long *repeated) {
   pass(SETTLE_BEATS);
   run_timer();
   pass(SETTLE_BEATS);
+  run_timer_under_load();
+  pass(5);
   for (uint32_t id = 1; id <= MEMBERS; id++) {
     /* At 13, the migration traps, and the old machine stays. */
     expect(ask(&machines[id], "total") == 13 || ask(&machines[id], "migrated") == 1, "the migration has not run once");
