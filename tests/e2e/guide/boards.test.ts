@@ -237,6 +237,6 @@ test("one .wasm file in Node, in the simulator and among boards", async () => {
     "irrigation.ts",
     source.replace("openings: u16", "openings: u32") + snippet("wasm-machines", "migrate()"),
   );
-  await reader.type(commands("wasm-machines", "--previous")[0] ?? "");
-  expect(await reader.run(members, inNode.replace('"irrigation.wasm"', '"v2.wasm"'), rest)).toBe("7");
+  for (const command of commands("wasm-machines", "--previous")) await reader.type(command);
+  expect(await reader.run(members, inNode, rest)).toBe("7");
 });
