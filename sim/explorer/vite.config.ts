@@ -13,6 +13,7 @@ function withoutNode(): Plugin {
     enforce: "pre",
     resolveId(id, importer) {
       if (id === "node:crypto") return here("browser-crypto.ts");
+      if (id.endsWith("/base/system.js")) return here("../../host/base/portable-system.ts");
       if (id.startsWith("node:")) this.error(`the page reaches ${id}, from ${importer}`);
       return undefined;
     },

@@ -215,6 +215,7 @@ describe("the package's files", () => {
     ...["package.json", "README.md", "LICENSE", "build/metalraft.wasm"],
     ...["build/packages/LICENCES.md", "build/program/main.js"],
     "dist/host/cli/main.js",
+    ...["firmware/ports/esp-idf/main/main.c", "firmware/ports/esp-idf/sdkconfig.defaults"],
     ...["docs/guide/embedding.md", "docs/guide/operations.md"],
     ...["dist/host/index.js", "dist/host/index.d.ts", "dist/sim/index.js", "dist/sim/index.d.ts"],
   ];

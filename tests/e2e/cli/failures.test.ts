@@ -43,7 +43,12 @@ describe("what the system refuses is explained", () => {
       /create the folder .*file: .*\(EEXIST\)\. Choose a folder/,
     ],
     ["a file on the way", ["cluster", "--data", "file/below"], /\(ENOTDIR\)\. Choose a folder: a part of this path/],
-    ["a folder in place of a file", ["inspect", "folder"], /cannot read folder: .*\(EISDIR\)\. Give a file/],
+    ["a folder in place of a file", ["sim", "--trace", "folder"], /cannot read folder: .*\(EISDIR\)\. Give a file/],
+    [
+      "a directory without a replica",
+      ["inspect", "folder"],
+      /folder has no intact replica\.json: give the data directory/,
+    ],
     ["a trace that is not there", ["sim", "--trace", "absent"], /absent.*\(ENOENT\)\. Check the path/],
     [
       "a trace that cannot be written",

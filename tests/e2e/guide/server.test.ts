@@ -51,7 +51,7 @@ test("operations.md: growing, a disaster, traces, and a restored backup", async 
 
   const [look = ""] = commands("operations", "node 1 has term");
   await reader.typeFailing(look);
-  await reader.type(...commands("operations", "demo-2 --yes"));
+  await reader.type(...commands("operations", "8101 --yes"));
   expect(await reader.type(`metalraft get kept ${NODE_1}`)).toBe("yes\n");
   await reader.stopServers();
 
