@@ -6,7 +6,6 @@ import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { progress, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
-import { passedBefore } from "./quick-record.mjs";
 
 /** @import { Extent, Tally } from "./parts.mjs" */
 
@@ -104,11 +103,7 @@ export async function runVitest(extent, ...args) {
     const report = readIfThere(file);
     if (report === undefined)
       progress(`vitest ended with status ${status} and no report: a test's process may have crashed`);
-    const tally = readVitest(report, status);
-    const files = passedFiles(report);
-    const before = passedBefore();
-    const notRepeated = Object.keys(files).reduce((count, name) => count + (before[name]?.names.length ?? 0), 0);
-    return { ...tally, skipped: Math.max(0, (tally.skipped ?? 0) - notRepeated), files };
+    return { ...readVitest(report, status), files: passedFiles(report) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -72,9 +72,20 @@ describe("calls over HTTP", () => {
   it("stream a live query until the port closes", async () => {
     const { post, served, url } = await serve();
     const response = await fetch(`${url}/v1/watch/count?input=10`);
+    let text = "";
+    const sink = new WritableStream<string>({
+      write(piece) {
+        text += piece;
+      },
+    });
+    const ended = response.body?.pipeThrough(new TextDecoderStream()).pipeTo(sink);
+    await expect.poll(() => text).toContain("data: 0");
     await post("commands/add", "1");
+    // Live queries are throttled, so a result may come after its command's response.
+    await expect.poll(() => text).toContain("data: 10");
     await served.stop();
-    expect((await response.text()).match(/^data.*/gm)).toEqual(["data: 0", "data: 10"]);
+    await ended;
+    expect(text.match(/^data.*/gm)).toEqual(["data: 0", "data: 10"]);
   });
 });
 
