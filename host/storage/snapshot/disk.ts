@@ -111,11 +111,11 @@ export class DiskSnapshotStore implements SnapshotStore {
     const { index } = position;
     const partial = partialFile(this.directory, index, ++this.attempts);
     const names = { directory: this.directory, partial, final: snapshotFile(this.directory, index) };
-    const writer = new FileWriter(this.fs, names, position, (ended) => {
-      this.writers.delete(ended);
-      // A file of this index may just have been replaced.
+    // Windows replaces no open file, and elsewhere the handle would go on reading the old one.
+    const closeReplaced = () => {
       if (this.reading?.info.index === index) this.stopReading();
-    });
+    };
+    const writer = new FileWriter(this.fs, names, position, (ended) => this.writers.delete(ended), closeReplaced);
     this.writers.add(writer);
     return writer;
   }

@@ -47,6 +47,7 @@ export class FileWriter implements SnapshotWriter {
     private readonly names: FileNames,
     private readonly position: EntryPosition,
     private readonly onEnd: (writer: FileWriter) => void,
+    private readonly beforeRename?: () => void,
   ) {}
 
   write(bytes: Uint8Array): Promise<void> {
@@ -70,6 +71,7 @@ export class FileWriter implements SnapshotWriter {
       await file.write(encodeHeader({ index, term, bytes }), 0);
       await file.sync();
       this.closeFile();
+      this.beforeRename?.();
       this.fs.rename(partial, final);
       await this.fs.syncFolder(directory);
     });
