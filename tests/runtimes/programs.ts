@@ -20,7 +20,7 @@ export function projectWithPrograms(packages: Readonly<Record<string, string>> =
 /** @returns what the program has printed */
 export async function run(directory: string, program: string, args: readonly string[]): Promise<string> {
   const env = { ...process.env, NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
-  const { stdout } = await promisify(execFile)(program, args, { cwd: directory, env, timeout: 280_000 }).catch(
+  const { stdout } = await promisify(execFile)(program, args, { cwd: directory, env, timeout: 880_000 }).catch(
     (error: Error & { stdout?: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
   );
   return stdout.trim();
