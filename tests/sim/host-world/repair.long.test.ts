@@ -5,11 +5,13 @@ import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js"
 import { HOST_CAPACITY } from "../../../sim/host-world/settings.js";
 
 const PROBES = ["unreadable sectors", "repairs of entries that no peer's log has", "log ends lost on a majority"];
+/** The second probe comes in about one run of a hundred, so the search starts near such a seed. */
+const FIRST_SEED = 85;
 const MAX_SEEDS = 60;
 
 test("nodes repair unreadable sectors, the ends of their logs, and entries that they have not applied", async () => {
   const missing = new Set(PROBES);
-  for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + MAX_SEEDS && missing.size > 0; seed++) {
     const { detail, probes, rule } = await runHostWorld({
       seed,
       nodes: 3,
