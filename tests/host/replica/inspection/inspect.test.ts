@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
 import { defineMachine, startReplica } from "../../../../host/index.js";
@@ -21,7 +21,8 @@ const inspect = (...flags: string[]) => runCli(["inspect", path("data"), ...flag
 
 /** @returns the flags for the counter with some other fields */
 function machine(fields = ""): string[] {
-  const file = path(`machine-${readdirSync(root).length}.mjs`);
+  // Bun does not find a new module in a directory that it has listed before.
+  const file = join(mkdtempSync(path("machine-")), "machine.mjs");
   const source = `import { defineMachine } from "metalraft";
     const first = {
       name: "counter",

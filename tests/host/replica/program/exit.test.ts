@@ -19,7 +19,8 @@ function runBank(cwd: string, overdraft: number, ending: string) {
   return spawnSync(process.execPath, ["bank.mjs"], { cwd, encoding: "utf8", timeout: 30_000 });
 }
 
-it.each(["process.exit()", "throw new Error()"])("an edit is noticed after %s", (ending) => {
+it.for(["process.exit()", "throw new Error()"])("an edit is noticed after %s", (ending, { skip }) => {
+  skip("Deno" in globalThis && ending.startsWith("throw"), "on Deno, an uncaught exception is like SIGKILL");
   const directory = makeProject({});
   runBank(directory, 0, ending);
   expect(runBank(directory, 500, ending).stderr).toMatch(/"withdraw" at index \d+ has another outcome.*previous/);
