@@ -181,10 +181,10 @@ function runHere(args: readonly string[], cwd = process.cwd()): Promise<Ran> {
     // As it was built: its workers are files beside it.
     const { runCommand }: typeof import("../../../host/cli/program.js") = await import(PROGRAM);
     const { logInAs }: typeof import("../../../host/client/admin-client.js") = await import(CLIENT_OF_COMMANDS);
-    const before = { cwd: process.cwd(), exitCode: process.exitCode };
+    const before = { cwd: process.cwd(), exitCode: process.exitCode ?? 0 };
     const [stdout, stderr] = [capture(process.stdout), capture(process.stderr)];
     process.chdir(cwd);
-    process.exitCode = undefined;
+    process.exitCode = 0;
     try {
       await runCommand(args);
       return { code: Number(process.exitCode ?? 0), stdout: stdout.text(), stderr: stderr.text() };
