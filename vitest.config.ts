@@ -9,7 +9,7 @@ import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
-import { finishedFiles } from "./host/tools/testing/quick-record.mjs";
+import { finishedFiles, REST_FLAG } from "./host/tools/testing/quick-record.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 300_000;
@@ -33,6 +33,7 @@ const WAITING = /[\\/]tests[\\/](e2e|firmware)[\\/]/;
 const LONG = "tests/**/*.long.test.ts";
 const takesLong =
   process.env["METALRAFT_TESTS"] === "all" || process.argv.some((argument) => argument.includes("long"));
+const isRest = process.argv.includes(REST_FLAG);
 
 const exclude = [
   ...configDefaults.exclude,
@@ -44,13 +45,17 @@ const exclude = [
   "tests/runtimes/**",
   ...(takesLong ? [] : [LONG]),
   ...skippedOn().flatMap(({ files }) => files),
-  ...finishedFiles().map((file) => relative(".", file)),
+  ...(isRest ? finishedFiles().map((file) => relative(".", file)) : []),
 ];
 const common = {
   pool: "forks" as const,
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
-  setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts", "tests/support/passed-before.ts"],
+  setupFiles: [
+    "tests/support/held-output.ts",
+    "tests/support/wait-bounds.ts",
+    ...(isRest ? ["tests/support/passed-before.ts"] : []),
+  ],
   expect: { poll: { timeout: 60_000 } },
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },

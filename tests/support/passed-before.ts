@@ -1,7 +1,7 @@
-/** Runs before each test file. With `--rest`, it takes out the tests that `npm test` has passed. */
+/** With `--rest`, this runs before each test file. It takes out the tests that `npm test` has passed. */
 
 import { beforeAll, type RunnerTask } from "vitest";
-import { passedBefore } from "../../host/tools/testing/quick-record.mjs";
+import { readQuickRecord } from "../../host/tools/testing/quick-record.mjs";
 
 /**
  * @param names of the passed tests; each excuses one test
@@ -21,6 +21,6 @@ function skipPassed(task: RunnerTask, path: readonly string[], names: string[]):
 }
 
 beforeAll(({ file, tasks }) => {
-  const names = [...(passedBefore()[file.filepath]?.names ?? [])];
+  const names = [...(readQuickRecord().files[file.filepath]?.names ?? [])];
   if (names.length > 0) for (const task of tasks) skipPassed(task, [], names);
 });

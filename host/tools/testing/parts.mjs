@@ -11,6 +11,7 @@ import { stripVTControlCharacters } from "node:util";
 import { build } from "../build.mjs";
 import { style } from "../lint/lint.mjs";
 import { runNode } from "../process.mjs";
+import { REST_FLAG } from "./quick-record.mjs";
 import { runVitest } from "./vitest.mjs";
 
 /**
@@ -30,7 +31,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {boolean} [isScaled] `npm test` runs only some of it.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
- * @property {(extent: Extent) => Promise<Tally>} run Shows what failed on standard error.
+ * @property {(extent: Extent, isRest: boolean) => Promise<Tally>} run Shows what failed on standard error.
  *
  * @typedef {"quick" | "all"} Extent How much of what could go on for ever is run.
  */
@@ -270,7 +271,10 @@ async function writeReference() {
   return verdict(status === 0, output);
 }
 
-/** @type {readonly Part[]} */
+/**
+ * Long parts stand first, so that no core is idle at the end.
+ * @type {readonly Part[]}
+ */
 export const PARTS = [
   { name: "build", title: "the core compiles, the types hold", cores: 2, run: compile },
   {
@@ -288,20 +292,35 @@ export const PARTS = [
     // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
     isScaled: true,
-    run: runVitest,
+    run: (extent, isRest) => runVitest(extent, ...(isRest ? [REST_FLAG] : [])),
   },
   {
-    name: "etcd",
-    title: "clients of etcd in other languages, and etcd's own answers",
+    name: "campaign",
+    title: "fixed seeds, each with its own mix of faults",
     cores: 2,
+    isScaled: true,
+    run: runCampaign,
+  },
+  {
+    name: "runtimes",
+    title: "the library in other runtimes, and with SQLite",
+    cores: 1,
     isLong: true,
-    missing: etcdClientsAreMissing,
-    run: runEtcdClients,
+    missing: runtimesAreMissing,
+    run: (extent) => runVitest(extent, "--config", "tests/runtimes/vitest.config.ts"),
+  },
+  {
+    name: "kubernetes",
+    title: "the chart on a Kubernetes without machines",
+    cores: 1,
+    isLong: true,
+    missing: kubernetesIsMissing,
+    run: (extent) => runVitest(extent, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
   },
   {
     name: "guide",
     title: "the guide's commands and programs, from its pages",
-    cores: 2,
+    cores: 1,
     after: ["firmware"],
     isLong: true,
     missing: guideToolsAreMissing,
@@ -311,25 +330,19 @@ export const PARTS = [
     name: "upgrade",
     title: "rolling upgrades from the previous release",
     cores: 1,
-    after: ["firmware"],
+    // All three build the same image.
+    after: ["firmware", "guide"],
     isLong: true,
     missing: upgradeIsMissing,
     run: runUpgrade,
   },
   {
-    name: "runtimes",
-    title: "the library in other runtimes, and with SQLite",
-    cores: 2,
+    name: "etcd",
+    title: "clients of etcd in other languages, and etcd's own answers",
+    cores: 1,
     isLong: true,
-    missing: runtimesAreMissing,
-    run: (extent) => runVitest(extent, "--config", "tests/runtimes/vitest.config.ts"),
-  },
-  {
-    name: "campaign",
-    title: "fixed seeds, each with its own mix of faults",
-    cores: 2,
-    isScaled: true,
-    run: runCampaign,
+    missing: etcdClientsAreMissing,
+    run: runEtcdClients,
   },
   { name: "style", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", title: "white-box tests of the core", cores: 1, run: runAsPect },
@@ -357,14 +370,6 @@ export const PARTS = [
     cores: 1,
     isLong: true,
     run: writeReference,
-  },
-  {
-    name: "kubernetes",
-    title: "the chart on a Kubernetes without machines",
-    cores: 2,
-    isLong: true,
-    missing: kubernetesIsMissing,
-    run: (extent) => runVitest(extent, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
   },
   {
     name: "explorer",

@@ -18,8 +18,8 @@ import { ROOT } from "../process.mjs";
  */
 
 const FILE = join(ROOT, "build/quick-tests.json");
-/** Set while the rest runs. */
-export const REST_VARIABLE = "METALRAFT_REST";
+/** Makes vitest run the rest. It is no variable, because a vitest that a test starts must not inherit it. */
+export const REST_FLAG = "--mode=rest";
 /** A file with this text has tests that do more under the same name in a long run. */
 const SCALED = /\bbyExtent\b|\bTAKES_ALL\b/;
 /** These directories have a test for each engine that is built. */
@@ -38,14 +38,9 @@ export function readQuickRecord() {
   return JSON.parse(readFileSync(FILE, "utf8"));
 }
 
-/** The tests that this run need not repeat. @returns {PassedFiles} */
-export function passedBefore() {
-  return process.env[REST_VARIABLE] === undefined ? {} : readQuickRecord().files;
-}
-
-/** The files in which this run would find no further test. */
+/** The files in which the rest would find no further test. */
 export function finishedFiles() {
-  return Object.entries(passedBefore()).flatMap(([file, { isWhole }]) =>
+  return Object.entries(readQuickRecord().files).flatMap(([file, { isWhole }]) =>
     isWhole && !BY_ENGINE.test(file) ? [file] : [],
   );
 }

@@ -8,7 +8,7 @@ import { allowInstalling } from "../packages.mjs";
 import { progress } from "../process.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
-import { REST_VARIABLE, readQuickRecord, writeQuickRecord } from "./quick-record.mjs";
+import { readQuickRecord, writeQuickRecord } from "./quick-record.mjs";
 import { runSideBySide } from "./schedule.mjs";
 
 /** @import { Extent, Part, Tally } from "./parts.mjs" */
@@ -24,12 +24,27 @@ const BUILD = "build";
  * @property {number} seconds How long it took.
  */
 
+/** @type {Promise<unknown>} */
+let lastInstallation = Promise.resolve();
+
+/**
+ * Parts install their programs one after the other, because package managers hold locks.
+ * @param {Part} part
+ */
+function missingAfterInstalling({ missing }) {
+  if (missing === undefined) return undefined;
+  const installation = lastInstallation.then(missing, missing);
+  lastInstallation = installation;
+  return installation;
+}
+
 /**
  * @param {Part} part
  * @param {Extent} extent
+ * @param {boolean} isRest
  * @returns {Promise<Result>}
  */
-async function runPart(part, extent) {
+async function runPart(part, extent, isRest) {
   const { name } = part;
   const begun = performance.now();
   const ended = (/** @type {Tally} */ tally, /** @type {string | undefined} */ leftOut = undefined) => {
@@ -37,10 +52,10 @@ async function runPart(part, extent) {
     return { name, leftOut, tally, seconds };
   };
   try {
-    const leftOut = await part.missing?.();
+    const leftOut = await missingAfterInstalling(part);
     if (leftOut !== undefined) return ended({ passed: 0, failed: 0 }, leftOut);
     progress(`${name}: ${part.title}`);
-    return ended(await part.run(extent));
+    return ended(await part.run(extent, isRest));
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ended({ passed: 0, failed: 1 });
@@ -130,14 +145,13 @@ export async function test(names, extent, isRest = false) {
   const isQuickRun = names.length === 0 && extent === "quick";
   if (isQuickRun) writeQuickRecord(undefined);
   const earlier = isRest ? [quickResult()] : [];
-  if (isRest) process.env[REST_VARIABLE] = "yes";
   const parts = chosenParts(names, extent).filter(({ isLong, isScaled }) => !isRest || isLong || isScaled);
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
   if (extent === "all") await announceInstalling(parts);
   const jobs = parts.map((part) => {
     const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
-    return { name: part.name, cores: part.cores, after, run: () => runPart(part, extent) };
+    return { name: part.name, cores: part.cores, after, run: () => runPart(part, extent, isRest) };
   });
   const notRun = isQuickRun ? PARTS.filter((part) => !parts.includes(part)).map(({ name }) => name) : [];
   const results = await runSideBySide(jobs, availableParallelism());
