@@ -14,7 +14,7 @@ import { type Member, SmallCluster } from "./small-cluster.js";
 import { harvest, SHAPES, type State } from "./states.js";
 
 const MEMBERS = [1, 2, 3];
-const COMMITS = byExtent({ quick: 20_000, all: 100_000 });
+const commitCount = () => byExtent({ quick: 20_000, all: 100_000 });
 
 function cluster(instance: CoreInstance, seed: number, shape = 0): SmallCluster {
   const capacity = SHAPES[shape];
@@ -143,7 +143,7 @@ describe("a node", () => {
     const areaAfter = () => instance.bytes.slice(leader.handle + leader.node.size);
     const behind = Buffer.from(areaAfter());
     const disk = leader.effects.disk;
-    while (leader.node.commit < COMMITS) {
+    while (leader.node.commit < commitCount()) {
       expect(leader.node.propose(new Uint8Array(leader.node.last % 60))).toBe(StatusCode.OK);
       leader.flush();
       // What storage keeps is not of interest here: forget all but how many there are.
@@ -151,7 +151,7 @@ describe("a node", () => {
     }
     expect(instance.memoryPages).toBe(pages);
     expect(behind.equals(areaAfter())).toBe(true);
-    expect(leader.node.applied).toBe(COMMITS);
+    expect(leader.node.applied).toBe(commitCount());
     expect(leader.node.brokenInvariant()).toBe(0);
   });
 

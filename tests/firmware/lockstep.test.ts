@@ -10,11 +10,11 @@ import { type Numbering, Recorder } from "../../sim/engines/lockstep/recorder.js
 import { compare, type Player } from "../../sim/engines/lockstep/replay.js";
 import { RemoteCore } from "../../sim/engines/remote-core.js";
 import { TESTED_ENGINES } from "../contract/support/cores.js";
-import { byExtent } from "../support/extent.js";
+import { byExtent, TAKES_ALL } from "../support/extent.js";
 import { Chaos } from "./chaos.js";
 
 /** Inputs of all tapes together, at least. */
-const INPUTS = byExtent({ quick: 20_000, all: 100_000 });
+const minInputs = () => byExtent({ quick: 20_000, all: 100_000 });
 
 /** Where the low byte of the time lies in the frame of a timer: after the header, the export and the count. */
 const TIME_IN_TIMER = 16;
@@ -27,7 +27,7 @@ interface Source {
 
 /** Most with tiny windows, which an emulated board is quicker to hash after every flush. */
 const CAPACITIES = [
-  { size: "tiny", capacity: TINY_CAPACITY, seeds: byExtent({ quick: [1], all: [1, 2, 3] }), inputs: 24_000 },
+  { size: "tiny", capacity: TINY_CAPACITY, seeds: TAKES_ALL ? [1, 2, 3] : [1], inputs: 24_000 },
   { size: "roomy", capacity: ROOMY_CAPACITY, seeds: [4], inputs: 4_000 },
 ];
 const SOURCES: readonly Source[] = CAPACITIES.flatMap(({ size, capacity, seeds, inputs }) =>
@@ -78,9 +78,9 @@ describe.runIf(built.length > 0)("lock-step", () => {
     return recorder;
   }
 
-  it(`has ${INPUTS} inputs`, () => {
+  it("has enough inputs", () => {
     const inputs = SOURCES.reduce((sum, source) => sum + tapeOf(source).tape.inputs, 0);
-    expect(inputs).toBeGreaterThanOrEqual(INPUTS);
+    expect(inputs).toBeGreaterThanOrEqual(minInputs());
   });
 
   it("finds the first call that differs, and shows it", () => {

@@ -4,12 +4,16 @@
  */
 
 import { type TestAPI, test } from "vitest";
+import { getCurrentTest } from "vitest/suite";
 
-/** Whether this run takes all. */
+/** Whether this run takes all. It chooses which tests exist. */
 export const TAKES_ALL = process.env["METALRAFT_TESTS"] === "all";
 
-/** The one that belongs to this run. */
+/** The size of the running test. Such a test runs again after `npm test`, at full size. */
 export function byExtent<T>(choice: { readonly quick: T; readonly all: T }): T {
+  const running = getCurrentTest();
+  if (running === undefined) throw new Error("byExtent belongs inside a test: choose among tests with TAKES_ALL");
+  Object.assign(running.meta, { isScaled: true });
   return TAKES_ALL ? choice.all : choice.quick;
 }
 

@@ -6,8 +6,8 @@ import { ROOT } from "../process.mjs";
 
 /**
  * @typedef {object} PassedFile
- * @property {readonly string[]} names Its passed tests, each with its suites.
- * @property {boolean} isWhole None was skipped.
+ * @property {readonly string[]} names The tests that passed at their full size, each with its suites.
+ * @property {boolean} isWhole These are all of its tests.
  *
  * @typedef {Readonly<Record<string, PassedFile>>} PassedFiles By absolute path.
  *
@@ -20,16 +20,15 @@ import { ROOT } from "../process.mjs";
 const FILE = join(ROOT, "build/quick-tests.json");
 /** Makes vitest run the rest. It is no variable, because a vitest that a test starts must not inherit it. */
 export const REST_FLAG = "--mode=rest";
-/** A file with this text has tests that do more under the same name in a long run. */
-const SCALED = /\bbyExtent\b|\bTAKES_ALL\b/;
+/** A file with this text has further tests in a long run. */
+const BY_EXTENT = /\bTAKES_ALL\b/;
 /** These directories have a test for each engine that is built. */
 const BY_ENGINE = /\/tests\/(contract|firmware)\//;
 
 /** @param {QuickRecord | undefined} record Undefined removes it. */
 export function writeQuickRecord(record) {
   if (record === undefined) return rmSync(FILE, { force: true });
-  const files = Object.entries(record.files).filter(([file]) => !SCALED.test(readFileSync(file, "utf8")));
-  writeFileSync(FILE, JSON.stringify({ ...record, files: Object.fromEntries(files) }));
+  writeFileSync(FILE, JSON.stringify(record));
 }
 
 /** @returns {QuickRecord} */
@@ -41,6 +40,6 @@ export function readQuickRecord() {
 /** The files in which the rest would find no further test. */
 export function finishedFiles() {
   return Object.entries(readQuickRecord().files).flatMap(([file, { isWhole }]) =>
-    isWhole && !BY_ENGINE.test(file) ? [file] : [],
+    isWhole && !BY_ENGINE.test(file) && !BY_EXTENT.test(readFileSync(file, "utf8")) ? [file] : [],
   );
 }

@@ -14,7 +14,7 @@ export const EXTENT_VARIABLE = "METALRAFT_TESTS";
 
 /**
  * @typedef {{ status: string }} Outcome
- * @typedef {Outcome & { fullName: string, failureMessages: string[] }} TestOutcome
+ * @typedef {Outcome & { fullName: string, failureMessages: string[], meta: { isScaled?: boolean } }} TestOutcome
  */
 
 const MAX_REASON_LENGTH = 200;
@@ -61,7 +61,9 @@ function passedFiles(report) {
   /** @type {{ name: string, assertionResults: TestOutcome[] }[]} */
   const files = report === undefined ? [] : JSON.parse(report).testResults;
   const entries = files.map(({ assertionResults, name }) => {
-    const names = assertionResults.filter(({ status }) => status === "passed").map(({ fullName }) => fullName);
+    const names = assertionResults
+      .filter(({ meta, status }) => status === "passed" && meta.isScaled !== true)
+      .map(({ fullName }) => fullName);
     return [name, { names, isWhole: names.length === assertionResults.length }];
   });
   return Object.fromEntries(entries);

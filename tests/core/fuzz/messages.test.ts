@@ -19,9 +19,9 @@ import { type Mutation, mutate, mutationArbitrary, type Repair, repairArbitrary,
 
 const SEED = 20261123;
 /** Runs of the property; each delivers up to three mutated messages. */
-const RUNS = byExtent({ quick: 8000, all: 80_000 });
+const runCount = () => byExtent({ quick: 8000, all: 80_000 });
 /** Mutated messages that must have been delivered, at least. */
-const DELIVERIES = byExtent({ quick: 10_000, all: 100_000 });
+const minDeliveries = () => byExtent({ quick: 10_000, all: 100_000 });
 /** In ms: a bound on hanging. */
 const TIMEOUT = 240_000;
 
@@ -141,17 +141,17 @@ describe("the receive path", () => {
   });
 
   it(
-    `survives ${DELIVERIES} mutated messages`,
+    "survives mutated messages",
     () => {
       const tally = new Tally();
       fc.assert(
         fc.property(caseArbitrary, (value) => run(value, tally)),
-        { seed: SEED, numRuns: RUNS },
+        { seed: SEED, numRuns: runCount() },
       );
-      expect(tally.mutated).toBeGreaterThanOrEqual(DELIVERIES);
+      expect(tally.mutated).toBeGreaterThanOrEqual(minDeliveries());
       // The mutations reach what they are meant for: much is taken, and every reason for a rejection occurs.
-      expect(tally.of(StatusCode.OK)).toBeGreaterThan(DELIVERIES / 10);
-      expect(tally.of(StatusCode.STALE)).toBeGreaterThan(DELIVERIES / 10);
+      expect(tally.of(StatusCode.OK)).toBeGreaterThan(minDeliveries() / 10);
+      expect(tally.of(StatusCode.STALE)).toBeGreaterThan(minDeliveries() / 10);
       for (const error of ["MALFORMED", "BAD_VERSION", "FOREIGN", "OVERSIZED", "CONTRADICTION"] as const) {
         expect(tally.of(StatusCode[error]), error).toBeGreaterThan(0);
       }

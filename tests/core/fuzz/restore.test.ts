@@ -21,8 +21,8 @@ import { configurationEntry, entry, type Field, fieldsOf, noop, writeField } fro
 import { PLAN, TestNode } from "../node-kit.js";
 
 const SEED = 20261125;
-const LOGS = byExtent({ quick: 4000, all: 20_000 });
-const CONFIGURATIONS = byExtent({ quick: 4000, all: 20_000 });
+const logCount = () => byExtent({ quick: 4000, all: 20_000 });
+const configurationCount = () => byExtent({ quick: 4000, all: 20_000 });
 /** In ms: a bound on hanging. */
 const TIMEOUT = 240_000;
 
@@ -169,10 +169,10 @@ describe("a configuration", () => {
           expect(status).toBe(expected ? OK : BAD_CONFIGURATION);
           expect(node.brokenInvariant()).toBe(0);
         }),
-        { seed: SEED, numRuns: CONFIGURATIONS },
+        { seed: SEED, numRuns: configurationCount() },
       );
-      expect(sound).toBeGreaterThan(CONFIGURATIONS / 20);
-      expect(sound).toBeLessThan(CONFIGURATIONS);
+      expect(sound).toBeGreaterThan(configurationCount() / 20);
+      expect(sound).toBeLessThan(configurationCount());
     },
     TIMEOUT,
   );
@@ -233,10 +233,10 @@ describe("a log", () => {
           expect(node.brokenInvariant()).toBe(0);
           expect([Role.FOLLOWER, Role.PRE_CANDIDATE, Role.LEADER]).toContain(node.role);
         }),
-        { seed: SEED, numRuns: LOGS },
+        { seed: SEED, numRuns: logCount() },
       );
-      expect(taken).toBeGreaterThan(LOGS / 10);
-      expect(taken).toBeLessThan(LOGS);
+      expect(taken).toBeGreaterThan(logCount() / 10);
+      expect(taken).toBeLessThan(logCount());
     },
     TIMEOUT,
   );

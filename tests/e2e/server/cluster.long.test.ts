@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../sim/checkers/linearizability/linearizability.js";
-import { byExtent } from "../../support/extent.js";
+import { TAKES_ALL } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually } from "../../support/processes/harness.js";
 import { readAll, Workload } from "../../support/processes/workload.js";
 
 const CLIENTS = 16;
-const KEYS_PER_CLIENT = byExtent({ quick: 125, all: 625 });
+const KEYS_PER_CLIENT = TAKES_ALL ? 625 : 125;
 const KEYS = CLIENTS * KEYS_PER_CLIENT;
 const KILLS = 3;
 /** A bound on hanging, in ms. */

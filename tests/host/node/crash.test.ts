@@ -16,7 +16,7 @@ import { Recorder, SMALL, text, until } from "../../support/memory-cluster.js";
 import { type Draw, drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 
 const DIRECTORY = "/node";
-const DISKS = byExtent({ quick: 20, all: 60 });
+const diskCount = () => byExtent({ quick: 20, all: 60 });
 const CAPACITY = { ...SMALL, keepEntries: 5 };
 
 /** A node on a disk, in one of its lives, alone in its cluster. */
@@ -85,7 +85,7 @@ async function live(disk: FaultyDisk, salt: Draw, entries = 10): Promise<Incarna
 describe("a node that loses power", () => {
   it("has all that was acknowledged when it comes back, in order, whenever that happens", async () => {
     let restored = 0;
-    for (let seed = 1; seed <= DISKS; seed++) {
+    for (let seed = 1; seed <= diskCount(); seed++) {
       const disk = new FaultyDisk();
       const draw = drawFrom(seed);
       const salt = drawFrom(seed + 1000);
@@ -127,7 +127,7 @@ describe("a node that loses power", () => {
       }
     }
     // The snapshots were of use.
-    expect(restored).toBeGreaterThan(DISKS / 3);
+    expect(restored).toBeGreaterThan(diskCount() / 3);
   });
 
   it("holds on disk and in memory what its thresholds say, however long it runs", async () => {

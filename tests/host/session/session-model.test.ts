@@ -13,7 +13,7 @@ import type { SessionResponse } from "../../../host/session/responses.js";
 import { byExtent } from "../../support/extent.js";
 import { snapshotOf, Tape, TEXT_RESULTS, text } from "./session-tape.js";
 
-const RUNS = byExtent({ quick: 80, all: 200 });
+const runCount = () => byExtent({ quick: 80, all: 200 });
 
 /** So small that every one of them is met. */
 const TIGHT: SessionLimits = {
@@ -210,7 +210,7 @@ describe.each([
       }
       expect(tape.applied.join()).toBe(reference.tape.join());
     };
-    fc.assert(fc.property(steps, holds), { numRuns: RUNS, seed: 3 });
+    fc.assert(fc.property(steps, holds), { numRuns: runCount(), seed: 3 });
     // All that can happen did: this test is not about nothing.
     const always = [
       ...["command: applied false", "command: applied true", "keyed: applied false", "keyed: applied true"],
@@ -242,7 +242,7 @@ describe.each([
         first.set(name, response.result);
       }
     };
-    fc.assert(fc.property(steps, holds), { numRuns: RUNS, seed: 4 });
+    fc.assert(fc.property(steps, holds), { numRuns: runCount(), seed: 4 });
   });
 });
 
@@ -276,5 +276,5 @@ test("without limits the state is that of the log with everything but the first 
     }
     expect(tape.applied).toEqual(once.applied);
   };
-  fc.assert(fc.property(steps, holds), { numRuns: RUNS, seed: 5 });
+  fc.assert(fc.property(steps, holds), { numRuns: runCount(), seed: 5 });
 });

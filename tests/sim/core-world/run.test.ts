@@ -19,7 +19,7 @@ import { V8Core } from "../../../sim/engines/v8-core.js";
 import { byExtent } from "../../support/extent.js";
 
 /** Of runs that differ in nothing else. */
-const SEEDS = byExtent({ quick: 2, all: 6 });
+const seedCount = () => byExtent({ quick: 2, all: 6 });
 
 function expectSound(options: SimulationOptions) {
   const result = runSimulation(options);
@@ -99,22 +99,22 @@ describe("a run", () => {
   });
 
   it.each([1, 2, 3, 4, 5, 7])("keeps every rule with %i nodes", (nodes) => {
-    for (let seed = 1; seed <= SEEDS; seed++) expectSound({ seed: seed * 1000 + nodes, nodes, steps: 8000 });
+    for (let seed = 1; seed <= seedCount(); seed++) expectSound({ seed: seed * 1000 + nodes, nodes, steps: 8000 });
   });
 
   it.each(["learner", "joint", "witness"] as const)(
     "keeps every rule with a configuration of kind %s",
     (membership) => {
       let commits = 0;
-      for (let seed = 1; seed <= SEEDS; seed++) commits += expectSound({ seed, steps: 8000, membership }).commits;
-      expect(commits).toBeGreaterThan(80 * SEEDS);
+      for (let seed = 1; seed <= seedCount(); seed++) commits += expectSound({ seed, steps: 8000, membership }).commits;
+      expect(commits).toBeGreaterThan(80 * seedCount());
     },
   );
 
   it.each(["none", "drop,duplicate,reorder", "crash,durability", "partition,timer", "crash,storage,durability,batch"])(
     "keeps every rule with the faults %s",
     (list) => {
-      for (let seed = 1; seed <= SEEDS / 2; seed++) {
+      for (let seed = 1; seed <= seedCount() / 2; seed++) {
         expect(expectSound({ seed, steps: 8000, faults: [...parseFaultMix(list).keys()] }).commits).toBeGreaterThan(50);
       }
     },

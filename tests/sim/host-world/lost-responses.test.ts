@@ -8,12 +8,12 @@ import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
 import { byExtent, longTest } from "../../support/extent.js";
 
 /** One seed in three finds it. */
-const SEEDS = byExtent({ quick: 8, all: 15 });
+const seedCount = () => byExtent({ quick: 8, all: 15 });
 /** More runs than there are before a mix comes again. */
 const ROUND = 30;
 
 const worlds = () =>
-  [...namedWorlds(SEEDS * ROUND)].filter(({ name }) => name.startsWith("unheard leaders")).slice(0, SEEDS);
+  [...namedWorlds(seedCount() * ROUND)].filter(({ name }) => name.startsWith("unheard leaders")).slice(0, seedCount());
 
 /** A leader that uses a log index again says that the earlier command there is lost. */
 function callLostTooEarly(): void {
@@ -41,7 +41,7 @@ describe("a command whose index a leader uses again", () => {
   });
 
   longTest("is not called lost by the nodes as they are", async () => {
-    expect(worlds()).toHaveLength(SEEDS);
+    expect(worlds()).toHaveLength(seedCount());
     expect(await findInWorlds(worlds())).toBeUndefined();
   });
 });
