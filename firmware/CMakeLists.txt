@@ -1,20 +1,20 @@
 # The firmware: the portable host, an engine, and one port.
 #
-#   cmake -S firmware -B <folder> -DWAMR_ROOT=<folder> -DMBEDTLS_ROOT=<folder> [-DMETALRAFT_PORT=posix] [-DMETALRAFT_INTERPRETER=fast]
+#   cmake -S firmware -B <directory> -DWAMR_ROOT=<directory> -DMBEDTLS_ROOT=<directory> [-DMETALRAFT_PORT=posix] [-DMETALRAFT_INTERPRETER=fast]
 #
-# WAMR_ROOT is a checkout of WAMR 2.4, which the engine wasm2c does not need; MBEDTLS_ROOT is one of mbedTLS 3. A port is a folder
+# WAMR_ROOT is a checkout of WAMR 2.4, which the engine wasm2c does not need; MBEDTLS_ROOT is one of mbedTLS 3. A port is a directory
 # with a port.cmake, which sets the platform's options and adds its programs in a function metalraft_port().
 
 cmake_minimum_required(VERSION 3.20)
 project(metalraft_firmware C ASM)
 
-set(METALRAFT_PORT posix CACHE STRING "folder of ports/ to build")
+set(METALRAFT_PORT posix CACHE STRING "directory of ports/ to build")
 set(METALRAFT_INTERPRETER fast CACHE STRING "the engine: WAMR's interpreter fast or classic, or wasm2c")
 set(METALRAFT_MACHINES "" CACHE STRING "the .wasm machines that the engine wasm2c is to run")
 set(METALRAFT_MODULE ${CMAKE_CURRENT_SOURCE_DIR}/../build/metalraft.wasm CACHE FILEPATH "the core to build in")
 set(METALRAFT_MACHINE_SOURCES "" CACHE STRING "C files of a machine for metalraft-node, with metalraft_app_machine()")
-set(WAMR_ROOT "" CACHE PATH "folder with WAMR's core/ and build-scripts/")
-set(MBEDTLS_ROOT "" CACHE PATH "folder with mbedTLS's include/ and library/")
+set(WAMR_ROOT "" CACHE PATH "directory with WAMR's core/ and build-scripts/")
+set(MBEDTLS_ROOT "" CACHE PATH "directory with mbedTLS's include/ and library/")
 
 if(NOT METALRAFT_INTERPRETER MATCHES "^(fast|classic|wasm2c)$")
   message(FATAL_ERROR "METALRAFT_INTERPRETER is \"${METALRAFT_INTERPRETER}\": there are fast, classic and wasm2c")

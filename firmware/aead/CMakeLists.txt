@@ -1,4 +1,4 @@
-# Sealed datagrams, and what they take of mbedTLS. Builds alone, or as a part. MBEDTLS_ROOT is a folder with mbedTLS 3's
+# Sealed datagrams, and what they take of mbedTLS. Builds alone, or as a part. MBEDTLS_ROOT is a directory with mbedTLS 3's
 # include/ and library/.
 cmake_minimum_required(VERSION 3.16)
 project(metalraft_aead C)

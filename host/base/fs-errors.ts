@@ -10,11 +10,11 @@ const HINTS: Readonly<Record<string, string>> = {
   EFBIG: "Raise the limit on the size of files (ulimit -f), then",
   EACCES: "Give this user read and write access to it, or choose another place",
   EPERM: "Give this user read and write access to it, or choose another place",
-  EROFS: "Mount the file system writable, or choose another folder",
-  ENOENT: "Check the path: there is no such file or folder",
-  ENOTDIR: "Choose a folder: a part of this path is a file",
-  EEXIST: "Choose a folder: this path is a file",
-  EISDIR: "Give a file: this is a folder",
+  EROFS: "Mount the file system writable, or choose another directory",
+  ENOENT: "Check the path: there is no such file or directory",
+  ENOTDIR: "Choose a directory: a part of this path is a file",
+  EEXIST: "Choose a directory: this path is a file",
+  EISDIR: "Give a file: this is a directory",
   ENAMETOOLONG: "Choose a shorter path",
   ELOOP: "Check the path: its links lead in a circle",
 };
@@ -24,7 +24,7 @@ const DEFAULT_HINT = "Remove the cause, then";
 const SYSTEM_MESSAGE = /^E[A-Z0-9]+: (.+?)(?:, \w+(?: .*)?)?$/s;
 
 /** Names for the system calls that commands make. */
-const ACTIONS: Readonly<Record<string, string>> = { mkdir: "create the folder", scandir: "list the folder" };
+const ACTIONS: Readonly<Record<string, string>> = { mkdir: "create the directory", scandir: "list the directory" };
 
 /**
  * Says why an operation on a file failed, and what to do about it.

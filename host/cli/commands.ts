@@ -190,7 +190,7 @@ export const COMMANDS: readonly Listing[] = [
   {
     group: RECOVER,
     name: "recover",
-    summary: "continue the cluster from a stopped node's folder after a majority is lost for good",
+    summary: "continue the cluster from a stopped node's directory after a majority is lost for good",
     load: async () => (await import("./admin/recover.js")).recoverCommand(),
   },
   {

@@ -617,7 +617,7 @@ export class Engine<Result> implements NodeContext {
         this.notice({
           kind: "follower-regressed",
           message:
-            `node ${id} no longer holds what it had acknowledged, up to entry ${index}: its disk lost it, or its folder was ` +
+            `node ${id} no longer holds what it had acknowledged, up to entry ${index}: its disk lost it, or its directory was ` +
             "replaced with an older copy. The entries are sent again",
         }),
       mayWait: (message) => this.#batching.isCommitNotice(message) && !this.core.awaitsRound,

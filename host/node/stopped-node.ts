@@ -39,7 +39,7 @@ import { encodeEntry, type StandIns, withStandIns } from "./stand-ins.js";
 
 /** The hint for when a cluster cannot continue from this directory. */
 const DAMAGE_HINT =
-  "Nothing was changed. Recover from another node's folder, or accept the loss with metalraft recover";
+  "Nothing was changed. Recover from another node's directory, or accept the loss with metalraft recover";
 
 export interface StoppedNodeOptions extends DirectoryOption {
   readonly id: NodeId;
@@ -166,7 +166,7 @@ export class StoppedNode {
     if (recovered === undefined) {
       expectNoSnapshot(this.#fs, this.#directory);
       throw new StorageError(
-        `${this.#directory} contains no log. Give the folder of a stopped node that has run before.`,
+        `${this.#directory} contains no log. Give the directory of a stopped node that has run before.`,
         this.#directory,
       );
     }
@@ -303,7 +303,7 @@ export function checkRecoveredMembers(id: NodeId, members: readonly MemberInfo[]
   const own = members.find((member) => member.id === id);
   if (own === undefined) {
     throw new BadConfigurationError(
-      `the members do not include node ${id}, whose folder this is: include it, because only it has the data`,
+      `the members do not include node ${id}, whose directory this is: include it, because only it has the data`,
     );
   }
   if (((own.roles ?? MemberRole.VOTER) & (MemberRole.VOTER | MemberRole.WITNESS)) !== MemberRole.VOTER) {
@@ -322,7 +322,7 @@ function lock(fs: FileSystem, directory: string): DirectoryLock {
     if (!(cause instanceof Error && "code" in cause && (cause.code === "ENOENT" || cause.code === "ENOTDIR")))
       throw error;
     throw new StorageError(
-      `${directory} is not a folder. Give the folder of a stopped node that has run before.`,
+      `${directory} is not a directory. Give the directory of a stopped node that has run before.`,
       directory,
       undefined,
       {

@@ -26,7 +26,7 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   format                rewrite everything in the project's format
   reference             write the pages of the library's reference to build/reference/
   advisories            look up security advisories for the packages that users get
-  package-smoke         pack the npm package, install it in a temporary folder and use it
+  package-smoke         pack the npm package, install it in a temporary directory and use it
 `;
 
 /** How often to look whether npm is still there, in ms. */

@@ -119,7 +119,7 @@ export class CampaignReport {
       return file;
     } catch (error) {
       const why = reasonOf(error);
-      tell(`${file} cannot be written: ${why}; give the next campaign another folder with --out`);
+      tell(`${file} cannot be written: ${why}; give the next campaign another directory with --out`);
       return null;
     }
   }

@@ -34,7 +34,7 @@ export function campaignOptions(command: Command): Command {
       share,
       0,
     )
-    .option("--out <folder>", "folder for the failures of a campaign", DEFAULT_DIRECTORY)
+    .option("--out <directory>", "directory for the failures of a campaign", DEFAULT_DIRECTORY)
     .addOption(
       new Option("--allow <rules>", "rules that a campaign may break, separated by commas: it only counts these runs")
         .argParser(rules)

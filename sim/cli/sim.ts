@@ -156,7 +156,7 @@ function expectWritable(file: string): void {
   let path = file;
   try {
     const found = statSync(file, { throwIfNoEntry: false });
-    if (found?.isDirectory() === true) throw new UsageError(`${file} is a folder: give the name of a file to write`);
+    if (found?.isDirectory() === true) throw new UsageError(`${file} is a directory: give the name of a file to write`);
     // With a slash at the end, a file does not pass for a directory.
     if (found === undefined) path = `${dirname(file)}/`;
     accessSync(path, constants.W_OK);

@@ -50,7 +50,7 @@ export function healthOf(cluster: ClusterBody, leaderlessMs = 0): Health {
   const leads =
     leader === 0 ? "There is no leader: writes wait for an election." : `Node ${leader} leads in term ${term}.`;
   if (members.some(({ status }) => status?.corrupt)) {
-    const remedy = "Replace each node with a wrong state, and keep its folder: see “metalraft help replace”.";
+    const remedy = "Replace each node with a wrong state, and keep its directory: see “metalraft help replace”.";
     return { level: "alarm", headline: faults, detail: `${leads} ${remedy}` };
   }
   if (faults !== "") {

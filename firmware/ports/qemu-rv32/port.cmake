@@ -1,8 +1,8 @@
 # The emulated board: an engine, the core and its host in one image for QEMU, without an operating system. Needs
 #
-#   -DMETALRAFT_PORT=qemu-rv32 -DCMAKE_TOOLCHAIN_FILE=<this folder>/toolchain.cmake
+#   -DMETALRAFT_PORT=qemu-rv32 -DCMAKE_TOOLCHAIN_FILE=<this directory>/toolchain.cmake
 #
-#   -DLWIP_ROOT=<folder of lwIP's src/>
+#   -DLWIP_ROOT=<directory of lwIP's src/>
 #
 # and makes seven images:
 #   metalraft-board.elf   remote mode, one node in the RAM that the project allows itself

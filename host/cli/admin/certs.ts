@@ -46,7 +46,7 @@ export function certsCommand(): Command {
     .option("--folder, --directory <directory>", "where the files are, and go", "certs")
     .option(
       "--nodes <n>",
-      `for nodes 1 to n (default: those of the folder, or ${DEFAULT_NODES})`,
+      `for nodes 1 to n (default: those of the directory, or ${DEFAULT_NODES})`,
       wholeNumber(1, MAX_NODES),
     )
     .option(
@@ -56,7 +56,7 @@ export function certsCommand(): Command {
     )
     .option(
       "--client <name>",
-      `for a client of this name; may be given again (default: those of the folder, or ${CLIENT})`,
+      `for a client of this name; may be given again (default: those of the directory, or ${CLIENT})`,
       client,
     )
     .option("--days <n>", "how long they are valid", wholeNumber(1, MAX_DAYS), DEFAULT_DAYS)

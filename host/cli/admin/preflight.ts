@@ -72,18 +72,18 @@ async function checkNewMember(
   if (status.cluster !== cluster) {
     throw wrong(
       `node ${id} at ${http} belongs to cluster ${status.cluster}, but this is ${cluster}: start it with the --cluster of ` +
-        "this one, on an empty folder",
+        "this one, on an empty directory",
     );
   }
   // One that was a member before knows others of this cluster.
   const isKnown = (one: Status["members"][number]) =>
     members.some((member) => member.id === one.id && (one.raft === undefined || member.raft === one.raft));
   if (status.members.some((one) => one.id === id) && !status.members.some(isKnown)) {
-    throw wrong(`node ${id} has started its own cluster: start it with --join, on an empty folder`);
+    throw wrong(`node ${id} has started its own cluster: start it with --join, on an empty directory`);
   }
   if (identity !== undefined && status.identity !== undefined && status.identity !== identity) {
     throw wrong(
-      `node ${id} at ${http} has the data of another cluster of this name: start it with --join, on an empty folder`,
+      `node ${id} at ${http} has the data of another cluster of this name: start it with --join, on an empty directory`,
     );
   }
 }

@@ -18,7 +18,7 @@ import { copyDirectory } from "./directory-copy.js";
 
 const EXAMPLES = `
 Only for a cluster whose majority is lost for good, or that reports entries-lost; docs/guide/operations.md says how to choose the
-folder. If it is damaged, let the nodes that remain run together first. Then stop them all.
+directory. If it is damaged, let the nodes that remain run together first. Then stop them all.
 Without --yes, this says what it would do and what may be lost, and changes nothing.
 
 Example: nodes 2 and 3 are gone, and node 1 continues alone. Its cluster gets a new identity, so the lost ones cannot reach it:
@@ -26,7 +26,7 @@ Example: nodes 2 and 3 are gone, and node 1 continues alone. Its cluster gets a 
   metalraft serve --data data/1
 
 Then add new nodes with \`metalraft add\`, under ids that were never used.
-For the folder of a replica, leave the HTTP address out: --members 1=10.0.0.1:7001`;
+For the directory of a replica, leave the HTTP address out: --members 1=10.0.0.1:7001`;
 
 interface RecoveredMember extends MemberFlag {
   /** It was written as ID=host:port alone. */
@@ -45,17 +45,17 @@ interface RecoverFlags {
 
 export function recoverCommand(): Command {
   return new Command("recover")
-    .requiredOption("--data <folder>", "the folder of the stopped node with the most data", directoryPath)
+    .requiredOption("--data <directory>", "the directory of the stopped node with the most data", directoryPath)
     .requiredOption(
       "--members <ID=host:port,http=host:port,...>",
       "the members from now on; replicas have no http=",
       recoveredMembers,
     )
-    .option("--id <n>", "this node's id (default: as the folder says)", nodeId)
+    .option("--id <n>", "this node's id (default: as the directory says)", nodeId)
     .option("--cluster <name>", "the cluster's name from now on; not for replicas", clusterId)
     .option(
-      "--copy-to <folder>",
-      "where the copy of the folder goes (default: beside it, or else inside it)",
+      "--copy-to <directory>",
+      "where the copy of the directory goes (default: beside it, or else inside it)",
       directoryPath,
     )
     .option("--yes", "do it")
@@ -90,7 +90,7 @@ async function runRecover(flags: RecoverFlags): Promise<void> {
       return;
     }
     const backup = copyDirectory(directory, state, flags.copyTo);
-    tell(`a copy of the folder as it was: ${backup}`);
+    tell(`a copy of the directory as it was: ${backup}`);
     // A server's directory may have lost its record.
     const isServer = (record.kind ?? "server") === "server";
     // Any other address is that of the transport alone.
@@ -122,7 +122,7 @@ function checkAddresses({ data, members }: RecoverFlags): void {
   const bare = members.find(({ isBare }) => isBare);
   if (bare === undefined) return;
   throw new UsageError(
-    `${data} is the folder of a server, so node ${bare.id} needs an HTTP address: write ${bare.id}=${bare.raft},http=host:port, ` +
+    `${data} is the directory of a server, so node ${bare.id} needs an HTTP address: write ${bare.id}=${bare.raft},http=host:port, ` +
       `or ${bare.id}=${bare.raft},board for a board`,
   );
 }
@@ -131,13 +131,13 @@ function checkMembers(members: readonly MemberFlag[], own: number, { configurati
   const self = members.find(({ id }) => id === own);
   if (self === undefined) {
     throw new UsageError(
-      `--members lacks node ${own}, whose folder this is: only it has the data, so it must be there`,
+      `--members lacks node ${own}, whose directory this is: only it has the data, so it must be there`,
     );
   }
   const before = configuration?.members.find(({ id }) => id === own);
   if (self.witness || ((before?.roles ?? 0) & MemberRole.WITNESS) !== 0) {
     throw new UsageError(
-      `node ${own} is a witness, which keeps no data: recover the folder of a node that is not a witness`,
+      `node ${own} is a witness, which keeps no data: recover the directory of a node that is not a witness`,
     );
   }
 }
@@ -176,16 +176,16 @@ function warning(
         ]
       : []),
     `members until now: ${before?.join(", ") ?? "those of the first start"}; from now on: ${wanted.join(", ")}`,
-    "LOST: every acknowledged write that did not reach this node. Compare the folders that remain before you continue: " +
+    "LOST: every acknowledged write that did not reach this node. Compare the directories that remain before you continue: " +
       "choose the one whose last entry has the highest term and, among those, the highest index",
     snapshotIndex === lastIndex
-      ? "KEPT: everything in this folder. All of it was committed"
+      ? "KEPT: everything in this directory. All of it was committed"
       : `KEPT: entries ${snapshotIndex + 1} to ${lastIndex}. All of them now count as committed, even those that never reached a ` +
         "majority. So a write may take effect although its client never learned the outcome, or was told that it was lost",
     ...(others.length === 0
       ? []
       : [
-          `${nodes(others)} must start with an empty folder (${record.kind === "replica" ? "and these members" : "metalraft serve --join"}), because older data contradicts this log. ` +
+          `${nodes(others)} must start with an empty directory (${record.kind === "replica" ? "and these members" : "metalraft serve --join"}), because older data contradicts this log. ` +
             `The cluster serves nothing until a majority of ${nodes(wanted)} is up`,
         ]),
     ...(leftOut.length === 0 ? [] : [leftOutWarning(nodes(leftOut), record.hasIdentity || cluster !== undefined)]),

@@ -41,7 +41,7 @@ interface RestoreFlags extends TlsFlags {
 export function restoreCommand(): Command {
   const command = new Command("restore")
     .argument("<file>", "a file that metalraft backup or etcdctl snapshot save wrote")
-    .requiredOption("--data <folder>", "the new node's folder: empty, or not there yet", directoryPath)
+    .requiredOption("--data <directory>", "the new node's directory: empty, or not there yet", directoryPath)
     .requiredOption("--cluster <name>", "the new cluster's name", clusterId)
     .requiredOption("--members <ID=host:port,http=host:port,...>", "its members, mostly this node alone", memberList)
     .option("--id <n>", "this node's id (default: that of the only member)", nodeId)
@@ -66,11 +66,11 @@ async function runRestore(file: string, flags: RestoreFlags): Promise<void> {
   }
   const others = flags.members.flatMap(({ id }) => (id === own.id ? [] : [id]));
   if (others.length > 0)
-    tell(`nodes ${others.join(", ")} begin with empty folders: start them with metalraft serve --join`);
+    tell(`nodes ${others.join(", ")} begin with empty directories: start them with metalraft serve --join`);
   if (hasUsers && tls === undefined) {
     tell(
       "the backup has users, and this node speaks no TLS: their passwords would cross the network in plain text. " +
-        "Start it with --certs FOLDER",
+        "Start it with --certs DIRECTORY",
     );
   }
 }

@@ -44,7 +44,7 @@ export function boardsCommand(): Command {
   return new Command("boards")
     .option("--machine <file>", "run this file from metalraft machine build, and not the key-value store")
     .option(
-      "--data <folder>",
+      "--data <directory>",
       `where the boards' flash and the server's data are kept (default: ${DATA}, or one for each machine)`,
       directoryPath,
     )

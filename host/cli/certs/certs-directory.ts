@@ -79,7 +79,7 @@ export function firstFilesOf(directory: string, holders: readonly [string, ...st
   const id = holder === holderOf("*") ? "*" : /^node-(\d+)$/.exec(holder)?.[1];
   const flag = id === undefined ? `--client ${holder}` : `--node ${shellWord(`${id}=HOST`)}`;
   throw new UsageError(
-    `${missing.cert} is missing: make it with metalraft certs --folder ${shellWord(directory)} ${flag}, or give --cert and --key`,
+    `${missing.cert} is missing: make it with metalraft certs --directory ${shellWord(directory)} ${flag}, or give --cert and --key`,
   );
 }
 
@@ -122,7 +122,7 @@ export function makeCertificates(directory: string, { clients, days, nodes }: Wa
   if (!existsSync(key)) {
     throw new UsageError(
       `${key} is missing, with which ${cert} signs: put it back for as long as this takes, ` +
-        "or make certificates of a new authority in another folder",
+        "or make certificates of a new authority in another directory",
     );
   }
   const keyFile = keyFileOf(directory);

@@ -64,7 +64,7 @@ export async function settlePlan(options: ClusterDirectoryOptions): Promise<Clus
   if (found !== undefined && found.nodes.length !== count) {
     throw new UsageError(
       `${directory} contains a cluster of ${found.nodes.length} nodes, whose members are in their logs: ` +
-        `leave out --nodes, or give another folder with --data for one of ${count}`,
+        `leave out --nodes, or give another directory with --data for one of ${count}`,
     );
   }
   const { httpPort, raftPort } = options;

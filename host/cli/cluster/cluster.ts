@@ -43,11 +43,11 @@ interface ClusterFlags extends NodeFlags {
 
 export function clusterCommand(): Command {
   const command = new Command("cluster")
-    .option("--nodes <count>", "how many nodes (default: those of the data folder, or 3)", wholeNumber(1, MAX_NODES))
-    .option("--data <folder>", "where the data, the logs and the ports used are kept", directoryPath, ".metalraft")
+    .option("--nodes <count>", "how many nodes (default: those of the data directory, or 3)", wholeNumber(1, MAX_NODES))
+    .option("--data <directory>", "where the data, the logs and the ports used are kept", directoryPath, ".metalraft")
     .option("--http-port <port>", "HTTP port of node 1, the others follow (default: as last time, or from 8101)", port)
     .option("--raft-port <port>", "Raft port of node 1, the others follow (default: as last time, or from 8201)", port);
-  command.option("--tls", "speak TLS, with certificates that are made in the data folder");
+  command.option("--tls", "speak TLS, with certificates that are made in the data directory");
   return addNodeFlags(command)
     .option("--json", "end with one JSON object on standard output; everything else goes to standard error")
     .addHelpText("after", EXAMPLES)

@@ -23,7 +23,7 @@ export function readPlanFile<Schema extends v.GenericSchema>(
   } catch (error) {
     const reason = reasonOf(error);
     throw new UsageError(
-      `${file} cannot be read (${reason}). Restore it: ${worth}. Or give another folder with --data`,
+      `${file} cannot be read (${reason}). Restore it: ${worth}. Or give another directory with --data`,
     );
   }
 }

@@ -68,7 +68,7 @@ export function collectorUrl(text: string): string {
  */
 export function directoryPath(text: string): string {
   if (text !== "") return text;
-  throw new InvalidArgumentError("Give the path of a folder; . is the one you are in.");
+  throw new InvalidArgumentError("Give the path of a directory; . is the one you are in.");
 }
 
 /** A node's id. */

@@ -19,7 +19,7 @@ export interface TlsFlags {
 export function addTlsFlags(command: Command): Command {
   return command
     .addOption(
-      new Option("--certs <folder>", "speak TLS with the files of this folder, see metalraft certs").env(
+      new Option("--certs <directory>", "speak TLS with the files of this directory, see metalraft certs").env(
         "METALRAFT_CERTS",
       ),
     )

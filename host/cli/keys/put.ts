@@ -17,7 +17,7 @@ const EXAMPLES = `
 Examples:
   metalraft put greeting hello
   metalraft put photo --file photo.jpg
-  tar c folder | metalraft put archive          without a value, standard input is the value
+  tar c directory | metalraft put archive          without a value, standard input is the value
   metalraft put temperature -- -5               after --, nothing is a flag
   metalraft put leader me --if-absent
   metalraft put greeting hi --if-revision 17    only if revision 17 last changed the key

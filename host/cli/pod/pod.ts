@@ -72,7 +72,7 @@ interface PodFlags extends NodeFlags, TlsFlags, UserFlags {
 export function podCommand(): Command {
   const command = new Command("pod")
     .requiredOption("--cluster <name>", "the cluster: a name, or its id as 0x and hexadecimal digits", clusterId)
-    .requiredOption("--data <folder>", "the pod's volume", directoryPath)
+    .requiredOption("--data <directory>", "the pod's volume", directoryPath)
     .requiredOption(
       "--host <name>",
       `the pods' host names, with ${NUMBER} for a pod's number: metalraft-${NUMBER}.peers`,

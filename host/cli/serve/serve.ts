@@ -44,7 +44,7 @@ To change the members later, use metalraft add, remove and replace. --listen and
 the node cannot listen on the addresses that the others use for it, e.g. --listen 0.0.0.0:8201. Without certificates,
 neither port authenticates its callers (metalraft help certs).
 
-To start a node again, its folder is enough. Repeat only the flags about its behaviour (--election-timeout and so on):
+To start a node again, its directory is enough. Repeat only the flags about its behaviour (--election-timeout and so on):
   metalraft serve --data data/1
 
 Example, a cluster with boards (docs/guide/firmware.md), this node and two of them:
@@ -76,8 +76,8 @@ interface ServeFlags
 export function serveCommand(): Command {
   const command = new Command("serve")
     .requiredOption(
-      "--data <folder>",
-      "this node's data folder; created if it does not exist. Enough to start the node again",
+      "--data <directory>",
+      "this node's data directory; created if it does not exist. Enough to start the node again",
       directoryPath,
     )
     .option("--id <n>", "this node's id, never used again once the node has lost its disk", nodeId)
@@ -147,7 +147,7 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
     if (isOverruled && plan.moved.length === 0) {
       context.log.warn(
         "the flags name other first members than the first start did, and that changes nothing: use metalraft add and remove, or, " +
-          "if this cluster never had a leader, start all nodes with empty folders",
+          "if this cluster never had a leader, start all nodes with empty directories",
       );
     }
     const node = await serveUntilStopped(context, { ...flags, ...plan, boards });

@@ -90,7 +90,7 @@ backup:
   schedule: ""
   # The claim to write to.
   claim: ""
-  # Or the bucket, which may be followed by a folder: backups/demo.
+  # Or the bucket, which may be followed by a directory: backups/demo.
   bucket: ""
   # How many stay. Only the backups that this release made of this cluster count, and are ever deleted.
   keep: 14

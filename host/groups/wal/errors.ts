@@ -1,4 +1,4 @@
-/** The errors of a host of groups. `metalraft recover` does not read its folder, so they have hints of their own. */
+/** The errors of a host of groups. `metalraft recover` does not read its directory, so they have hints of their own. */
 
 import { COPY_HINT, withoutHint } from "../../storage/wal/errors.js";
 import { DamageError, StorageError } from "../../traits/storage.js";
@@ -6,7 +6,7 @@ import { DamageError, StorageError } from "../../traits/storage.js";
 /** For damage that no peer has repaired. */
 export const GROUP_DAMAGE_HINT =
   "If a group's other members form a majority, replace this one with a host of a new id (replaceMember); otherwise use " +
-  "GroupHost.recover. Never start this id with any other folder: it would have forgotten its votes";
+  "GroupHost.recover. Never start this id with any other directory: it would have forgotten its votes";
 
 /** Gives an error about damage that hint, and returns any other as it is. */
 export function withGroupHint<E>(error: E): E | DamageError {
@@ -23,7 +23,7 @@ export function withGroupCopyHint(damage: string): string {
 export function foreignLog(directory: string, envelope: number, violation: string): StorageError {
   const what = `entry ${envelope} of the log in ${directory} ${violation}`;
   return new StorageError(
-    `${what}: this is not the log of a group host. Give the host a folder of its own.`,
+    `${what}: this is not the log of a group host. Give the host a directory of its own.`,
     directory,
   );
 }

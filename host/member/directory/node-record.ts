@@ -159,7 +159,7 @@ export class UnfinishedDirectoryError extends UsageError {}
 
 function refuseUnfinished(directory: string, command: string): never {
   throw new UnfinishedDirectoryError(
-    `${directory} is what an interrupted ${command} left: empty the folder, and give that command again`,
+    `${directory} is what an interrupted ${command} left: empty the directory, and give that command again`,
   );
 }
 

@@ -270,7 +270,7 @@ export class PodMembership {
     if (kept.length === 0) return;
     log.warn(
       { nodes: kept },
-      "this volume also has the folders of these nodes: delete them if you do not need their data",
+      "this volume also has the directories of these nodes: delete them if you do not need their data",
     );
   }
 

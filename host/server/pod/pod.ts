@@ -228,6 +228,6 @@ function expectNoDamagedNode(volume: PodVolume): void {
   if (directory === undefined) return;
   throw new UsageError(
     `${directory} holds a log or a snapshot, but its node.json is damaged, so this pod creates no cluster. To keep the data, write that file again: ` +
-      '{"cluster": "0x...", "id": the name of the folder, "origin": "first" or "joined"}. To give the data up, delete the folder',
+      '{"cluster": "0x...", "id": the name of the directory, "origin": "first" or "joined"}. To give the data up, delete the directory',
   );
 }

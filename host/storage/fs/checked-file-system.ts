@@ -43,18 +43,18 @@ export class CheckedFileSystem implements FileSystem {
   }
 
   makeFolder(directory: string): Promise<void> {
-    return attemptLater("create the folder", directory, () => this.inner.makeFolder(directory), this.next);
+    return attemptLater("create the directory", directory, () => this.inner.makeFolder(directory), this.next);
   }
 
   lock(directory: string): DirectoryLock {
-    return attempt("lock the folder", directory, () => this.inner.lock(directory), this.next);
+    return attempt("lock the directory", directory, () => this.inner.lock(directory), this.next);
   }
 
   async lockWhenFree(directory: string): Promise<DirectoryLock> {
     const { inner } = this;
     if (inner.lockWhenFree === undefined) return this.lock(directory);
     return attemptLater(
-      "lock the folder",
+      "lock the directory",
       directory,
       async () => inner.lockWhenFree?.(directory) ?? inner.lock(directory),
       this.next,
@@ -70,7 +70,7 @@ export class CheckedFileSystem implements FileSystem {
   }
 
   list(directory: string): string[] {
-    return attempt("list the folder", directory, () => this.inner.list(directory), this.next);
+    return attempt("list the directory", directory, () => this.inner.list(directory), this.next);
   }
 
   open(file: string, mode: OpenMode): WalFile {
@@ -88,7 +88,7 @@ export class CheckedFileSystem implements FileSystem {
 
   syncFolder(directory: string): Promise<void> {
     return attemptLater(
-      "sync the folder",
+      "sync the directory",
       directory,
       () => withDescriptor(() => this.inner.syncFolder(directory)),
       this.next,

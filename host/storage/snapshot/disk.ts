@@ -57,7 +57,7 @@ export class DiskSnapshotStore implements SnapshotStore {
     if (this.path === undefined) return;
     if (reserved.has(this.path)) {
       throw new StorageError(
-        `the folder ${this.directory} has the snapshots of another node of this process: give each node, and each group, one of ` +
+        `the directory ${this.directory} has the snapshots of another node of this process: give each node, and each group, one of ` +
           "its own",
         this.directory,
       );

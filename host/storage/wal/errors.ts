@@ -4,8 +4,8 @@ import { DamageError } from "../../traits/storage.js";
 
 /** The hint for damage that no peer repairs. */
 export const DAMAGE_HINT =
-  "Nothing was changed. If the other members form a majority, remove this member, empty the folder and add it again under a new " +
-  "id; otherwise use metalraft recover. Never start it under its old id with any other folder: it would have " +
+  "Nothing was changed. If the other members form a majority, remove this member, empty the directory and add it again under a new " +
+  "id; otherwise use metalraft recover. Never start it under its old id with any other directory: it would have " +
   "forgotten its vote";
 
 /** For intact files that do not fit together. */

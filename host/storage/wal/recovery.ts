@@ -173,7 +173,7 @@ export async function readHeader(fs: FileSystem, directory: string, number: numb
   const header = await readFileHeader(fs, name);
   if (header.number === number) return header;
   const what = describeDamage(name, 0, `it is segment ${header.number} under a wrong name`);
-  throw new StorageError(`${what}. Move it out of the folder.`, name, 0);
+  throw new StorageError(`${what}. Move it out of the directory.`, name, 0);
 }
 
 export async function readFileHeader(fs: FileSystem, name: string): Promise<SegmentHeader> {

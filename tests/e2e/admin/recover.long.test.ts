@@ -148,7 +148,7 @@ describe("recovery is refused, and changes nothing", () => {
       "--members",
       cluster.member(1),
     ]);
-    expect(absent).toMatchObject({ code: 1, stderr: expect.stringContaining("is not a folder") });
+    expect(absent).toMatchObject({ code: 1, stderr: expect.stringContaining("is not a directory") });
     expect(existsSync(join(cluster.directory, "absent"))).toBe(false);
     const empty = await runCli(["recover", "--data", cluster.directory, "--members", cluster.member(1)]);
     expect(empty).toMatchObject({ code: 1, stderr: expect.stringContaining("contains no log") });

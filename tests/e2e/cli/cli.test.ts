@@ -61,7 +61,7 @@ describe("what the command says", () => {
     [["members", "--node", "8101"], "Write host:port"],
     [["status", "--node", "127.0.0.1:1"], "no node answers"],
     [["snapshot", "--node", "a:1", "--node", "b:1"], "give --node once"],
-    [["recover", "--data", "absent", "--members", "1=a:1,http=a:2"], "absent is not a folder"],
+    [["recover", "--data", "absent", "--members", "1=a:1,http=a:2"], "absent is not a directory"],
   ])("%j is refused with a hint", async (args, message) => {
     const { code, stdout, stderr } = await runCli(args, { cwd: temporaryDirectory() });
     expect(stderr).toContain(message);

@@ -17,7 +17,7 @@ describe("with --json", () => {
     [["inspect", "absent.wasm"], "failed", "absent.wasm"],
     [["inspect", "--frob"], "usage", "unknown option '--frob'"],
     [["backup", ""], "failed", "the name of the file is empty"],
-    [["serve", "--data", ""], "usage", "Give the path of a folder"],
+    [["serve", "--data", ""], "usage", "Give the path of a directory"],
     [["clustr"], "usage", "unknown command 'clustr'"],
   ])("%j ends with an object that says why", async (args, error, message) => {
     const { code, stderr, stdout } = await runCli([...args, "--json"], { cwd: temporaryDirectory() });
@@ -38,16 +38,20 @@ describe("what the system refuses is explained", () => {
 
   test.each([
     [
-      "a file in place of a folder",
+      "a file in place of a directory",
       ["cluster", "--data", "file"],
-      /create the folder .*file: .*\(EEXIST\)\. Choose a folder/,
+      /create the directory .*file: .*\(EEXIST\)\. Choose a directory/,
     ],
-    ["a file on the way", ["cluster", "--data", "file/below"], /\(ENOTDIR\)\. Choose a folder: a part of this path/],
-    ["a folder in place of a file", ["sim", "--trace", "folder"], /cannot read folder: .*\(EISDIR\)\. Give a file/],
+    ["a file on the way", ["cluster", "--data", "file/below"], /\(ENOTDIR\)\. Choose a directory: a part of this path/],
+    [
+      "a directory in place of a file",
+      ["sim", "--trace", "directory"],
+      /cannot read directory: .*\(EISDIR\)\. Give a file/,
+    ],
     [
       "a directory without a replica",
-      ["inspect", "folder"],
-      /folder has no intact replica\.json: give the data directory/,
+      ["inspect", "directory"],
+      /directory has no intact replica\.json: give the data directory/,
     ],
     ["a trace that is not there", ["sim", "--trace", "absent"], /absent.*\(ENOENT\)\. Check the path/],
     [
@@ -58,7 +62,7 @@ describe("what the system refuses is explained", () => {
   ])("%s", async (_, args, message) => {
     const cwd = temporaryDirectory();
     writeFileSync(join(cwd, "file"), "");
-    mkdirSync(join(cwd, "folder"));
+    mkdirSync(join(cwd, "directory"));
     const { code, stderr } = await runCli(args, { cwd });
     expect(stderr).toMatch(message);
     expect(code).toBe(1);
@@ -67,7 +71,7 @@ describe("what the system refuses is explained", () => {
   // Node's own way of making directories never returns there.
   test.runIf(process.platform === "linux")("a directory where none can be made", async () => {
     const { code, stderr } = await runCli(serve("/proc/metalraft/1"));
-    expect(stderr).toMatch(/cannot create the folder \/proc\/metalraft\/1: .*\(ENOENT\)/);
+    expect(stderr).toMatch(/cannot create the directory \/proc\/metalraft\/1: .*\(ENOENT\)/);
     expect(code).toBe(1);
   });
 });

@@ -165,7 +165,7 @@ test("a data directory that cannot be used is named, with a hint", async () => {
   const { code, stderr } = await runCli(args);
   expect(code).toBe(1);
   expect(stderr).toContain(file);
-  expect(stderr).toContain("Choose a folder");
+  expect(stderr).toContain("Choose a directory");
 });
 
 test.skipIf(process.platform === "win32")(

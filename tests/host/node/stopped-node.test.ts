@@ -208,7 +208,7 @@ describe("a directory", () => {
 
   test("that is not there is named", () => {
     expect(() => new StoppedNode({ id: 1, directory: join(directory, "absent") })).toThrow(
-      /absent is not a folder\. Give/,
+      /absent is not a directory\. Give/,
     );
   });
 

@@ -41,7 +41,7 @@ describe("metalraft sim --trace", () => {
   it.each([
     [["--record", "/nowhere/x"], "cannot write to /nowhere/: no such file or directory"],
     [["--record", ""], "the name of the file to write is empty"],
-    [["--shrink", "/"], "/ is a folder: give the name of a file"],
+    [["--shrink", "/"], "/ is a directory: give the name of a file"],
     [["--spec-trace", `${fileURLToPath(import.meta.url)}/x`], "not a directory"],
     [["--host", "--shrink", "/nowhere/x"], "cannot write to /nowhere/"],
   ])("refuses %j before the run", async (args, message) => {

@@ -154,7 +154,7 @@ describe("the checkers notice", () => {
       ["durability", "start", "torn tails"],
     ],
     [
-      "a log that does not sync its folder",
+      "a log that does not sync its directory",
       {
         fileSystem: withFiles(
           () => ({}),

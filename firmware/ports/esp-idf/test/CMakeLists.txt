@@ -1,9 +1,9 @@
-# Builds the component and the example, by their own CMakeLists.txt, for a PC: against the stubs of this folder and a WAMR that
+# Builds the component and the example, by their own CMakeLists.txt, for a PC: against the stubs of this directory and a WAMR that
 # has been built. tests/firmware/esp-idf/fakes.test.ts sets these variables:
-#   WAMR_INCLUDE     folder of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
-#   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the folder of its include/
-#   SDKCONFIG        folder of sdkconfig.h and sdkconfig.cmake
-#   COMPONENT        folder of the component
+#   WAMR_INCLUDE     directory of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
+#   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the directory of its include/
+#   SDKCONFIG        directory of sdkconfig.h and sdkconfig.cmake
+#   COMPONENT        directory of the component
 #   PARTITION        bytes of the log's partition
 cmake_minimum_required(VERSION 3.16)
 project(metalraft_esp_idf_test C)

@@ -66,7 +66,8 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
     const step = taking.next();
     if (step.done === true) return step.value;
     await new Promise((resolve) => setTimeout(resolve, step.value));
-    if (waiting.signal?.aborted === true) throw new StorageError(`the wait for the folder ${directory} was cancelled`);
+    if (waiting.signal?.aborted === true)
+      throw new StorageError(`the wait for the directory ${directory} was cancelled`);
   }
 }
 
@@ -169,11 +170,11 @@ class Rivals {
 function describe(directory: string, { owner }: FoundLock, isHere: boolean): string {
   const who = isHere && owner.pid === process.pid ? `this process (${owner.pid})` : `process ${owner.pid}`;
   const host = owner.host === UNKNOWN ? "" : ` (${owner.host})`;
-  return `the folder ${directory} is in use by ${who}${isHere ? "" : ` in another container or on another host${host}`}`;
+  return `the directory ${directory} is in use by ${who}${isHere ? "" : ` in another container or on another host${host}`}`;
 }
 
 function inUse(directory: string, lock: FoundLock, isHere: boolean, timeoutMs: number): StorageError {
   const waited = isHere || timeoutMs === 0 ? "" : `, which has not ended within ${timeoutMs / 1000} s`;
-  const hint = `Stop it, or choose another folder. If it is not a node, remove ${lock.file}`;
+  const hint = `Stop it, or choose another directory. If it is not a node, remove ${lock.file}`;
   return new StorageError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
 }

@@ -112,12 +112,12 @@ export class Lease implements DirectoryLock {
     const code = cause instanceof Error && "code" in cause ? String(cause.code) : undefined;
     const isGone = cause === undefined || code === "ENOENT" || code === "ESTALE";
     const what = isGone
-      ? `its lock file ${this.#file} is gone. Either another node took over the folder, because this one had shown no ` +
+      ? `its lock file ${this.#file} is gone. Either another node took over the directory, because this one had shown no ` +
         `sign of life for ${STILL_MS / 1000} s, or somebody removed the file`
       : `its lock file ${this.#file} cannot be reached: ${code} (${reasonOf(cause)})`;
     const error = new StorageError(
-      `this node may no longer be the only user of the folder ${this.#directory}: ${what}. Nothing that it ` +
-        "acknowledged is lost. Make sure that only one node uses the folder, then start it again.",
+      `this node may no longer be the only user of the directory ${this.#directory}: ${what}. Nothing that it ` +
+        "acknowledged is lost. Make sure that only one node uses the directory, then start it again.",
       this.#file,
       undefined,
       { cause },

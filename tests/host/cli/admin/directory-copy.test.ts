@@ -16,12 +16,12 @@ const STATE = {
   damagedSnapshots: undefined,
 };
 
-test.each(["folder", "link"])("a %s is copied, but for its lock, for this user alone", (name) => {
+test.each(["directory", "link"])("a %s is copied, but for its lock, for this user alone", (name) => {
   const place = mkdtempSync(join(tmpdir(), "metalraft-copy-"));
   onTestFinished(() => rmSync(place, { recursive: true }));
-  mkdirSync(join(place, "folder"));
-  symlinkSync("folder", join(place, "link"));
-  for (const file of ["wal-1.log", "lock.1.2.3"]) writeFileSync(join(place, "folder", file), file);
+  mkdirSync(join(place, "directory"));
+  symlinkSync("directory", join(place, "link"));
+  for (const file of ["wal-1.log", "lock.1.2.3"]) writeFileSync(join(place, "directory", file), file);
   const copy = copyDirectory(join(place, name), STATE);
   expect(copy).toBe(join(place, `${name}.backup-3-7`));
   expect(lstatSync(copy).isSymbolicLink()).toBe(false);

@@ -63,7 +63,7 @@ test("--cert and --key name another certificate than the directory's", () => {
 test("a certificate that a directory lacks is named, with the command that makes it", () => {
   const { directory: certs } = new TestAuthority();
   expect(credentialFiles({ certs }, "node-4", "nodes")).toMatchObject({ cert: join(certs, "nodes.pem") });
-  const hint = `metalraft certs --folder ${certs}`;
+  const hint = `metalraft certs --directory ${certs}`;
   expect(() => credentialFiles({ certs }, "node-4")).toThrow(
     `node-4.pem is missing: make it with ${hint} --node 4=HOST`,
   );

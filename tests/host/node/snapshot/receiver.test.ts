@@ -97,7 +97,7 @@ describe.each([
   ["arrival", "own"],
 ] as const)("of a snapshot that fails at the last step (%s)", (failing, other) => {
   const fail = async (end: End, notices: unknown[]) => {
-    end(new Error("the folder cannot be synced"));
+    end(new Error("the directory cannot be synced"));
     await until(() => notices.length > 0);
     await new Promise((resolve) => setImmediate(resolve));
   };
@@ -133,7 +133,7 @@ it("what could not be removed goes with the next that is not needed, once", asyn
   const remove = store.remove.bind(store);
   store.remove = () => Promise.reject(new Error("the disk is busy"));
   const end = await begin.arrival();
-  end(new Error("the folder cannot be synced"));
+  end(new Error("the directory cannot be synced"));
   await until(() => notices.length === 2);
   expect(notices[1]).toMatchObject({ message: "a snapshot could not be removed: the disk is busy" });
   const removed: number[] = [];

@@ -72,7 +72,7 @@ describe("one owner at a time", () => {
 
   test.runIf(HAS_PROC)("another process is refused, and told who has the directory", () => {
     lockDirectory(directory, otherIdentity());
-    expect(() => lockDirectory(directory)).toThrow(`the folder ${directory} is in use by process ${other.pid}`);
+    expect(() => lockDirectory(directory)).toThrow(`the directory ${directory} is in use by process ${other.pid}`);
     expect(readdirSync(directory)).toHaveLength(1);
   });
 
@@ -116,7 +116,7 @@ describe("a worker thread", () => {
   test("is refused what it has already, as in the main thread", () => {
     const lock = lockDirectory(directory, worker());
     const refused = () => lockDirectory(directory, worker());
-    expect(refused).toThrow(`the folder ${directory} is in use by this process (${process.pid})`);
+    expect(refused).toThrow(`the directory ${directory} is in use by this process (${process.pid})`);
     lock.release();
     expect(readdirSync(directory)).toEqual([]);
   });
@@ -197,7 +197,7 @@ describe("an owner in another container or on another host", () => {
     storage.append(1, entry(1, 8, 1));
     storage.sync();
     await expect.poll(() => reports.failures.length).toBe(1);
-    expect(String(reports.failures[0])).toContain(`may no longer be the only user of the folder ${directory}`);
+    expect(String(reports.failures[0])).toContain(`may no longer be the only user of the directory ${directory}`);
     expect(storage.durable).toBe(1);
     await storage.close();
   });

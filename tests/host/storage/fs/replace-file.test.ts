@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
 import { drawFrom, FaultyDisk } from "../faulty-disk.js";
 
-const FILE = "folder/node.json";
+const FILE = "directory/node.json";
 const OLD = "what was there";
 const NEW = "what is written now";
 

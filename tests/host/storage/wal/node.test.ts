@@ -41,8 +41,8 @@ test("a path that is no directory is refused, with the hint", async () => {
   for (const path of [file, join(file, "below")]) {
     const refused = new WalStorage({ directory: path }).open(new Reports());
     await expect(refused).rejects.toThrow(StorageError);
-    await expect(refused).rejects.toThrow(`cannot create the folder ${path}: `);
-    await expect(refused).rejects.toThrow("Choose a folder");
+    await expect(refused).rejects.toThrow(`cannot create the directory ${path}: `);
+    await expect(refused).rejects.toThrow("Choose a directory");
   }
   expect(readFileSync(file, "utf8")).toBe("mine");
 });

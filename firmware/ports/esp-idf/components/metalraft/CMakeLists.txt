@@ -31,7 +31,7 @@ if(CONFIG_NEWLIB_NANO_FORMAT OR CONFIG_LIBC_NEWLIB_NANO_FORMAT)
 endif()
 
 if(NOT EXISTS ${module})
-  message(FATAL_ERROR "${module} is not there: make it with npm run build, in MetalRaft's folder")
+  message(FATAL_ERROR "${module} is not there: make it with npm run build, in MetalRaft's directory")
 endif()
 
 if(CONFIG_METALRAFT_ENGINE_WASM2C)
