@@ -48,7 +48,7 @@ export async function runExample(
   flags: readonly string[] = [],
 ): Promise<string> {
   const port = await freePort();
-  const directory = makeProject();
+  const directory = makeProject({ valibot: join(ROOT, "node_modules/valibot") });
   for (const [file, text] of files) writeFileSync(join(directory, file), text.replaceAll(PORT, String(port)));
   const options = { cwd: directory, encoding: "utf8", timeout: EXAMPLE_TIMEOUT } as const;
   return execFileSync(process.execPath, [...flags, name], options).trim();
