@@ -49,9 +49,9 @@ export async function writeBackup(
 }
 
 /**
- * Opens a backup that is intact to its end. The caller closes it.
+ * Opens a backup. The caller checks the rest of it before use, and closes it.
  * @param machine the full name of the replicas' machine; undefined for the key-value server
- * @throws {StorageError} if it is damaged, or of another kind of member or another machine
+ * @throws {StorageError} if its start is damaged, or it is of another kind of member or another machine
  */
 export function openBackup(file: string, machine: string | undefined): SnapshotFile {
   const backup = SnapshotFile.open(new CheckedFileSystem(new NodeFileSystem()), file);
@@ -59,7 +59,6 @@ export function openBackup(file: string, machine: string | undefined): SnapshotF
     const start = new Uint8Array(BLOCK_BYTES);
     const found = decodeLabel(start.subarray(0, backup.read(0, start)), file)?.machine;
     if (found !== machine) throw new StorageError(`${file} ${describeMismatch(found, machine)}`, file);
-    backup.check();
     return backup;
   } catch (error) {
     backup.close();

@@ -8,7 +8,7 @@ import { isPacket } from "../transport/requests/format.js";
 import { AddressBook } from "./address-book.js";
 
 export interface GateListener {
-  unreachable(peer: NodeId): void;
+  unreachable(peer: NodeId, reason: string | undefined): void;
   /** The configuration has a new peer. */
   added(): void;
   /** The closed gate has dropped a Raft message of this peer. */
@@ -50,7 +50,7 @@ export class GatedTransport implements Transport {
       },
       unreachable: (peer, reason) => {
         this.addresses.unreachable(peer);
-        this.listener?.unreachable(peer);
+        this.listener?.unreachable(peer, reason);
         events.unreachable(peer, reason);
       },
     });

@@ -14,6 +14,7 @@ import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
+import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
 import { sleep } from "./runtime.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
@@ -29,6 +30,8 @@ interface Description<Release> {
   readonly release: Release;
   /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
   readonly members?: readonly NodeId[] | undefined;
+  /** For transports that compare no identities. Release 0.2.0 leaves it out. */
+  readonly identity?: bigint;
 }
 
 export interface RosterOptions<Release> {
@@ -38,6 +41,8 @@ export interface RosterOptions<Release> {
   readonly joins: boolean;
   /** Whether the member has its cluster's identity, which it gets only after a commit. */
   hasIdentity(): boolean;
+  /** The identity, for a kind of member that may have a provisional one. */
+  readonly identity?: () => bigint;
   /** Whether a leader accepts an empty directory for a learner, which no majority relies on. */
   readonly readmitsLearners?: boolean;
   /** Whether a peer may be up and never respond: a board, or a release without peer requests. */
@@ -47,10 +52,11 @@ export interface RosterOptions<Release> {
 /** A member id is used again, without the data that it had. */
 export class LostDataError extends Error {
   override readonly name = "LostDataError";
-  constructor(id: NodeId, evidence: string) {
+  constructor(id: NodeId, evidence: string, isRestoring = false) {
     super(
       `member ${id} has run before, and its data is gone: ${evidence}. Under the same id it could undo acknowledged commands. Start it with its ` +
-        "data directory, or remove the member and let it join under a new id, with an empty directory",
+        "data directory, or remove the member and let it join under a new id, with an empty directory" +
+        (isRestoring ? `. To restore the backup once more, ${RESTORE_HINT}` : ""),
     );
   }
 }
@@ -58,6 +64,7 @@ export class LostDataError extends Error {
 export class Roster<Release> {
   readonly #context: ClusterContext;
   readonly #options: RosterOptions<Release>;
+  readonly #restore: RestoreGuard;
   /** The members that have stored this member's storage id. */
   readonly #confirmed = new Set<NodeId>();
   /** The members that keep no storage ids. They count as confirmed, until a request shows that they have been upgraded. */
@@ -80,8 +87,12 @@ export class Roster<Release> {
     const { node, record, signal, transport } = context;
     this.#context = context;
     this.#options = options;
+    this.#restore = new RestoreGuard(context, options.identity);
     transport.listener = {
-      unreachable: (peer) => this.#asking.get(peer)?.abort(),
+      unreachable: (peer, reason) => {
+        this.#restore.unreachable(peer, reason);
+        this.#asking.get(peer)?.abort();
+      },
       added: () => {
         if (this.#isLoneFounder) transport.isOpen = true;
         this.#isLoneFounder = false;
@@ -111,7 +122,7 @@ export class Roster<Release> {
     this.#isNew = isNew;
     this.#hasBegun = true;
     this.#isLoneFounder = isNew && !this.#options.joins && this.peers().length === 0;
-    transport.isOpen = !isNew;
+    transport.isOpen = !isNew && !this.#restore.isActive;
     if (!isNew) return;
     const { hasLog, storages } = record.facts;
     if (hasLog) throw new LostDataError(id, "its directory has no log any more");
@@ -133,8 +144,9 @@ export class Roster<Release> {
     const witness = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
     if (witness !== undefined) {
       transport.isOpen = false;
-      throw new LostDataError(id, `member ${witness} knows it with other data`);
+      throw new LostDataError(id, `member ${witness} knows it with other data`, this.#restore.isActive);
     }
+    this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
     if (hasMajority || callers.some((peer) => this.#isSettled(peer))) transport.isOpen = true;
   }
@@ -206,7 +218,7 @@ export class Roster<Release> {
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
-    return { storages: this.#storages, release, members };
+    return { storages: this.#storages, release, members, identity: this.#restore.identity() };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
@@ -267,7 +279,8 @@ export class Roster<Release> {
     this.#asking.set(peer, controller);
     try {
       const response = await node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
-      return signal.aborted ? undefined : (decodeData(response) as Description<Release>);
+      const found = decodeData(response) as Description<Release>;
+      return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";
       const isSilent = mayBeMute && reason === "timeout";

@@ -169,6 +169,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       listed,
       address: parts.join?.address ?? listed.find((member) => member.id === id)?.address,
       hasIdentity: () => record.identity !== NO_IDENTITY,
+      identity: () => record.identity,
       onRemoved: () => this.#removed(),
       onFailure: (error) => this.#fail(error),
     });

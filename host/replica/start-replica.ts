@@ -30,6 +30,12 @@ export function startReplica<State, C, Q>(
 
 function prepareRestore(file: string, machine: Machine, directory: string | undefined): () => BackupContents {
   const open = () => openBackup(file, fullNameOf(machine));
-  if (directory !== undefined && kindsIn(directory, new NodeFileSystem()).length === 0) open().close();
+  if (directory === undefined || kindsIn(directory, new NodeFileSystem()).length > 0) return open;
+  const backup = open();
+  try {
+    backup.check();
+  } finally {
+    backup.close();
+  }
   return open;
 }

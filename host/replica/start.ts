@@ -35,7 +35,7 @@ export interface ReplicaOptions extends ReplicaSettings {
   readonly members?: Readonly<Record<NodeId, string>> | undefined;
   /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
   readonly join?: string | Member | undefined;
-  /** The file of a backup, with which a new cluster begins. Give the same one to all of `members`. At later starts it is not read. */
+  /** The file of a backup, with which a new cluster begins. Give the same one to all of `members`. At later starts it does nothing. */
   readonly restore?: string | undefined;
   /** Without `members`: the address at which other members reach this one. With `join`, the default is a free port, which the replica keeps. */
   readonly address?: string | undefined;

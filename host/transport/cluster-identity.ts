@@ -3,10 +3,16 @@
  *
  * The name is chosen by an operator, so two clusters can have the same. The identity is drawn at random when the cluster is
  * founded (node/identity-monitor.ts). Neither is a secret: they guard against stale addresses, not against attackers.
+ *
+ * Members that restore a backup begin with a provisional identity: its upper half follows from the backup, and its lower half is 0. It
+ * matches every identity with that upper half. Their first leader draws the lower half, so that two restores give two clusters.
  */
 
 /** The identity on a node that has not learned it yet. */
 export const NO_IDENTITY = 0n;
+const HALF_BITS = 32n;
+const LOWER_HALF = 0xffffffffn;
+const OTHER_IDENTITY = "belongs to another cluster of the same name";
 
 export interface ClusterIds {
   /** The id made from the cluster's name: an unsigned 64-bit number. */
@@ -32,17 +38,41 @@ export function otherCluster(theirs: bigint, own: bigint): string {
  */
 export function checkCluster(own: ClusterIds, theirs: ClusterIds): string | undefined {
   if (theirs.cluster !== own.cluster) return otherCluster(theirs.cluster, own.cluster);
-  if (theirs.identity === own.identity || theirs.identity === NO_IDENTITY || own.identity === NO_IDENTITY) {
-    return undefined;
-  }
+  if (identitiesMatch(own.identity, theirs.identity)) return undefined;
   const identities = `its identity is ${formatCluster(theirs.identity)}, that of this node ${formatCluster(own.identity)}`;
-  return `belongs to another cluster of the same name (${identities})`;
+  return `${OTHER_IDENTITY} (${identities})`;
 }
 
-/** Draws the identity of a new cluster. */
-export function drawIdentity(randomBytes: (length: number) => Uint8Array): bigint {
-  const identity = decodeIdentity(randomBytes(IDENTITY_BYTES));
-  return identity === NO_IDENTITY ? 1n : identity;
+/** Whether a transport's reason for an unreachable peer is that of {@link checkCluster} for another identity. */
+export function isIdentityMismatch(reason: string | undefined): boolean {
+  return reason?.includes(OTHER_IDENTITY) === true;
+}
+
+/** Whether two nodes may belong to one cluster. */
+export function identitiesMatch(one: bigint, other: bigint): boolean {
+  if (one === NO_IDENTITY || other === NO_IDENTITY) return true;
+  return isFinal(one) && isFinal(other) ? one === other : one >> HALF_BITS === other >> HALF_BITS;
+}
+
+/** Whether an identity is known, and not provisional. */
+export function isFinal(identity: bigint): boolean {
+  return (identity & LOWER_HALF) !== 0n;
+}
+
+export function isProvisional(identity: bigint): boolean {
+  return identity !== NO_IDENTITY && !isFinal(identity);
+}
+
+/** @param checksum an unsigned 32-bit number */
+export function provisionalIdentity(checksum: number): bigint {
+  return BigInt(checksum || 1) << HALF_BITS;
+}
+
+/** Draws the identity of a new cluster, or the lower half of a provisional one. */
+export function drawIdentity(randomBytes: (length: number) => Uint8Array, provisional = NO_IDENTITY): bigint {
+  const drawn = decodeIdentity(randomBytes(IDENTITY_BYTES));
+  const identity = provisional === NO_IDENTITY ? drawn : provisional | (drawn & LOWER_HALF);
+  return isFinal(identity) ? identity : identity + 1n;
 }
 
 const IDENTITY_BYTES = 8;

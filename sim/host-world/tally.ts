@@ -72,6 +72,7 @@ const REPLICA_PROBES: readonly string[] = [
   "replicas recovered",
   "replicas recovered with a loss",
   "replicas restored",
+  "backups restored twice",
   "former replicas refused",
   "stores ahead of their log refused",
   "replicas moved",

@@ -110,6 +110,7 @@ function openWhole(file: string): SnapshotFile {
   let backup: SnapshotFile | undefined;
   try {
     backup = openBackup(file, undefined);
+    backup.check();
     if (!isStoreImage(backup.pieces()))
       throw new StorageError(`${file} holds another state machine than the key-value store`);
     return backup;

@@ -5,10 +5,17 @@
  * leader over Raft's connection. So a witness learns it without any state, and a node that replays an old log does not take the
  * identity that the cluster had before a recovery. Each node keeps the identity on its disk, and never changes it.
  *
- * A restored or recovered node starts with a new identity on its disk. As leader, it replaces the logged one.
+ * A restored or recovered node starts with a new identity on its disk. As leader, it replaces the logged one. A provisional identity
+ * counts as none, except that the drawn one must match it.
  */
 
-import { decodeIdentity, drawIdentity, encodeIdentity, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import {
+  decodeIdentity,
+  drawIdentity,
+  encodeIdentity,
+  identitiesMatch,
+  isFinal,
+} from "../../transport/cluster-identity.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { RaftNode } from "../raft-node.js";
 import type { Runtime } from "../runtime.js";
@@ -22,7 +29,7 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The identity on a node's disk. */
 export interface IdentityStore {
-  /** {@link NO_IDENTITY} until one is durable. */
+  /** 0n until one is durable. */
   readonly identity: bigint;
   keepIdentity(identity: bigint): Promise<void>;
 }
@@ -31,7 +38,7 @@ export interface IdentityStore {
 export interface IdentityLog {
   /** Whether all members can apply {@link propose}. */
   isSupported(): boolean;
-  /** The identity that this node has applied, or {@link NO_IDENTITY}. */
+  /** The identity that this node has applied, or 0n. */
   applied(): bigint;
   /** Proposes to set the identity if it is still `replaces`. Resolves when this node has applied the entry. */
   propose(identity: bigint, replaces: bigint): Promise<unknown>;
@@ -84,7 +91,7 @@ export class IdentityMonitor {
   #isSettled(): boolean {
     const { log, node, store } = this.#options;
     if (node.status.leader === 0) return true;
-    return store.identity !== NO_IDENTITY && (!node.isLeader || log.applied() === store.identity);
+    return isFinal(store.identity) && (!node.isLeader || log.applied() === store.identity);
   }
 
   async #lead(): Promise<void> {
@@ -93,11 +100,11 @@ export class IdentityMonitor {
     // The entry of an earlier leader may be committed and not applied yet.
     await node.read("index");
     const logged = log.applied();
-    if (store.identity !== NO_IDENTITY) {
+    if (isFinal(store.identity)) {
       if (logged !== store.identity) await log.propose(store.identity, logged);
       return;
     }
-    if (logged === NO_IDENTITY) await log.propose(drawIdentity(runtime.randomBytes), NO_IDENTITY);
+    if (!isFinal(logged)) await log.propose(drawIdentity(runtime.randomBytes, logged), logged);
     await this.#keep(log.applied());
   }
 
@@ -109,6 +116,8 @@ export class IdentityMonitor {
   }
 
   async #keep(identity: bigint): Promise<void> {
-    if (identity !== NO_IDENTITY && !this.#isStopped) await this.#options.store.keepIdentity(identity);
+    const { store } = this.#options;
+    if (isFinal(identity) && identitiesMatch(store.identity, identity) && !this.#isStopped)
+      await store.keepIdentity(identity);
   }
 }

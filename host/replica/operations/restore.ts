@@ -1,22 +1,26 @@
 /**
  * The option `restore`: a backup becomes the first snapshot of a new cluster.
  *
- * All members restore the same file, so each derives the same snapshot and identity without the others. The identity keeps out the old
- * cluster, and members with another file. Each still counts as empty for the roster, which so notices one that restores a second time.
+ * All members restore the same file, so each derives the same state and provisional identity without the others. That identity keeps out the
+ * old cluster, and members with another file. Each still counts as empty for the roster, which so notices one that restores a second time.
  */
 
+import { FieldWriter } from "../../base/bytes.js";
 import { portableCrc32c } from "../../base/portable-crc32c.js";
 import { encodeConfiguration } from "../../core/configuration.js";
+import { ByteReader } from "../../machine/byte-stream.js";
+import { decodeData, encodeData } from "../../machine/codec.js";
 import { decodeLabel } from "../../member/backup-label.js";
+import { RESTORE_HINT } from "../../member/restore-guard.js";
 import { TERM_LEAP } from "../../node/recovery.js";
 import { splitImage } from "../../storage/snapshot/image.js";
 import { StorageError } from "../../traits/storage.js";
-import { drawIdentity, NO_IDENTITY } from "../../transport/cluster-identity.js";
+import { drawIdentity, provisionalIdentity } from "../../transport/cluster-identity.js";
 import type { BackupContents, ReplicaParts } from "../parts.js";
 
 /** Fills a member that has never run. After a crash in here, the next start does all of it again. */
 export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
-  const { events, id, record, restore, snapshots } = parts;
+  const { id, record, restore, snapshots } = parts;
   const { restoredIndex } = record.facts;
   if (restore === undefined) {
     if (restoredIndex === undefined || record.hasRun) return;
@@ -24,13 +28,10 @@ export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
       `the restore into ${snapshots.place} was interrupted: start member ${id} with restore again`,
     );
   }
-  if (record.hasRun || (await hasEntries(parts))) {
-    const message = `member ${id} has data of its own, so restore does nothing: to go back to a backup, give an empty directory`;
-    if (restoredIndex === undefined) events?.notice({ kind: "restore-ignored", message });
-    return;
-  }
+  if (record.hasRun || (await lastIndexOf(parts)) > (restoredIndex ?? 0)) return skipRestore(parts, restore);
   const backup = restore();
   try {
+    backup.check();
     await write(parts, backup);
   } finally {
     backup.close();
@@ -38,11 +39,37 @@ export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
   }
 }
 
+/** The option may stay in a program. An operator who adds or changes it expects an effect, however. */
+async function skipRestore(parts: ReplicaParts, open: () => BackupContents): Promise<void> {
+  const { events, id, record } = parts;
+  const { hasLog, hasMetCluster, restoredIndex } = record.facts;
+  if (restoredIndex !== undefined && (indexOf(open) ?? restoredIndex) === restoredIndex) return;
+  const mayFound = restoredIndex === undefined && !hasLog && hasMetCluster !== true && !record.isDamaged;
+  // The node reports a log that cannot be opened.
+  if (mayFound && (await lastIndexOf(parts).catch(() => undefined)) === 0)
+    throw new StorageError(
+      `member ${id} has started without restore, and would found an empty cluster: ${RESTORE_HINT}`,
+    );
+  const message = `member ${id} has data of its own, so restore does nothing. To go back to that backup, ${RESTORE_HINT}`;
+  events?.notice({ kind: "restore-ignored", message });
+}
+
+/** @returns undefined if the file is gone, or no backup */
+function indexOf(open: () => BackupContents): number | undefined {
+  try {
+    const backup = open();
+    backup.close();
+    return backup.info.index;
+  } catch {
+    return undefined;
+  }
+}
+
 /** It also creates the log, without which a snapshot would look like the remains of a damaged directory. */
-async function hasEntries({ record, storage }: ReplicaParts): Promise<boolean> {
+async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
   const { lastIndex } = await storage.open({ durable: () => undefined, failed: () => undefined });
   await storage.close();
-  return lastIndex > (record.facts.restoredIndex ?? 0);
+  return lastIndex;
 }
 
 async function write(parts: ReplicaParts, backup: BackupContents): Promise<void> {
@@ -54,21 +81,31 @@ async function write(parts: ReplicaParts, backup: BackupContents): Promise<void>
   if (state === undefined) throw new StorageError(`${backup.name} is no backup of a replica`, backup.name);
   if ((record.facts.restoredIndex ?? index) !== index)
     throw new StorageError(`${snapshots.place} holds a part of another backup than ${backup.name}: empty it`);
-  const configuration = encodeConfiguration(members);
+  const identity = identityOf(parts, first, term);
+  const reader = new ByteReader(copies(state, pieces));
+  // A member that gets this snapshot from a peer must not take the old identity from it.
+  const head = new FieldWriter();
+  head.value(encodeData({ ...(decodeData(await reader.value()) as object), identity }));
   await record.update({ restoredIndex: index, intactIndex: index });
-  await record.keepIdentity(identityOf(parts, first, configuration));
+  await record.keepIdentity(identity);
   await snapshots.open();
   // Terms are fencing tokens, and the old cluster has gone on since the backup.
   const writer = snapshots.begin({ index, term: term + TERM_LEAP });
-  await writer.write(configuration);
-  await writer.write(state);
-  for (const piece of pieces) await writer.write(piece);
+  await writer.write(encodeConfiguration(members));
+  await writer.write(head.finish());
+  for await (const piece of reader.rest()) await writer.write(piece);
   await writer.commit();
 }
 
+/** A file's pieces share one buffer. */
+async function* copies(first: Uint8Array, rest: Iterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  yield first.slice();
+  for (const piece of rest) yield piece.slice();
+}
+
 /** @param start of the backup, which holds its index, its time and the old identity */
-function identityOf({ members, runtime }: ReplicaParts, start: Uint8Array, configuration: Uint8Array): bigint {
+function identityOf({ members, runtime }: ReplicaParts, start: Uint8Array, term: number): bigint {
   if (members.length === 1) return drawIdentity((length) => Uint8Array.from({ length }, () => runtime.random() * 256));
-  const identity = (BigInt(portableCrc32c(start)) << 32n) | BigInt(portableCrc32c(configuration));
-  return identity === NO_IDENTITY ? 1n : identity;
+  const origin = `${portableCrc32c(start)} ${term} ${members.map(({ id }) => id)}`;
+  return provisionalIdentity(portableCrc32c(new TextEncoder().encode(origin)));
 }

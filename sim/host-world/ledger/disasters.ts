@@ -8,6 +8,7 @@ import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import type { BackupContents } from "../../../host/replica/parts.js";
 import { EntryKind, encodeEntry } from "../../../host/replica/state/entry.js";
 import type { IndexRange } from "../../../host/traits/repair.js";
+import { isFinal } from "../../../host/transport/cluster-identity.js";
 import { DIRECTORY } from "../disk/directory.js";
 import { Mount } from "../disk/mount.js";
 import type { Rng } from "../kernel/rng.js";
@@ -27,6 +28,8 @@ export class Disasters {
   constructor(
     private readonly world: LedgerContext,
     private readonly random: Rng,
+    /** Resolves when all members are ready, and know each other. */
+    private readonly settled: () => Promise<void>,
   ) {}
 
   /** The survivor must keep all that it had applied, except the entries that the recovery names. */
@@ -65,7 +68,7 @@ export class Disasters {
     });
   }
 
-  /** Some members restore the backup under their old ids and addresses. */
+  /** Some members restore the backup under their old ids and addresses. A majority of them may then do so again. */
   async restore(source: LedgerHost): Promise<void> {
     const { random, world } = this;
     const promised = [...world.history.promised];
@@ -75,24 +78,37 @@ export class Disasters {
     await world.sleep(random.below(VISIT_MS));
     const founders = world.members.slice(random.below(world.members.length));
     world.faults.count("disaster", () => `${founders.length} members restore a backup of index ${backup.info.index}`);
-    await this.#found(founders, promised, () => {
-      for (const host of founders) {
+    const prepare = (hosts: readonly LedgerHost[]) => {
+      for (const host of hosts) {
         host.wipe();
         host.listed = founders.map(memberOf);
         host.backup = backup;
       }
-    });
+    };
+    await this.#found(founders, promised, () => prepare(founders));
     world.probe("replicas restored");
+    if (founders.length < 3 || founders.length < world.members.length) return;
+    await this.settled();
+    const [forgotten, majority] = [founders.slice(0, 1), founders.slice(1)];
+    await this.#stopAll(forgotten, promised);
+    prepare(majority);
+    start(majority, "member");
+    // Until then, a member of the first restore stops the second one.
+    while (!majority.every(({ up }) => up !== undefined && isFinal(up.operations.parts.record.identity)))
+      await world.sleep(POLL_MS);
+    start(forgotten, "former");
+    await world.sleep(VISIT_MS);
+    prepare(forgotten);
+    for (const host of forgotten) host.formerHistory = undefined;
+    start(forgotten, "member");
+    world.probe("backups restored twice");
   }
 
   /** @param prepare called while all members are stopped */
   async #found(founders: readonly LedgerHost[], inherited: readonly number[], prepare: () => void): Promise<void> {
     const { random, world } = this;
     const former = world.members.filter((host) => !founders.includes(host));
-    for (const host of former) host.formerHistory = world.history;
-    for (const host of world.members) host.retire();
-    await world.sleep(DRAIN_MS);
-    world.history = new History((rule, detail) => world.violate(rule, detail), inherited);
+    await this.#stopAll(former, inherited);
     prepare();
     start(founders, "member");
     await world.sleep(random.below(VISIT_MS));
@@ -104,6 +120,15 @@ export class Disasters {
       while (joiner.up === undefined) await world.sleep(POLL_MS);
     }
     for (const host of former) host.retire();
+  }
+
+  /** Ends the present cluster. Only the former members keep its history. */
+  async #stopAll(former: readonly LedgerHost[], inherited: readonly number[]): Promise<void> {
+    const { world } = this;
+    for (const host of former) host.formerHistory = world.history;
+    for (const host of world.members) host.retire();
+    await world.sleep(DRAIN_MS);
+    world.history = new History((rule, detail) => world.violate(rule, detail), inherited);
   }
 
   /** @returns whether the log had an entry of the drawn kind */
@@ -142,6 +167,7 @@ function takeBackup({ up }: LedgerHost): Promise<BackupContents> | undefined {
       *pieces() {
         yield contents;
       },
+      check: () => undefined,
       close: () => undefined,
     };
   });

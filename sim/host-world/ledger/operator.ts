@@ -1,6 +1,6 @@
 /** The operator of the ledger. Besides the routine of any cluster of replicas, it has tasks that begin and end with a settled cluster. */
 
-import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import { isFinal } from "../../../host/transport/cluster-identity.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
 import { Deployments } from "./deployments.js";
@@ -45,7 +45,7 @@ export class LedgerOperator extends ReplicaOperator {
 
   override async meetDisaster(): Promise<void> {
     this.#run("a disaster", (random) => {
-      const disasters = new Disasters(this.world, random);
+      const disasters = new Disasters(this.world, random, () => this.#settled());
       return random.oneIn(3) ? disasters.restore(this.#pick(random)) : disasters.recover(this.#pick(random));
     });
   }
@@ -110,7 +110,7 @@ export class LedgerOperator extends ReplicaOperator {
       const { facts, identity } = up.operations.parts.record;
       const isKnown = ({ address, id }: LedgerHost) =>
         facts.storages[id] !== undefined && up.members.some((member) => member.address === address);
-      return identity !== NO_IDENTITY && world.members.every(isKnown);
+      return isFinal(identity) && world.members.every(isKnown);
     };
     while (super.isBusy || !world.members.every(isSettled)) await world.sleep(POLL_MS);
   }

@@ -48,8 +48,9 @@ export class DiallingTransport implements Transport {
   send(to: NodeId, bytes: Uint8Array): void {
     const { incarnation, world } = this;
     if (!this.isOpen) return;
-    if (this.#connect(to)) world.network.carry(incarnation, to, bytes);
-    else incarnation.at(world.queue.now + 1, EventLabel.HINT, () => this.#events?.unreachable(to, "no connection"));
+    const problem = this.#connect(to);
+    if (problem === undefined) world.network.carry(incarnation, to, bytes);
+    else incarnation.at(world.queue.now + 1, EventLabel.HINT, () => this.#events?.unreachable(to, problem));
   }
 
   async stop(): Promise<void> {
@@ -61,15 +62,17 @@ export class DiallingTransport implements Transport {
     return this.incarnation.alive && this.#events !== undefined;
   }
 
-  #connect(peer: NodeId): boolean {
+  /** @returns why there is no connection */
+  #connect(peer: NodeId): string | undefined {
     const candidates = [this.#connections.get(peer), this.world.listeners.get(this.#addresses.get(peer) ?? "")];
     const other = candidates.find((each) => each?.isOpen);
     this.#connections.delete(peer);
-    if (other === undefined) return false;
+    if (other === undefined) return "no connection";
     const idsOf = ({ identity }: { readonly identity: bigint }) => ({ cluster: 0n, identity });
-    if (checkCluster(idsOf(this.record), idsOf(other.record)) !== undefined) {
+    const mismatch = checkCluster(idsOf(this.record), idsOf(other.record));
+    if (mismatch !== undefined) {
       this.world.probe("former replicas refused");
-      return false;
+      return mismatch;
     }
     // An empty member cannot tell two clusters apart.
     if (other.history !== this.history && [this, other].every(({ record }) => record.identity !== NO_IDENTITY))
@@ -79,6 +82,6 @@ export class DiallingTransport implements Transport {
       );
     this.#connections.set(peer, other);
     other.#connections.set(this.incarnation.id, this);
-    return true;
+    return undefined;
   }
 }

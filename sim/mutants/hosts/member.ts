@@ -11,7 +11,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     name: "member-returns-empty",
     rule: "A member with an empty directory takes no part before it has asked its peers.",
     file: "host/member/roster.ts",
-    text: "transport.isOpen = !isNew;",
+    text: "transport.isOpen = !isNew && !this.#restore.isActive;",
     instead: "transport.isOpen = true;",
     servers: true,
     tests: ["tests/sim/host-world/servers.test.ts"],

@@ -39,10 +39,18 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "replica-restore-keeps-the-identity",
-    rule: "A restored cluster has a new identity.",
+    rule: "A restored member has a new identity from its start.",
     file: "host/replica/operations/restore.ts",
-    text: "await record.keepIdentity(identityOf(parts, first, configuration));",
-    instead: "identityOf(parts, first, configuration);",
+    text: "await record.keepIdentity(identity);",
+    instead: "",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-restores-share-an-identity",
+    rule: "Two restores of one backup give two clusters.",
+    file: "host/transport/cluster-identity.ts",
+    text: "provisional | (drawn & LOWER_HALF)",
+    instead: "provisional",
     ...FOUND_BY_REPLICAS,
   },
   {

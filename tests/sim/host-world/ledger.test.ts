@@ -17,7 +17,13 @@ describe("a world of replicas", () => {
     ],
     [
       "disaster",
-      ["replicas recovered", "replicas recovered with a loss", "replicas restored", "former replicas refused"],
+      [
+        "replicas recovered",
+        "replicas recovered with a loss",
+        "replicas restored",
+        "backups restored twice",
+        "former replicas refused",
+      ],
     ],
     ["move", ["replicas moved", "clusters of replicas moved"]],
     ["clock:10", ["notice: clock-ahead"]],

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   defineMachine,
   type Machine,
@@ -10,6 +10,7 @@ import {
 } from "../../../../host/index.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { startServer } from "../../../../host/server/index.js";
+import { isFinal } from "../../../../host/transport/cluster-identity.js";
 import { compileMachine } from "../../../../host/wasm-machine/compile.js";
 import { wasmMachine } from "../../../../host/wasm-machine/wasm-machine.js";
 import { longTest } from "../../../support/extent.js";
@@ -38,11 +39,20 @@ async function backUp(machine = journal) {
   return replica;
 }
 
+async function tcpMembers() {
+  const address = async () => `127.0.0.1:${await freePort()}`;
+  return { 1: await address(), 2: await address(), 3: await address() };
+}
+
+const until = (holds: () => boolean) => vi.waitUntil(holds, 20_000);
+const identified = (replicas: readonly unknown[]) =>
+  until(() => replicas.every((replica) => isFinal((replica as RunningReplica).operations.parts.record.identity)));
+
 describe("a replica's backup", () => {
   it.each([
     ["plain", () => journal],
     ["durable", () => durableJournal(ledgers()) as unknown as typeof journal],
-  ])("of a %s machine founds a cluster, and is not read at later starts", async (_, create) => {
+  ])("of a %s machine founds a cluster, and is not needed at later starts", async (_, create) => {
     const old = await backUp(create());
     const [machine, options] = [create(), { id: 7, data: path("new"), restore: path("backup") }];
     const restored = await start(machine, options);
@@ -78,6 +88,62 @@ describe("a replica's backup", () => {
     await late.stop();
     rmSync(path("1"), { recursive: true });
     await expect(member(1)).rejects.toThrow("its data is gone");
+  });
+
+  longTest("gives two clusters if it is restored twice at the same addresses", async () => {
+    await backUp();
+    const shared = { members: await tcpMembers(), restore: path("backup") };
+    const kinds: string[] = [];
+    const member = (attempt: string, id: number) =>
+      start(journal, { ...shared, id, data: path(`${attempt}-${id}`), onNotice: ({ kind }) => kinds.push(kind) });
+    for (const attempt of ["first", "second"]) {
+      const replicas = await Promise.all([1, 2, 3].map((id) => member(attempt, id)));
+      await replicas[0]?.commands.add(attempt);
+      await identified(replicas);
+      await Promise.all(replicas.map((replica) => replica.stop()));
+    }
+    const [kept, ...returned] = await Promise.all([member("second", 1), member("first", 2), member("first", 3)]);
+    await returned[0].commands.add("returned");
+    await until(() => kinds.includes("refused"));
+    await Promise.all(returned.map((replica) => replica.stop()));
+    await member("second", 2);
+    expect(await kept.queries.lines()).toEqual(["saved", "second"]);
+  });
+
+  for (const over of ["TCP", "a memory network"]) {
+    longTest(`is refused beside a majority that has started without it, over ${over}`, async () => {
+      await backUp();
+      const network = over === "TCP" ? undefined : new MemoryNetwork();
+      const shared = { members: await tcpMembers(), network, onNotice() {} };
+      await identified(await Promise.all([2, 3].map((id) => start(journal, { ...shared, id }))));
+      await expect(start(journal, { ...shared, id: 1, restore: path("backup") })).rejects.toThrow(
+        "members 2, 3 run another cluster",
+      );
+    });
+  }
+
+  longTest("reaches members that start later without it", async () => {
+    await backUp();
+    const shared = { members: await tcpMembers(), onNotice() {} };
+    const first = await start(journal, { ...shared, id: 1, restore: path("backup") });
+    const others = await Promise.all([2, 3].map((id) => start(journal, { ...shared, id })));
+    await identified([first, ...others]);
+    expect(await others[0]?.queries.lines()).toEqual(["saved"]);
+  });
+
+  it("is not skipped in silence by a member that has waited without it, or has restored another", async () => {
+    await (await backUp()).backup(path("newer"));
+    const waiting = { id: 1, data: path("1"), network: new MemoryNetwork(), members: { 1: "a", 2: "b" } };
+    await (await start(journal, waiting)).stop();
+    await expect(start(journal, { ...waiting, restore: path("backup") })).rejects.toThrow(
+      "would found an empty cluster",
+    );
+    const ignored: string[] = [];
+    for (const file of ["backup", "backup", "newer"]) {
+      const onNotice = ({ kind }: { kind: string }) => kind === "restore-ignored" && ignored.push(file);
+      await (await start(journal, { data: path("new"), restore: path(file), onNotice })).stop();
+    }
+    expect(ignored).toEqual(["newer"]);
   });
 
   it("is read to its end, while commands and newer snapshots follow", async () => {
