@@ -338,12 +338,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   }
 
   #createGuards(forwarding: Forwarding): ProgramGuards {
-    const { join, outcomes, record, runtime } = this.#parts;
+    const { join, outcomes, record } = this.#parts;
     const [machine, store, interpreter, queue] = [this.#machine, this.#store, this.#interpreter, this.#queue];
     const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
     if (record.facts.hasLog ? isStoreEmpty : join !== undefined)
       queue.beforeEntries = () => this.#guards.skipEarlierPrograms();
-    outcomes?.start(runtime);
+    outcomes?.start();
     return new ProgramGuards(
       {
         ...this.#context,

@@ -87,7 +87,8 @@ export class EditDetector {
    */
   lend(first: number): Uint8Array | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
-    return first > resumedAt ? undefined : journal.slots(first, Math.min(resumedAt, first + MAX_LENT - 1));
+    const last = Math.max(resumedAt, journal.lastAtStart);
+    return first > last ? undefined : journal.slots(first, Math.min(last, first + MAX_LENT - 1));
   }
 
   compareOutcomes(peer: NodeId, { first, last }: OutcomeRange, slots: Uint8Array | undefined): void {

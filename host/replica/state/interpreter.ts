@@ -237,6 +237,7 @@ export class Interpreter {
 
   /** Reports the entries that were applied since the last call. */
   notify(): void {
+    this.journal.flush();
     if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
     this.#notifiedAt = this.changedAt;
     if (this.#notifications.length === 0) return;

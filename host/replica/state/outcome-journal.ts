@@ -54,8 +54,10 @@ export function checksumOf(outcome: Outcome): number {
 export class OutcomeJournal {
   /** The highest index that has been recorded, in any run. */
   last = 0;
-  /** Called when the file is no longer up to date. */
-  onChange: (() => void) | undefined;
+  /** The same at the start of this run. */
+  readonly lastAtStart: number;
+  /** Brings the file up to date. */
+  onFlush: (() => void) | undefined;
   #view: DataView;
   /** By slot, for the commands of this run. */
   readonly #names: string[] = [];
@@ -67,6 +69,7 @@ export class OutcomeJournal {
     this.#view = resized(stored, Math.max(stored.length, HEADER_BYTES));
     const last = this.#view.getFloat64(0, true);
     if (this.#view.getInt32(8, true) === hashOf(last).low) this.last = last;
+    this.lastAtStart = this.last;
   }
 
   get hasChanges(): boolean {
@@ -94,9 +97,12 @@ export class OutcomeJournal {
     this.#view.setInt32(at, checksum, true);
     this.#view.setInt32(at + 4, tagOf(entry, index) ^ scramble(checksum), true);
     this.last = Math.max(this.last, index);
-    if (this.#firstChanged !== undefined && isStored) return;
-    this.#firstChanged = isStored ? index : index + 1;
-    this.onChange?.();
+    this.#firstChanged = isStored ? (this.#firstChanged ?? index) : index + 1;
+  }
+
+  /** Call this before a caller hears of a recorded outcome. */
+  flush(): void {
+    if (this.hasChanges) this.onFlush?.();
   }
 
   /** Takes the {@link slots} of a peer as the records of the commands that this member has yet to run. */

@@ -12,6 +12,11 @@
 /** `read`: the file must exist, and is only read. `update`: it must exist. `create`: it is created, or emptied. */
 export type OpenMode = "read" | "update" | "create";
 
+export interface OpenHints {
+  /** The caller never syncs the file, so no write should wait for the disk. */
+  readonly isNeverSynced?: boolean;
+}
+
 export interface WalFile {
   /** Size in bytes. */
   size(): number;
@@ -56,14 +61,9 @@ export interface FileSystem {
   prefetch?(file: string, at: number, length: number): Promise<void>;
   /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
-  /**
-   * Calls `hook` when the process exits, also by an uncaught exception. Only synchronous calls complete then.
-   * @returns a function that removes the hook.
-   */
-  onExit?(hook: () => void): () => void;
   /** The names in a directory, in any order. */
   list(directory: string): string[];
-  open(file: string, mode: OpenMode): WalFile;
+  open(file: string, mode: OpenMode, hints?: OpenHints): WalFile;
   rename(from: string, to: string): void;
   remove(file: string): Promise<void>;
   syncFolder(directory: string): Promise<void>;

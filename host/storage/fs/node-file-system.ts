@@ -7,8 +7,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { codeOf } from "../../base/fs-errors.js";
-import { addExitHook } from "./exit-hooks.js";
-import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "./file-system.js";
+import type { DirectoryLock, FileSystem, OpenHints, OpenMode, WalFile } from "./file-system.js";
 import { isLocal } from "./local-disk.js";
 import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
 import { prefetch } from "./prefetch.js";
@@ -63,16 +62,12 @@ export class NodeFileSystem implements FileSystem {
     return new Promise((resolve) => void setTimeout(resolve, LULL_MS).unref());
   }
 
-  onExit(hook: () => void): () => void {
-    return addExitHook(hook);
-  }
-
   list(directory: string): string[] {
     return fs.readdirSync(directory);
   }
 
-  open(file: string, mode: OpenMode): WalFile {
-    const writesThrough = mode === "update" && isLocal(path.dirname(file));
+  open(file: string, mode: OpenMode, { isNeverSynced = false }: OpenHints = {}): WalFile {
+    const writesThrough = mode === "update" && !isNeverSynced && isLocal(path.dirname(file));
     const flags = writesThrough ? WRITE_THROUGH : FLAGS[mode];
     return new NodeFile(fs.openSync(file, flags, PRIVATE_FILE), writesThrough);
   }

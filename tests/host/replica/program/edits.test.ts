@@ -75,6 +75,22 @@ it.each([{ order: [1, 2, 3] }, { order: [3, 2, 1] }])(
   },
 );
 
+it("after a crash, an outcome that only the leader had reached holds for the others", async () => {
+  const cluster = new Deployment(3);
+  const [{ id }] = await cluster.startAll(bank);
+  await cluster.command(id, "withdraw", 10);
+  await cluster.sleep(500);
+  const { lastIndex } = cluster.member(id).node.status;
+  cluster.drops = (from) => from === id && cluster.member(id).node.status.commit > lastIndex;
+  expect(await cluster.command(id, "withdraw", 400)).toBe(false);
+  cluster.drops = () => true;
+  await cluster.crash(1, 2, 3);
+  cluster.drops = () => false;
+  await cluster.start(bank, id);
+  for (const other of cluster.ids) if (other !== id) await cluster.start(edited, other);
+  expect([await cluster.queryAll("balance"), cluster.failures]).toEqual([[90, 90, 90], []]);
+});
+
 it("a local query after a restart has the completed commands, or waits", async () => {
   const cluster = await afterRefusedWithdrawal(3);
   await cluster.crash(2);
