@@ -2,7 +2,6 @@
 
 import type { MemberInfo } from "../core/configuration.js";
 import { BoardIdentityFile } from "../member/directory/identity-file.js";
-import { kindsIn, type MemberKind } from "../member/directory/kind.js";
 import { type MemberFacts, MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
 import { initialFacts, RECORD_FILE } from "../member/directory/replica-record.js";
 import { formatOwner, ownerIn } from "../node/owner.js";
@@ -10,6 +9,7 @@ import type { StandIns } from "../node/stand-ins.js";
 import type { StoppedState } from "../node/stopped-node.js";
 import { OUTCOMES_FILE } from "../replica/state/outcome-journal.js";
 import { sessionStandIns } from "../session/stand-ins.js";
+import { kindsIn, type MemberKind } from "../storage/fs/directory-kind.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { OwnerFile } from "../storage/fs/owner-file.js";
 import type { NodeId } from "../traits/transport.js";

@@ -2,7 +2,7 @@
 
 import type { Machine } from "../machine/machine.js";
 import { openBackup, writeBackup } from "../member/backup-file.js";
-import { kindsIn } from "../member/directory/kind.js";
+import { kindsIn } from "../storage/fs/directory-kind.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import type { Replica } from "./api.js";
 import { openDataDirectory } from "./data-directory.js";

@@ -1,7 +1,6 @@
 /** A server's log, snapshots and small files: in its data directory or, without one, in memory. */
 
 import { resolve } from "node:path";
-import { expectKind, listIfThere } from "../member/directory/kind.js";
 import {
   checkDirectory,
   hasNodeFile,
@@ -12,6 +11,7 @@ import {
   readNodeRecord,
 } from "../member/directory/node-record.js";
 import { MemberRecord, NO_FACTS, ROSTER_FILE } from "../member/directory/record.js";
+import { expectKind, listIfThere } from "../storage/fs/directory-kind.js";
 import { OwnerFile } from "../storage/fs/owner-file.js";
 import { MemoryStorage } from "../storage/memory.js";
 import { MemorySnapshotStore } from "../storage/snapshot/memory.js";

@@ -14,9 +14,9 @@
 
 import { directoryOf } from "../../base/directory-option.js";
 import { shortList } from "../../base/short-list.js";
-import { expectKind } from "../../member/directory/kind.js";
 import { TORN_TAIL } from "../../member/notices.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import { expectKind } from "../../storage/fs/directory-kind.js";
 import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { withoutHint } from "../../storage/wal/errors.js";

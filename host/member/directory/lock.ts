@@ -2,9 +2,9 @@
 
 import { expectSameOwner, type Owner, ownerIn } from "../../node/owner.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import { expectKind, kindsIn, type MemberKind } from "../../storage/fs/directory-kind.js";
 import type { DirectoryLock, FileSystem } from "../../storage/fs/file-system.js";
 import { OwnerFile } from "../../storage/fs/owner-file.js";
-import { expectKind, kindsIn, type MemberKind } from "./kind.js";
 
 type Own = Pick<Owner, "cluster" | "id"> & { readonly kind: MemberKind };
 

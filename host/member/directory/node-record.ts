@@ -9,13 +9,13 @@ import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
 import { isStorageFile } from "../../storage/file-names.js";
+import { listIfThere } from "../../storage/fs/directory-kind.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
-import { listIfThere } from "./kind.js";
 import { ROSTER_FILE } from "./record.js";
 
 const FILE = "node.json";

@@ -35,7 +35,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   {
     name: "member-opens-any-directory",
     rule: "A directory of another kind is refused.",
-    file: "host/member/directory/kind.ts",
+    file: "host/storage/fs/directory-kind.ts",
     text: "kinds.includes(kind)",
     instead: "kinds.includes(found)",
     ...TABLE,

@@ -1,8 +1,8 @@
 /** The kind of member that owns a data directory, as its files show. Each kind refuses the directory of another before it writes anything. */
 
 import { codeOf } from "../../base/fs-errors.js";
-import type { FileSystem } from "../../storage/fs/file-system.js";
 import { StorageError } from "../../traits/storage.js";
+import type { FileSystem } from "./file-system.js";
 
 /** In the order of precedence: replicas and board members have an owner.json too. */
 const KINDS = {
