@@ -42,7 +42,7 @@ import {
   type NodeNotice,
   type RaftNodeOptions,
 } from "./options.js";
-import { expectFirst, isFromAnotherCluster, isOutnumbered, settleOwner } from "./owner.js";
+import { expectFirst, expectOwnLog, isFromAnotherCluster, isOutnumbered, settleOwner } from "./owner.js";
 import { PendingProposals } from "./proposals/pending.js";
 import { ProposalBatching } from "./proposals/proposal-batching.js";
 import { CommittedLog } from "./proposals/proposal-outcome.js";
@@ -259,6 +259,7 @@ export class Engine<Result> implements NodeContext {
     snapshots?.reserve?.();
     inUse.add(timers).add(storage);
     await this.#launch(async () => {
+      expectOwnLog(storage.owner, this.core.plan);
       const found = await this.#openRepaired(onWaiting);
       await this.#recover(found);
       this.#expectWanted();

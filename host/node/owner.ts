@@ -8,6 +8,7 @@ import { Header, MessageKind } from "../core/abi.js";
 import type { CoreNode } from "../core/node.js";
 import { type OwnerNote, StorageError } from "../traits/storage.js";
 import type { NodeId } from "../traits/transport.js";
+import { TERM_LEAP } from "./recovery.js";
 
 export interface Owner {
   readonly cluster: bigint;
@@ -38,7 +39,19 @@ export async function settleOwner(note: OwnerNote, given: Owner, isNew: boolean)
 
 /** The owner that a note names; undefined if it is missing or damaged. */
 export function ownerIn(note: OwnerNote | undefined): Owner | undefined {
-  const text = note?.read();
+  return parseIntact(note?.read());
+}
+
+/**
+ * Call this before the log is opened, because that may write to it.
+ * @throws {StorageError} if the log belongs to another node, or to another kind of member
+ */
+export function expectOwnLog(note: OwnerNote | undefined, own: Omit<Owner, "members">): void {
+  const found = parseIntact(note?.peek?.());
+  if (found !== undefined) expectSameOwner(found, own);
+}
+
+function parseIntact(text: string | undefined): Owner | undefined {
   try {
     return text === undefined ? undefined : parse(text);
   } catch {
@@ -58,11 +71,27 @@ export function expectFirst(first: readonly NodeId[], given: readonly NodeId[]):
   );
 }
 
+/** Whether a message shows that its sender belongs to another cluster of the same name. */
+export function isFromAnotherCluster(core: CoreNode, message: Uint8Array): boolean {
+  return claimsToLead(core, message) || predatesRecovery(core, message);
+}
+
+/**
+ * Whether the sender was left out by a recovery, which has raised the term by a leap. A response would tell it the new term. The old members
+ * could then elect a leader in a later one, which would overwrite this node. This guards nodes whose transport checks no identity.
+ */
+function predatesRecovery(core: CoreNode, message: Uint8Array): boolean {
+  if (core.term < TERM_LEAP || message.length < Header.size) return false;
+  const view = new DataView(message.buffer, message.byteOffset);
+  const lag = core.term - Number(view.getBigUint64(Header.term, true));
+  return lag > TERM_LEAP / 2 && core.rolesOf(view.getUint32(Header.from, true)) === 0;
+}
+
 /**
  * Whether a message says that another node leads this one, which is the only member since its cluster began. Nobody can have been elected
  * without its vote: the sender leads another cluster of the same name.
  */
-export function isFromAnotherCluster(core: CoreNode, message: Uint8Array): boolean {
+function claimsToLead(core: CoreNode, message: Uint8Array): boolean {
   if (core.members !== 1 || core.configurationIndex !== 0 || core.rolesOf(core.plan.id) === 0) return false;
   const kind = message[Header.kind];
   return kind === MessageKind.APPEND || kind === MessageKind.INSTALL_SNAPSHOT;
@@ -81,14 +110,14 @@ function nameMembers(ids: readonly NodeId[]): string {
 }
 
 /** @throws {StorageError} if the log belongs to another node */
-export function expectSameOwner(found: Owner, given: Owner): void {
+function expectSameOwner(found: Owner, given: Omit<Owner, "members">): void {
   if (found.id === given.id && found.cluster === given.cluster && found.group === given.group) return;
   throw new StorageError(
     `the log is that of ${nameNode(found)}, and this is ${nameNode(given)}: give each node a log of its own`,
   );
 }
 
-function nameNode({ cluster, group, id }: Owner): string {
+function nameNode({ cluster, group, id }: Omit<Owner, "members">): string {
   return `node ${id} of cluster ${cluster}n${group === 0 ? "" : `, group ${group}`}`;
 }
 

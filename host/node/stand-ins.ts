@@ -22,6 +22,13 @@ export interface SurvivingLog {
 /** Returns commands by the index of the dropped entry that each replaces. */
 export type StandIns = (log: SurvivingLog) => ReadonlyMap<number, Uint8Array>;
 
+/** The highest index without a stand-in, in the gap that ends at `last`. */
+export function freeIndex(log: SurvivingLog, standIns: ReturnType<StandIns>, last: number): number | undefined {
+  let index = last;
+  while (standIns.has(index)) index--;
+  return log.isDropped(index) ? index : undefined;
+}
+
 /** The entries of a lossy log, with stand-ins in place of some empty ones. */
 export function* withStandIns(log: LossyLog, standIns: StandIns | undefined): Generator<Uint8Array> {
   const commands = log.dropped.length === 0 ? undefined : standIns?.(survivorsOf(log));

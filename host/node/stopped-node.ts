@@ -250,11 +250,7 @@ export class StoppedNode {
   /** A configuration entry would destroy the log of a host of groups, whose entries have a kind of their own. */
   #checkOwnLog(entries: Uint8Array | undefined): void {
     const kind = entries?.[Entry.kind];
-    if (kind === undefined || kind in EntryKindName) return;
-    throw new StorageError(
-      `${this.#directory} holds the shared log of a host of groups, which cannot be recovered. Nothing was changed. A program recovers one group with GroupHost.recover.`,
-      this.#directory,
-    );
+    if (kind !== undefined && !(kind in EntryKindName)) throw sharedLogError(this.#directory);
   }
 
   /** Indexes of the snapshots, newest first. */
@@ -262,6 +258,13 @@ export class StoppedNode {
     const indexes = this.#fs.list(this.#directory).map(snapshotIndex);
     return indexes.filter((index) => index !== undefined).sort((a, b) => b - a);
   }
+}
+
+export function sharedLogError(directory: string): StorageError {
+  return new StorageError(
+    `${directory} holds the shared log of a host of groups, which cannot be recovered. Nothing was changed. A program recovers one group with GroupHost.recover.`,
+    directory,
+  );
 }
 
 /** A log that is locked, and what a recovery leaves of it. */

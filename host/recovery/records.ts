@@ -6,10 +6,10 @@ import { type MemberFacts, MemberRecord, NO_FACTS, ROSTER_FILE } from "../member
 import { initialFacts, RECORD_FILE } from "../member/directory/replica-record.js";
 import { formatOwner, ownerIn } from "../node/owner.js";
 import type { StandIns } from "../node/stand-ins.js";
-import type { StoppedState } from "../node/stopped-node.js";
+import { type StoppedState, sharedLogError } from "../node/stopped-node.js";
 import { OUTCOMES_FILE } from "../replica/state/outcome-journal.js";
 import { sessionStandIns } from "../session/stand-ins.js";
-import { kindsIn, type MemberKind } from "../storage/fs/directory-kind.js";
+import { kindsIn, listIfThere, type MemberKind } from "../storage/fs/directory-kind.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { OwnerFile } from "../storage/fs/owner-file.js";
 import type { NodeId } from "../traits/transport.js";
@@ -48,12 +48,24 @@ const NO_RECORD: StoppedRecord = {
   renew: async () => undefined,
 };
 
+/** @throws {StorageError} for the directory of a host of groups */
 export async function readRecord(directory: string, fileSystem: FileSystem): Promise<StoppedRecord> {
-  const [kind] = kindsIn(directory, fileSystem);
+  const kind = kindOfStopped(directory, fileSystem);
+  if (kind === "groups") throw sharedLogError(directory);
   if (kind === "replica") return replicaRecord(directory, fileSystem);
   if (kind === "server") return serverRecord(directory, fileSystem);
   if (kind === "board member") return boardMemberRecord(directory, fileSystem);
   return nodeRecord(directory, fileSystem);
+}
+
+/** A member that has lost its record is known by its other files. */
+function kindOfStopped(directory: string, fileSystem: FileSystem): MemberKind | undefined {
+  const [kind] = kindsIn(directory, fileSystem);
+  if (kind !== undefined && kind !== "node") return kind;
+  const names = listIfThere(directory, fileSystem);
+  if (names.includes(OUTCOMES_FILE)) return "replica";
+  if (!names.includes(ROSTER_FILE)) return kind;
+  return kind === "node" ? "board member" : "server";
 }
 
 function nodeRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
@@ -81,7 +93,7 @@ async function serverRecord(directory: string, fileSystem: FileSystem): Promise<
   // Only here, so that a program without a server does not load the schema's library.
   const { initialMembersOf, readNodeRecord, writeNodeRecord } = await import("../member/directory/node-record.js");
   const found = readNodeRecord(directory, fileSystem);
-  if (found === undefined) return NO_RECORD;
+  if (found === undefined) return unnamedServerRecord(directory, fileSystem);
   const renew = async (renewal: Renewal) => {
     const cluster = renewal.cluster === undefined ? found.cluster : `0x${renewal.cluster.toString(16)}`;
     const identity =
@@ -98,6 +110,12 @@ async function serverRecord(directory: string, fileSystem: FileSystem): Promise<
     standIns: (log) => storeStandIns(log, found.clusterVersion),
     renew,
   };
+}
+
+/** Only the flags of the next start can replace a lost node.json. Until then, the roster holds the identity. */
+function unnamedServerRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
+  const renew = (renewal: Renewal) => renewRoster(directory, fileSystem, renewal, [], String(newIdentity(renewal)));
+  return { ...NO_RECORD, kind: "server", hasIdentity: true, standIns: storeStandIns, renew };
 }
 
 function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord {
@@ -122,7 +140,7 @@ function replicaRecord(directory: string, fileSystem: FileSystem): StoppedRecord
   };
   return {
     kind: "replica",
-    id: record.isDamaged ? nodeRecord(directory, fileSystem).id : facts.id,
+    id: facts.id || nodeRecord(directory, fileSystem).id,
     hasIdentity: true,
     fixedName: "a cluster of replicas has the name of its machine, and its new identity keeps the old members out",
     standIns: (log) => replicaStandIns(log, facts),
@@ -135,9 +153,10 @@ function renewRoster(
   fileSystem: FileSystem,
   renewal: Renewal,
   initial: readonly NodeId[],
+  identity?: string,
 ): Promise<void> {
   const record = new MemberRecord(new OwnerFile(directory, fileSystem, ROSTER_FILE), NO_FACTS).load();
-  return record.update(renewedFacts(record.facts, renewal, initial));
+  return record.update({ ...renewedFacts(record.facts, renewal, initial), identity });
 }
 
 /** The other members start with empty directories, so their storage ids are forgotten. */

@@ -1,7 +1,7 @@
 /** The entries that the key-value store's requests depend on: those that open sessions, and the one that raises the cluster version. */
 
 import { encodeRequest, isRequest, LONG_MESSAGE_VERSION, NOBODY } from "../kv/request.js";
-import type { SurvivingLog } from "../node/stand-ins.js";
+import { freeIndex, type SurvivingLog } from "../node/stand-ins.js";
 import { envelopeIn, sessionStandIns } from "../session/stand-ins.js";
 
 /**
@@ -13,9 +13,8 @@ export function storeStandIns(log: SurvivingLog, version = LONG_MESSAGE_VERSION)
   for (const { command, index } of log.commands()) {
     const envelope = envelopeIn(command);
     if (!isRequest(envelope !== undefined && "command" in envelope ? envelope.command : command)) continue;
-    let free = log.dropped.findLast(({ last }) => last < index)?.last ?? 0;
-    while (standIns.has(free)) free--;
-    if (log.isDropped(free)) standIns.set(free, encodeRequest({ kind: "clusterVersion", version }, NOBODY));
+    const free = freeIndex(log, standIns, log.dropped.findLast(({ last }) => last < index)?.last ?? 0);
+    if (free !== undefined) standIns.set(free, encodeRequest({ kind: "clusterVersion", version }, NOBODY));
     break;
   }
   return standIns;

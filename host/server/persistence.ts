@@ -119,7 +119,8 @@ export function openPersistence(
       }
       checkDirectory(data, identity, fileSystem);
       hasRun = hasNodeFile(data, fileSystem);
-      record.load(config.identity);
+      if (listIfThere(data, fileSystem).includes(ROSTER_FILE)) roster.load();
+      record.load(config.identity || BigInt(roster.facts.identity ?? NO_IDENTITY));
       if (isNodeRecordLost(data, fileSystem)) {
         log.warn(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
@@ -127,7 +128,6 @@ export function openPersistence(
       }
       if (legacy.isInEffect) log.warn({ event: "legacy-defaults" }, legacy.warning);
       await legacy.mark();
-      if (listIfThere(data, fileSystem).includes(ROSTER_FILE)) roster.load();
       const found = readNodeRecord(data, fileSystem);
       return found && initialMembersOf(found);
     },

@@ -83,6 +83,12 @@ export interface OwnerNote {
    * @throws {StorageError} if it cannot be read
    */
   read(): string | undefined;
+  /**
+   * Like {@link read}, before the storage has been touched or even created.
+   * @throws {StorageError} if the log is that of a kind of member that keeps no such note
+   * @internal
+   */
+  peek?(): string | undefined;
   /** Resolves when the text is durable. */
   write(text: string): Promise<void>;
   /**

@@ -47,9 +47,8 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
         if (!isIoError(error)) throw error;
         copyReadable(join(real, name), join(target, name));
       }
-      sync(join(target, name));
     }
-    sync(target);
+    syncTree(target);
     sync(dirname(target));
   } catch (error) {
     if (existsSync(target)) rmSync(target, { recursive: true, force: true });
@@ -84,6 +83,15 @@ function copyReadable(from: string, to: string): void {
   } finally {
     source.close();
   }
+}
+
+/** A replica's store lies in a directory of its own. */
+function syncTree(directory: string): void {
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    if (entry.isDirectory()) syncTree(join(directory, entry.name));
+    else if (entry.isFile()) sync(join(directory, entry.name));
+  }
+  sync(directory);
 }
 
 function sync(file: string): void {

@@ -222,6 +222,6 @@ function nodes(ids: readonly number[]): string {
 function leftOutWarning(left: string, areKeptOut: boolean): string {
   return areKeptOut
     ? `NEVER start ${left} with the old data again: a majority of the old members would serve a second cluster`
-    : `NEVER start ${left} with the old data again: that would undo this recovery. Give the cluster a new name with --cluster, so ` +
+    : `NEVER start ${left} with the old data again: that could undo this recovery. Give the cluster a new name with --cluster, so ` +
         "that the old members cannot reach it";
 }

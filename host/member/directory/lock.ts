@@ -1,6 +1,6 @@
 /** The first step of a member's start: it locks its data directory, and makes sure that the directory is its own. */
 
-import { expectSameOwner, type Owner, ownerIn } from "../../node/owner.js";
+import { expectOwnLog, type Owner } from "../../node/owner.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { expectKind, kindsIn, type MemberKind } from "../../storage/fs/directory-kind.js";
 import type { DirectoryLock, FileSystem } from "../../storage/fs/file-system.js";
@@ -31,6 +31,5 @@ export function expectOwnDirectory(directory: string, own: Own, fileSystem: File
   const kinds = kindsIn(directory, fileSystem);
   // A replica's record names the machine, and so gives the better error.
   if (!kinds.includes("node") || kinds.includes("replica")) return;
-  const found = ownerIn(new OwnerFile(directory, fileSystem));
-  if (found !== undefined) expectSameOwner(found, { ...own, group: 0, members: [] });
+  expectOwnLog(new OwnerFile(directory, fileSystem), { ...own, group: 0 });
 }

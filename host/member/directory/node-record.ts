@@ -9,9 +9,15 @@ import { codeOf, describeFileError, reasonOf } from "../../base/fs-errors.js";
 import { decodeText, TextError } from "../../base/text.js";
 import { UsageError } from "../../base/usage-error.js";
 import { isStorageFile } from "../../storage/file-names.js";
-import { listIfThere } from "../../storage/fs/directory-kind.js";
+import { isLogFile, listIfThere } from "../../storage/fs/directory-kind.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
-import { type MirroredText, mirroredNames, readMirrored, writeMirrored } from "../../storage/fs/mirrored-file.js";
+import {
+  lacksChecksum,
+  type MirroredText,
+  mirroredNames,
+  readMirrored,
+  writeMirrored,
+} from "../../storage/fs/mirrored-file.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { finalName, replaceFile } from "../../storage/fs/replace-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
@@ -19,7 +25,6 @@ import { MAX_BOARD_IDENTITY } from "../../transport/udp/identity.js";
 import { ROSTER_FILE } from "./record.js";
 
 const FILE = "node.json";
-const LOG = /^wal-\d+\.log$/;
 /** See users-file.ts. */
 export const USERS_NAME = "users";
 /** See legacy-defaults.ts. */
@@ -125,10 +130,7 @@ export function initialMembersOf({ clusterVersion, id, start }: NodeRecord): num
 
 /** Reads node.json or its copy. If only the copy is left, the file counts as emptied. */
 export function readCopies(file: string, fileSystem: FileSystem): MirroredText {
-  const read = (name: string) => {
-    const bytes = readIfThere(name, fileSystem);
-    return bytes && new TextDecoder().decode(bytes);
-  };
+  const read = (name: string) => readTextIfThere(name, fileSystem);
   const hasCopy = () => mirroredNames(file).some((name) => read(name) !== undefined);
   return readMirrored(file, (name) => read(name) ?? (hasCopy() ? "" : undefined));
 }
@@ -138,12 +140,11 @@ export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boole
   return readCopies(join(directory, FILE), fileSystem).text !== undefined;
 }
 
-/** Whether node.json is as release 0.1.0 wrote it: without a checksum and without a copy. */
-export function isUnmirrored(directory: string, fileSystem: FileSystem): boolean {
+/** Whether release 0.1.0 wrote node.json. An edited file lacks its checksum too, but has a copy. */
+export function isOfFirstRelease(directory: string, fileSystem: FileSystem): boolean {
   const names = listIfThere(directory, fileSystem);
   if (mirroredNames(FILE).every((name) => names.includes(name))) return false;
-  const text = new TextDecoder().decode(readIfThere(join(directory, FILE), fileSystem));
-  return text.includes('"origin"') && !text.includes('"crc32c"');
+  return lacksChecksum(join(directory, FILE), (file) => readTextIfThere(file, fileSystem));
 }
 
 /** Whether a node creates a file of this name in its directory. Any other one is an operator's. */
@@ -189,7 +190,7 @@ export async function writeNodeRecord(
 
 /** Whether a node has run in this directory, which may lack its node.json. */
 export function hasLog(directory: string, fileSystem = SYSTEM_FILES): boolean {
-  return listIfThere(directory, fileSystem).some((name) => LOG.test(name));
+  return listIfThere(directory, fileSystem).some(isLogFile);
 }
 
 export function hasSnapshot(directory: string, fileSystem = SYSTEM_FILES): boolean {
@@ -213,6 +214,12 @@ export function readIfThere(file: string, fileSystem: FileSystem): Uint8Array | 
     if (isMissing(error)) return undefined;
     throw new TextError(describeFileError("read", file, error, "try again"), { cause: error });
   }
+}
+
+/** Like {@link readIfThere}. */
+export function readTextIfThere(file: string, fileSystem: FileSystem): string | undefined {
+  const bytes = readIfThere(file, fileSystem);
+  return bytes && new TextDecoder().decode(bytes);
 }
 
 function isMissing(error: unknown): boolean {

@@ -21,6 +21,8 @@ export interface MemberFacts {
   readonly restoredIndex?: number;
   /** This member's address as the cluster last recorded it (standing.ts). */
   readonly advertised?: string;
+  /** The cluster's identity, in decimal. A server has it here only if a recovery has found no node.json. */
+  readonly identity?: string | undefined;
   /** The members before a recovery. A program may still list them. */
   readonly formerMembers?: readonly NodeId[];
 }

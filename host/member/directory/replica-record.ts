@@ -23,7 +23,7 @@ export interface Facts extends MemberFacts {
 }
 
 export function initialFacts(machine: string, id: NodeId): Facts {
-  return { machine, id, identity: "0", ...NO_FACTS, hasLeft: false };
+  return { machine, id, ...NO_FACTS, identity: "0", hasLeft: false };
 }
 
 export class ReplicaRecord extends MemberRecord<Facts> implements IdentityStore {

@@ -4,7 +4,7 @@
  *
  *   KEYED_COMMAND    u64 lifetime in ms, u64 most keys, u32 × 2 hash of the input, u8 length of the key, the key
  *   CLIENT_COMMAND   u64 session, u64 sequence number, u64 lowest sequence number that the client still waits for
- *   CLIENT_SESSION   u64 session, and no input
+ *   CLIENT_SESSION   u64 session, and no input. A recovery's stand-in lists any number, and belongs to no replica's session
  *
  * Whether a command runs follows from the log alone. It depends neither on a member's settings, which the entry carries, nor on the stored
  * responses, which a member may lack or word differently.
@@ -66,10 +66,17 @@ export function encodeClientCommand({ lowest, sequence, session }: Ticket, input
   return body.finish();
 }
 
-export function encodeClientSession(session: number): Uint8Array {
+export function encodeClientSession(...sessions: number[]): Uint8Array {
   const body = new FieldWriter();
-  body.u64(session);
+  for (const session of sessions) body.u64(session);
   return body.finish();
+}
+
+/** The sessions of clients that an entry opens or uses. */
+export function clientSessionsOf({ body, kind }: Entry): number[] {
+  const reader = new FieldReader(body);
+  if (kind === EntryKind.CLIENT_COMMAND) return [reader.u64()];
+  return kind === EntryKind.CLIENT_SESSION ? Array.from({ length: body.length / 8 }, () => reader.u64()) : [];
 }
 
 /** The encoded input of a command of any kind. */
@@ -129,12 +136,18 @@ export class Deduplication {
     const session = body.u64();
     if (entry.kind === EntryKind.CLIENT_SESSION) {
       this.#clients.expire(now);
-      if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, now);
+      this.openSessions(entry, now);
       return { response: encodeResult("", session) };
     }
     const admission = this.#clients.admit(session, body.u64(), body.u64(), now);
     this.#clients.dropResponses(MAX_CLIENT_BYTES);
     return decisionOf(admission, { ...entry, body: inputOf(entry) });
+  }
+
+  /** Opens those sessions of a CLIENT_SESSION entry that are not open. */
+  openSessions(entry: Entry, time: number): void {
+    for (const session of clientSessionsOf(entry))
+      if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, Math.floor(time));
   }
 
   #decideByKey(entry: Entry, body: FieldReader, now: number): Decision {

@@ -213,6 +213,9 @@ export class Interpreter {
     if (!isEntry(bytes)) return;
     const entry = decodeEntry(bytes);
     this.#time = Math.max(this.#time, entry.time);
+    // The stand-in of a recovery.
+    if (entry.kind === EntryKind.CLIENT_SESSION && entry.session === 0)
+      return this.deduplication.openSessions(entry, this.#time);
     if (isCall(entry.kind)) return this.#command(entry, index);
     if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
       this.#options.onVersionEntry?.(index, bytes);

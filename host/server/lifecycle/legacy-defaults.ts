@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import { isUnmirrored, LEGACY_DEFAULTS_NAME, readIfThere } from "../../member/directory/node-record.js";
+import { isOfFirstRelease, LEGACY_DEFAULTS_NAME, readIfThere } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 
@@ -21,7 +21,7 @@ export class LegacyDefaults {
   ) {
     this.#file = join(directory, LEGACY_DEFAULTS_NAME);
     this.#isMarked = readIfThere(this.#file, fileSystem) !== undefined;
-    this.isInEffect = this.#isMarked || isUnmirrored(directory, fileSystem);
+    this.isInEffect = this.#isMarked || isOfFirstRelease(directory, fileSystem);
   }
 
   get warning(): string {

@@ -1,7 +1,7 @@
 /** The changes that an editor, or damage, has made to node.json. A server undoes some of them, and says so. */
 
 import { join } from "node:path";
-import { readCopies, readIfThere } from "../../member/directory/node-record.js";
+import { readCopies, readTextIfThere } from "../../member/directory/node-record.js";
 import type { FileSystem } from "../../storage/fs/file-system.js";
 
 /** Fields that a message names. */
@@ -24,7 +24,7 @@ export class NodeFileChanges {
     this.isFromCopy = isFromCopy;
     const copy = this.#fieldsIn(`${this.#file}.copy`);
     // The text of a file with a right checksum lacks that checksum.
-    const isEdited = isFromCopy || (copy !== undefined && text === this.#read(this.#file));
+    const isEdited = isFromCopy || (copy !== undefined && text === readTextIfThere(this.#file, fileSystem));
     this.#changed = isEdited ? this.#fieldsIn(this.#file)?.filter((field) => !copy?.includes(field)) : [];
   }
 
@@ -50,15 +50,10 @@ export class NodeFileChanges {
     return `${this.#file} was edited, and no longer says ${list(lost)}: flags take precedence over it, and unknown fields are dropped`;
   }
 
-  #read(file: string): string | undefined {
-    const bytes = readIfThere(file, this.fileSystem);
-    return bytes && new TextDecoder().decode(bytes);
-  }
-
   /** Undefined if the file is missing, unreadable, or not JSON. */
   #fieldsIn(file: string): string[] | undefined {
     try {
-      return fieldsOf(JSON.parse(this.#read(file) ?? ""), []);
+      return fieldsOf(JSON.parse(readTextIfThere(file, this.fileSystem) ?? ""), []);
     } catch {
       return undefined;
     }

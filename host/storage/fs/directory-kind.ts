@@ -26,8 +26,9 @@ export function expectKind(kind: MemberKind, directory: string, fileSystem: File
   const kinds = kindsIn(directory, fileSystem);
   const [found] = kinds;
   if (found === undefined || kinds.includes(kind)) return;
-  // These write owner.json before their own record. Its contents decide.
-  if (found === "node" && (kind === "replica" || kind === "board member")) return;
+  // A replica and a board member each hold a plain node, and write its owner.json before their own record. Its contents decide.
+  const pair = [kind, found];
+  if (pair.includes("node") && (pair.includes("replica") || pair.includes("board member"))) return;
   throw new StorageError(
     `${directory} holds the data of ${KINDS[found].name}, and this is ${KINDS[kind].name}: give it a directory of its own, or open ` +
       `this one with ${KINDS[found].start}. Nothing was changed.`,
@@ -35,12 +36,17 @@ export function expectKind(kind: MemberKind, directory: string, fileSystem: File
   );
 }
 
+export function isLogFile(name: string): boolean {
+  return /^wal-\d+\.log$/.test(name);
+}
+
 /** The names in a directory; none if there is no such directory. */
 export function listIfThere(directory: string, fileSystem: FileSystem): readonly string[] {
   try {
     return fileSystem.list(directory);
   } catch (error) {
-    if (["ENOENT", "ENOTDIR"].includes(codeOf(error) ?? "")) return [];
+    const cause = error instanceof StorageError ? error.cause : error;
+    if (["ENOENT", "ENOTDIR"].includes(codeOf(cause) ?? "")) return [];
     throw error;
   }
 }

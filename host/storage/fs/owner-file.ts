@@ -3,6 +3,7 @@
 import type { OwnerNote } from "../../traits/storage.js";
 import { readSectors } from "./bad-sectors.js";
 import { CheckedFileSystem } from "./checked-file-system.js";
+import { expectKind, isLogFile, listIfThere } from "./directory-kind.js";
 import type { FileSystem } from "./file-system.js";
 import { lacksChecksum, readMirrored, writeMirrored } from "./mirrored-file.js";
 import { replaceFile } from "./replace-file.js";
@@ -22,6 +23,15 @@ export class OwnerFile implements OwnerNote {
 
   read(): string | undefined {
     return this.#read().text;
+  }
+
+  peek(): string | undefined {
+    const fs = new CheckedFileSystem(this.fileSystem);
+    const names = listIfThere(this.directory, fs);
+    if (names.includes(this.name)) return this.read();
+    // Without a log, a file with the name of a record may be the program's own.
+    if (names.some(isLogFile)) expectKind("node", this.directory, fs);
+    return undefined;
   }
 
   /** Other notes have a checksum of their own. */

@@ -1,6 +1,6 @@
 /**
  * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the
- * directory with the most data, recovers it, and starts it as a cluster under another name. The tool runs on that
+ * directory with the most data, recovers it, and starts it as a cluster, every other time under a new name. The tool runs on that
  * node's simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the
  * operator starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the
  * new one must ignore them.
@@ -148,7 +148,9 @@ export class Disaster {
   #begin(host: SimulatedHost, members: readonly number[]): void {
     const { world } = this;
     const { applications, number } = world.generation;
-    const next = world.settings.sabotage.keepsName === true ? number : number + 1;
+    const keepsName = this.outage % 2 === 0;
+    if (keepsName) world.probe("recoveries under the old name");
+    const next = keepsName ? number : number + 1;
     const termAt = host.log.terms();
     const lost = applications.firstLost(termAt);
     // A node applies nothing before it is durable there.

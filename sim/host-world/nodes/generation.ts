@@ -1,6 +1,6 @@
 /**
  * A cluster as its clients know it, from its creation until its majority is lost for good. A cluster that is recovered
- * from a remaining node is another one, under another name. It begins with that node's data, and promises nothing about
+ * from a remaining node is another one, whatever its name. It begins with that node's data, and promises nothing about
  * the rest.
  */
 

@@ -13,8 +13,6 @@ export interface NodeSabotage {
   readonly instance?: (instance: CoreInstance) => void;
   /** Nodes whose disk lost durable data are started again as if nothing had happened. */
   readonly trustsLiars?: boolean;
-  /** The recovered cluster keeps the name of the lost one. */
-  readonly keepsName?: boolean;
 }
 
 export interface NodeSettings extends WorldSettings {

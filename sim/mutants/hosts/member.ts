@@ -121,6 +121,22 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     ...TABLE,
   },
   {
+    name: "recovery-answers-old-members",
+    rule: "A recovered node does not tell its term to the members that it has left out.",
+    file: "host/node/owner.ts",
+    text: "lag > TERM_LEAP / 2",
+    instead: "lag > core.term",
+    ...TABLE,
+  },
+  {
+    name: "recovery-drops-a-client-session",
+    rule: "A recovery opens a client's session again.",
+    file: "host/recovery/replica-stand-ins.ts",
+    text: "if (sessions.length === 0) continue;",
+    instead: "if (sessions.length >= 0) continue;",
+    ...RECOVERY,
+  },
+  {
     name: "recovery-drops-an-activation",
     rule: "A recovery puts a dropped activation back.",
     file: "host/recovery/replica-stand-ins.ts",

@@ -3,13 +3,17 @@
 import { appendFileSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { WalStorage } from "../../../host/index.js";
+import { MemoryCluster } from "../../support/memory-cluster.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { addressAt, boardMachine, KINDS, type Kind } from "./kinds.js";
 import { Site } from "./site.js";
 
 const ALL = Object.keys(KINDS) as Kind[];
-const NO_DIRECTORY = { groups: "a group has no directory and no identity of its own" };
-const BY_THE_PROGRAM = { groups: "the program decides which groups run where" };
+/** The files that hold the cluster's identity. */
+const RECORDS = /^(node|replica|identity)\.json/;
+const ONE_BY_ONE = { groups: "recover refuses the shared log, and GroupHost.recover takes one group (see below)" };
+const NO_ROSTER = { groups: "an idle group sends nothing, so it keeps no roster of its members' directories" };
 
 beforeAll(() => boardMachine().then(() => undefined), 120_000);
 
@@ -26,18 +30,22 @@ function rule(title: string, exceptions: Partial<Record<Kind, string>>, check: (
   });
 }
 
-rule("recover keeps the old members out", NO_DIRECTORY, async (site) => {
-  await site.found(1, 2, 3);
-  await site.stop();
-  expect(await site.recover([1])).toMatchObject({ code: 0 });
-  await site.start(1);
-  await site.onLeader((leader) => leader.write(11));
-  await site.launch(2, 3);
-  await site.reported(1, /refused/);
-  expect([await site.read(1), await site.read(2)]).toEqual([11, 10]);
-});
+for (const hasRecord of [true, false]) {
+  rule(`recover keeps the old members out, ${hasRecord ? "with" : "without"} a record`, ONE_BY_ONE, async (site) => {
+    await site.found(1, 2, 3);
+    await site.stop();
+    for (const name of readdirSync(site.data(1)))
+      if (!hasRecord && RECORDS.test(name)) rmSync(join(site.data(1), name));
+    expect(await site.recover([1])).toMatchObject({ code: 0 });
+    await site.start(1);
+    await site.onLeader((leader) => leader.write(11));
+    await site.launch(2, 3);
+    await site.reported(1, /refused/);
+    expect([await site.read(1), await site.read(2)]).toEqual([11, 10]);
+  });
+}
 
-rule("recover lets the other members that it names start empty", NO_DIRECTORY, async (site) => {
+rule("recover lets the other members that it names start empty", ONE_BY_ONE, async (site) => {
   await site.found(1, 2, 3);
   await site.stop();
   for (const id of [2, 3]) rmSync(site.data(id), { recursive: true });
@@ -49,7 +57,7 @@ rule("recover lets the other members that it names start empty", NO_DIRECTORY, a
 
 rule(
   "recover refuses another member's directory, and a new name takes effect or is refused",
-  NO_DIRECTORY,
+  ONE_BY_ONE,
   async (site) => {
     await site.found(1);
     await site.stop();
@@ -67,7 +75,7 @@ rule(
   },
 );
 
-rule("a member that returns empty stays out", NO_DIRECTORY, async (site) => {
+rule("a member that returns empty stays out", NO_ROSTER, async (site) => {
   await site.found(1, 2, 3);
   await site.stop(3);
   await site.onLeader((leader) => leader.write(11));
@@ -89,12 +97,14 @@ rule("a new cluster starts with a bare majority", {}, async (site) => {
   expect(await site.read(3)).toBe(10);
 });
 
-rule("every other kind refuses its directory, and writes nothing", {}, async (site) => {
+rule("every other kind and a plain node refuse its directory, and write nothing", {}, async (site) => {
   await site.found(1);
   await site.stop();
   const before = site.files(1);
   for (const kind of ALL.filter((other) => other !== site.kind))
     await expect(site.start(1, { kind })).rejects.toThrow("holds the data of a");
+  const storage = new WalStorage({ directory: site.data(1) });
+  await expect(new MemoryCluster(1).start(1, { storage })).rejects.toThrow(/holds the data of a|the log is that of/);
   expect(site.files(1)).toEqual(before);
 });
 
@@ -132,15 +142,19 @@ rule(
   },
 );
 
-rule("a removed member is told, and its calls fail", BY_THE_PROGRAM, async (site) => {
-  await site.found(1, 2, 3);
-  await site.stop(3);
-  await site.onLeader((leader) => leader.remove(3));
-  const removed = await site.start(3);
-  await site.reported(3, /^removed$/);
-  await expect(removed.write(11)).rejects.toThrow("removed");
-  await expect(removed.read()).rejects.toThrow("removed");
-});
+rule(
+  "a removed member is told, and its calls fail",
+  { groups: "the program that removes a member calls remove on its host; polling would wake idle groups" },
+  async (site) => {
+    await site.found(1, 2, 3);
+    await site.stop(3);
+    await site.onLeader((leader) => leader.remove(3));
+    const removed = await site.start(3);
+    await site.reported(3, /^removed$/);
+    await expect(removed.write(11)).rejects.toThrow("removed");
+    await expect(removed.read()).rejects.toThrow("removed");
+  },
+);
 
 for (const hasSnapshot of [false, true]) {
   const condition = `${hasSnapshot ? "with" : "without"} a snapshot`;
@@ -149,44 +163,52 @@ for (const hasSnapshot of [false, true]) {
     if (hasSnapshot) for (const member of site.running.values()) await member.snapshot();
   };
 
-  rule(`all members move, and then one, ${condition}`, BY_THE_PROGRAM, async (site) => {
-    await found(site, 1, 2, 3);
-    for (const moving of [[1, 2, 3], [3]]) {
-      await site.stop(...moving);
-      await site.place(...moving);
-      await site.launch(...moving);
-      await site.onLeader(async (leader) => {
-        const stored = await leader.addresses();
-        for (const port of Object.values(site.ports)) expect(stored).toContain(addressAt(port));
-      });
-      expect(await site.read(3)).toBe(10);
-    }
-  });
+  rule(
+    `all members move, and then one, ${condition}`,
+    { groups: "groups share a connection, and a host has no list of addresses: updateMember moves a member" },
+    async (site) => {
+      await found(site, 1, 2, 3);
+      for (const moving of [[1, 2, 3], [3]]) {
+        await site.stop(...moving);
+        await site.place(...moving);
+        await site.launch(...moving);
+        await site.onLeader(async (leader) => {
+          const stored = await leader.addresses();
+          for (const port of Object.values(site.ports)) expect(stored).toContain(addressAt(port));
+        });
+        expect(await site.read(3)).toBe(10);
+      }
+    },
+  );
 
-  rule(`a list that grows from one to three makes no second cluster, ${condition}`, BY_THE_PROGRAM, async (site) => {
-    await found(site, 1);
-    await site.stop();
-    const ports = { ...site.ports };
-    await site.place(2, 3);
-    site.electionTimeout = 300;
-    await site.start(2);
-    await expect(site.start(1)).rejects.toThrow("with join");
-    await site.reported(2, /^cluster-exists$/);
-    await site.start(1, { ports });
-    await site.start(3);
-    await site.reported(3, /^cluster-exists$/);
-    expect(await site.read(1)).toBe(10);
-    await site.stop();
-    site.electionTimeout = 100;
-    await site.launch(2, 3);
-    await site.elections(3);
-    expect(site.leaders).toEqual([]);
-  });
+  rule(
+    `a list that grows from one to three makes no second cluster, ${condition}`,
+    { groups: "without a roster, only the member with the data refuses (groups/group-host.test.ts)" },
+    async (site) => {
+      await found(site, 1);
+      await site.stop();
+      const ports = { ...site.ports };
+      await site.place(2, 3);
+      site.electionTimeout = 300;
+      await site.start(2);
+      await expect(site.start(1)).rejects.toThrow("with join");
+      await site.reported(2, /^cluster-exists$/);
+      await site.start(1, { ports });
+      await site.start(3);
+      await site.reported(3, /^cluster-exists$/);
+      expect(await site.read(1)).toBe(10);
+      await site.stop();
+      site.electionTimeout = 100;
+      await site.launch(2, 3);
+      await site.elections(3);
+      expect(site.leaders).toEqual([]);
+    },
+  );
 }
 
 rule(
   "a founder that returns empty, with a list of itself alone, stays out",
-  { ...NO_DIRECTORY, "board member": "its hellos decide who is heard" },
+  { ...NO_ROSTER, "board member": "its hellos decide who is heard" },
   async (site) => {
     await site.found(1, 2, 3);
     await site.stop(1);
@@ -197,6 +219,26 @@ rule(
     await site.reported(1, /its data is gone/);
   },
 );
+
+test("groups are recovered one by one, and their old members stay out", async () => {
+  const site = new Site("groups");
+  onTestFinished(() => site.close());
+  await site.found(1, 2, 3);
+  await site.stop(2, 3);
+  await site.running.get(1)?.recoverAlone?.();
+  await site.stop();
+  const before = site.files(1);
+  expect([(await site.recover([1])).stderr, site.files(1)]).toEqual([
+    expect.stringContaining("GroupHost.recover"),
+    before,
+  ]);
+  await site.start(1);
+  await site.onLeader((leader) => leader.write(11));
+  await site.launch(2, 3);
+  await site.read(2);
+  await site.elections(3);
+  expect([await site.read(1), await site.read(2), site.leaders[0]]).toEqual([11, 10, 1]);
+});
 
 test("a server is added again under a removed id, and is then protected like any other", async () => {
   const site = new Site("server");

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { encodeEnvelope, StoppedNode, startReplica } from "../../../host/index.js";
 import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
+import { TICKET } from "../../../host/replica/calls/commands.js";
+import type { RunningReplica } from "../../../host/replica/replica.js";
 import { sessionStandIns } from "../../../host/session/stand-ins.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
@@ -85,6 +87,22 @@ test("a lost activation comes back with its own version", async () => {
   damage(data, "needsPrevious");
   await recover(data);
   expect(await (await start(data, second)).queries.lines()).toEqual(["FIRST", "SECOND", "THIRD"]);
+});
+
+test("a client's commands survive the loss of the entry that opens its session", async () => {
+  const data = temporaryDirectory();
+  const replica = (await start(data)) as unknown as RunningReplica;
+  const session = Buffer.from("client").readUIntLE(0, 6);
+  await replica.calls.openSession(session, {});
+  for (const sequence of [1, 2, 2, 3]) {
+    const options = { timeout: 10_000, [TICKET]: { session, sequence, lowest: 1 } };
+    await replica.commands["add"]?.(LINES[sequence - 1], options);
+  }
+  await replica.stop();
+  removeSnapshots(data);
+  damage(data, "client");
+  expect(await recover(data)).toHaveLength(1);
+  expect(await (await start(data)).queries.lines()).toEqual(LINES);
 });
 
 test("a session of a SessionMachine is opened again, at the first time after the gap", () => {

@@ -38,6 +38,13 @@ describe("after a disaster", () => {
     expect(await missedOf(awaited, {})).toEqual([]);
   });
 
+  it("the lost nodes come back to a cluster that has kept their name, and do no harm", async () => {
+    const often = { seed: 37, faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
+    const { detail, probes } = await runHostWorld({ ...DISASTERS, ...often });
+    expect(detail).toBeNull();
+    expect(probes).toHaveProperty("recoveries under the old name");
+  });
+
   it("a trace repeats the run", async () => {
     const { result, trace } = await recordHostRun({ ...DISASTERS, seed: 2 });
     expect(result.probes).toHaveProperty("clusters recovered");
@@ -46,13 +53,6 @@ describe("after a disaster", () => {
 });
 
 describe("the checkers notice", () => {
-  it("a recovered cluster that keeps the name of the lost one, whose nodes come back", async () => {
-    const often = { seed: 37, faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
-    expect(["liveness", "linearizability", "state machine safety"]).toContain(
-      await brokenBy({ ...DISASTERS, ...often, sabotage: { keepsName: true } }),
-    );
-  });
-
   it("a recovery that is not durable when it is told", async () => {
     const faults = parseHostFaults("disaster:40,lost");
     expect(["durability", "liveness", "recovery"]).toContain(
