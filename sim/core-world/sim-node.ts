@@ -46,7 +46,7 @@ export class SimNode {
   isWitness = false;
   /** Whether it is down for good, because its disk is lost. */
   isLost = false;
-  readonly log = new NodeLog(this);
+  readonly log: NodeLog<SimNode> = new NodeLog(this);
   readonly snapshots = new NodeSnapshots(this);
   readonly pendingReads = new NodeReads(this);
   readonly outbox: Outbox;

@@ -8,8 +8,8 @@ import { entrySizeOf } from "../../../host/core/entry.js";
 import type { NodeUnderTest, Region } from "../../engines/core-under-test.js";
 import type { SimulatedNode } from "../context.js";
 
-export class NodeLog {
-  constructor(readonly node: SimulatedNode) {}
+export class NodeLog<Node extends SimulatedNode = SimulatedNode> {
+  constructor(readonly node: Node) {}
 
   /** The bytes of the entry at an address; only a witness receives commands without payload. */
   sizeAt(memory: Region, position: number): number {

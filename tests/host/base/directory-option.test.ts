@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { type DirectoryOption, directoryOf } from "../../../host/base/directory-option.js";
-import { DiskSnapshotStore, GroupWal, StoppedNode, WalStorage } from "../../../host/index.js";
+import { DiskSnapshotStore, GroupWal, StoppedNode, type WalOptions, WalStorage } from "../../../host/index.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 
 test.each(["directory", "folder"] as const)("the stores take their directory from the option %s", async (name) => {
@@ -28,4 +28,10 @@ test.each([
   [{ directory: "a", folder: "b" }, "give only directory"],
 ])("%j is refused", (options, message) => {
   expect(() => directoryOf(options)).toThrow(message);
+});
+
+test("the options compile in the programs of both earlier releases", () => {
+  const of010: WalOptions = { folder: "a" };
+  const of020: WalOptions = { directory: of010.folder satisfies string };
+  expect([of010, of020].map(directoryOf)).toEqual(["a", "a"]);
 });
