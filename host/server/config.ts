@@ -11,10 +11,10 @@ import type { BoardPlan } from "./cluster/boards.js";
 import type { MemberSpec } from "./lifecycle/cluster-spec.js";
 import { DEFAULT_CLIENT_RATE } from "./net/rate-limiter.js";
 import type { NodeTracing } from "./net/tracer.js";
-import { DEFAULT_HISTORY_BYTES, DEFAULT_QUOTA_BYTES, DEFAULT_WATCH_PROGRESS_MS } from "./service/limits.js";
+import { DEFAULT_HISTORY_BYTES, DEFAULT_WATCH_PROGRESS_MS, type QuotaSettings } from "./service/limits.js";
 import type { ServerTuning } from "./tuning.js";
 
-export interface ServerConfig extends Partial<ServerTuning> {
+export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly id: number;
   /** The cluster's name, as a number. */
   readonly cluster: bigint;
@@ -70,7 +70,7 @@ export interface ServerConfig extends Partial<ServerTuning> {
   readonly onMembers?: ((ids: readonly number[]) => void) | undefined;
 }
 
-export const DEFAULT_TUNING: ServerTuning = {
+export const DEFAULT_TUNING: Omit<ServerTuning, "quotaBytes"> = {
   electionTimeout: SERVER_CAPACITY.electionTimeout,
   electionJitter: SERVER_CAPACITY.electionJitter,
   heartbeat: SERVER_CAPACITY.heartbeat,
@@ -79,16 +79,18 @@ export const DEFAULT_TUNING: ServerTuning = {
   snapshotBytes: DEFAULT_SNAPSHOT_BYTES,
   keepEntries: SERVER_CAPACITY.keepEntries,
   historyBytes: DEFAULT_HISTORY_BYTES,
-  quotaBytes: DEFAULT_QUOTA_BYTES,
   watchProgressInterval: DEFAULT_WATCH_PROGRESS_MS,
   clientRate: DEFAULT_CLIENT_RATE,
   leaseDrift: SERVER_CAPACITY.leaseDrift,
   quiesceRounds: SERVER_CAPACITY.quiesceRounds,
 };
 
-/** The given tuning, with a default for each missing value. Other fields are dropped. */
-export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): ServerTuning {
+/** The default quota depends on the directory, so only the server can fill it in. */
+export type GivenTuning = typeof DEFAULT_TUNING & Pick<QuotaSettings, "quotaBytes">;
+
+/** The given tuning, with the defaults of {@link DEFAULT_TUNING}. Other fields are dropped. */
+export function tuningOf(given: { readonly [Name in keyof ServerTuning]?: number | undefined }): GivenTuning {
   const tuning = { ...DEFAULT_TUNING };
-  for (const name of Object.keys(tuning) as (keyof ServerTuning)[]) tuning[name] = given[name] ?? tuning[name];
-  return tuning;
+  for (const name of Object.keys(tuning) as (keyof typeof tuning)[]) tuning[name] = given[name] ?? tuning[name];
+  return given.quotaBytes === undefined ? tuning : { ...tuning, quotaBytes: given.quotaBytes };
 }

@@ -98,7 +98,7 @@ export class Server {
         events.synced(duration);
       },
     });
-    const quota = effectiveQuota(config.quotaBytes, this.#persistence.isLegacy);
+    const quota = effectiveQuota(config, this.#persistence.isLegacy);
     if (quota.warning !== undefined) log.warn({ event: "quota-above-memory" }, quota.warning);
     this.#tuning = { ...tuningOf(config), quotaBytes: quota.bytes };
     this.#network = this.#openNetwork();

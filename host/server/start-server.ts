@@ -99,7 +99,8 @@ const OPTIONS = Object.keys({
   statusWithoutQuorum: 0,
   onLog: 0,
   onError: 0,
-} satisfies Record<Exclude<keyof ServerOptions, keyof ServerTuning>, 0>);
+  quotaBytes: 0,
+} satisfies Record<Exclude<keyof ServerOptions, keyof typeof DEFAULT_TUNING>, 0>);
 
 export interface RunningServer {
   /** "host:port", the form that clients of etcd expect. */

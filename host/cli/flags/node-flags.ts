@@ -1,10 +1,9 @@
 /** Flags for the behaviour of a node, which `serve` and `cluster` share. */
 
-import { type Command, InvalidArgumentError, Option } from "#included/commander";
+import { type Command, InvalidArgumentError } from "#included/commander";
 import { PlanLimit } from "../../core/abi.js";
 import { checkHostPattern } from "../../server/auth/host-check.js";
-import { DEFAULT_TUNING } from "../../server/config.js";
-import type { ServerTuning } from "../../server/tuning.js";
+import { DEFAULT_TUNING, type GivenTuning } from "../../server/config.js";
 import { UsageError } from "../process/output.js";
 import { LOG_LEVELS, logLevel, wholeNumber } from "./flags.js";
 import { addTracingFlags, type TracingFlags, tracingArguments } from "./tracing-flags.js";
@@ -14,7 +13,7 @@ const MAX_TIME_MS = 3_600_000;
 /** The longest of the plan's whole numbers. */
 const MAX_NUMBER = 0xffffffff;
 
-export interface NodeFlags extends ServerTuning, TracingFlags {
+export interface NodeFlags extends GivenTuning, TracingFlags {
   readonly logLevel: (typeof LOG_LEVELS)[number];
   /** Whether the explorer's page is served at /. */
   readonly explorer: boolean;
@@ -56,13 +55,10 @@ export function addNodeFlags(command: Command): Command {
       number,
       DEFAULT_TUNING.historyBytes,
     )
-    .addOption(
-      new Option(
-        "--quota-bytes <n>",
-        "memory that the store may take: beyond it, nothing is added until keys are deleted",
-      )
-        .argParser(wholeNumber(1, Number.MAX_SAFE_INTEGER))
-        .default(DEFAULT_TUNING.quotaBytes, "about a third of the container's or machine's memory"),
+    .option(
+      "--quota-bytes <n>",
+      "memory that the store may take: beyond it, nothing is added until keys are deleted (default: about a third of the container's or machine's memory)",
+      wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option(
       "--watch-progress-interval <ms>",
@@ -123,7 +119,7 @@ export function nodeFlagArguments(flags: NodeFlags): string[] {
     ...["--snapshot-bytes", String(flags.snapshotBytes)],
     ...["--keep-entries", String(flags.keepEntries)],
     ...["--history-bytes", String(flags.historyBytes)],
-    ...["--quota-bytes", String(flags.quotaBytes)],
+    ...(flags.quotaBytes === undefined ? [] : ["--quota-bytes", String(flags.quotaBytes)]),
     ...["--watch-progress-interval", String(flags.watchProgressInterval)],
     ...["--client-rate", String(flags.clientRate)],
     ...["--lease-drift", String(flags.leaseDrift)],

@@ -75,7 +75,16 @@ export interface ServedOptions
     MetricsFlags,
     Pick<
       ServerConfig,
-      "id" | "cluster" | "identity" | "origin" | "members" | "moved" | "http" | "hostName" | "boards"
+      | "id"
+      | "cluster"
+      | "identity"
+      | "origin"
+      | "members"
+      | "moved"
+      | "http"
+      | "hostName"
+      | "boards"
+      | "legacyQuotaBytes"
     > {
   readonly data: string;
   readonly listen: SocketAddress;
@@ -89,6 +98,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
   const files = credentialFiles(options, holderOf(id), holderOf("*"));
   return {
     ...tuningOf(options),
+    legacyQuotaBytes: options.legacyQuotaBytes,
     id,
     cluster,
     identity: options.identity,

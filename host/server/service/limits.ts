@@ -10,7 +10,6 @@ import { StoreError } from "../../kv/errors.js";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
-const MAX_PAGE_BYTES = 64 << 10;
 /** The memory of a server without any keys, under load. */
 const PROGRAM_BYTES = 256 * MIB;
 /** However little memory there is, the quota may be this large. */
@@ -43,19 +42,24 @@ export function defaultQuota(memory: number): number {
   return Math.min(MAX_DEFAULT_QUOTA_BYTES, quotaIn(memory, DEFAULT_MEMORY_PER_BYTE));
 }
 
+export interface QuotaSettings {
+  readonly quotaBytes?: number;
+  /** Replaces `quotaBytes` in a directory of 0.1.0. The chart sets both, because it cannot see its volumes. */
+  readonly legacyQuotaBytes?: number | undefined;
+}
+
 /**
  * The quota in effect, with a warning if the wanted one does not fit. A quota never stops a start: a small store runs with any.
  * @param isLegacy whether the directory keeps the defaults of 0.1.0, whose quota did not depend on the memory
  */
 export function effectiveQuota(
-  given: number | undefined,
+  { legacyQuotaBytes, quotaBytes }: QuotaSettings,
   isLegacy: boolean,
   memory = PROCESS_MEMORY_BYTES,
 ): { readonly bytes: number; readonly warning?: string } {
-  const chosen = given ?? defaultQuota(memory);
-  // The chart passes the default as a flag. It computes that from the memory limit, which the kernel rounds to pages.
-  const isDefault = Math.abs(chosen - defaultQuota(memory)) < MAX_PAGE_BYTES;
-  const wanted = isLegacy && isDefault ? MAX_DEFAULT_QUOTA_BYTES : chosen;
+  const wanted = isLegacy
+    ? (legacyQuotaBytes ?? quotaBytes ?? MAX_DEFAULT_QUOTA_BYTES)
+    : (quotaBytes ?? defaultQuota(memory));
   const max = Math.min(MAX_QUOTA_BYTES, quotaIn(memory, MIN_MEMORY_PER_BYTE));
   if (wanted <= max) return { bytes: wanted };
   const bytes = isLegacy ? Math.min(wanted, MAX_QUOTA_BYTES) : max;
