@@ -1,4 +1,4 @@
-/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. replica.ts inspects a data directory. */
+/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. directory.ts inspects a data directory. */
 
 import { existsSync, statSync } from "node:fs";
 import { Command } from "#included/commander";
@@ -13,7 +13,7 @@ import { type Capacity, MICRO_CAPACITY, SERVER_CAPACITY } from "../../core/plan.
 import { wasmFile } from "../../core/wasm-file.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import type { ReplicaFlags } from "./replica.js";
+import type { DirectoryFlags } from "./directory.js";
 
 const EXAMPLES = `
 Examples:
@@ -50,9 +50,9 @@ export function inspectCommand(): Command {
     .action(runInspect);
 }
 
-async function runInspect(file: string | undefined, flags: ReplicaFlags): Promise<void> {
+async function runInspect(file: string | undefined, flags: DirectoryFlags): Promise<void> {
   if (file !== undefined && existsSync(file) && statSync(file).isDirectory())
-    return (await import("./replica.js")).inspectReplica(file, flags);
+    return (await import("./directory.js")).inspectDirectory(file, flags);
   const flag = Object.keys(flags).find((name) => name !== "json");
   if (flag !== undefined)
     throw new UsageError(

@@ -10,6 +10,7 @@ import { UsageError } from "../../base/usage-error.js";
 import { decodeData } from "../../machine/codec.js";
 import type { Machine } from "../../machine/machine.js";
 import { writeBackup } from "../../member/backup-file.js";
+import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { fullNameOf } from "../parts.js";
 import { inputOf } from "../state/deduplication.js";
@@ -17,7 +18,6 @@ import { decodeEntry, isEntry } from "../state/entry.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import { type StateView, viewOf } from "./state-view.js";
-import type { StoredReplica } from "./stored-replica.js";
 
 /** The commands that are listed by default. */
 export const LISTED_COMMANDS = 50;
@@ -56,7 +56,7 @@ export interface Rehearsal extends StateView {
 }
 
 /** @param from undefined for the last ones */
-export function listCommands(stored: StoredReplica, from: number | undefined, until: number): ListedCommand[] {
+export function listCommands(stored: DirectoryReader, from: number | undefined, until: number): ListedCommand[] {
   const found = [];
   for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
     const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
@@ -76,7 +76,7 @@ export function listCommands(stored: StoredReplica, from: number | undefined, un
  * @throws {UsageError} if it is another machine, or the directory does not reach back to the index
  */
 export async function rehearse(
-  stored: StoredReplica,
+  stored: DirectoryReader,
   options: RehearsalOptions,
   listed: readonly ListedCommand[],
 ): Promise<Rehearsal> {

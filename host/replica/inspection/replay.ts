@@ -7,6 +7,7 @@ import { ByteReader } from "../../machine/byte-stream.js";
 import { encodeData } from "../../machine/codec.js";
 import { handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
+import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { fullNameOf } from "../parts.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
@@ -14,12 +15,11 @@ import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
 import { releaseOf } from "../state/versions.js";
-import type { StoredReplica } from "./stored-replica.js";
 
 const BATCH_ENTRIES = 256;
 
 export interface ReplayOptions {
-  readonly stored: StoredReplica;
+  readonly stored: DirectoryReader;
   readonly machine: Machine;
   /** The outcomes that the member has recorded. */
   readonly journal: OutcomeJournal;

@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { reasonOf } from "../../base/fs-errors.js";
 import { checkBackupName } from "../../member/backup-file.js";
+import { DirectoryReader } from "../../member/directory/reader.js";
 import {
   LISTED_COMMANDS,
   type ListedCommand,
@@ -10,14 +11,13 @@ import {
   type Rehearsal,
   rehearse,
 } from "../../replica/inspection/inspection.js";
-import { StoredReplica } from "../../replica/inspection/stored-replica.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 import { loadMachineFile } from "./machine-file.js";
 
-export interface ReplicaFlags {
+export interface DirectoryFlags {
   readonly machine?: string;
   readonly from?: number;
   readonly until?: number;
@@ -26,14 +26,14 @@ export interface ReplicaFlags {
   readonly json?: boolean;
 }
 
-export async function inspectReplica(directory: string, flags: ReplicaFlags): Promise<void> {
+export async function inspectDirectory(directory: string, flags: DirectoryFlags): Promise<void> {
   for (const flag of ["backup", "query"] as const) {
     if (flags[flag] !== undefined && flags.machine === undefined)
       throw new UsageError(`--${flag} needs the state, which only the machine can compute: give --machine FILE`);
   }
   const obstacle = flags.backup === undefined ? undefined : checkBackupName(flags.backup);
   if (obstacle !== undefined) throw new UsageError(obstacle);
-  const stored = await StoredReplica.open(directory);
+  const stored = await DirectoryReader.open(directory);
   try {
     await report(stored, flags);
   } finally {
@@ -41,7 +41,7 @@ export async function inspectReplica(directory: string, flags: ReplicaFlags): Pr
   }
 }
 
-async function report(stored: StoredReplica, flags: ReplicaFlags): Promise<void> {
+async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<void> {
   const { from, until = stored.lastIndex } = flags;
   if (until > stored.lastIndex)
     throw new UsageError(`--until is ${until}, and the log ends at index ${stored.lastIndex}`);
@@ -68,7 +68,12 @@ async function report(stored: StoredReplica, flags: ReplicaFlags): Promise<void>
   if ((found?.failure ?? found?.difference) !== undefined) process.exitCode = 1;
 }
 
-async function replay(stored: StoredReplica, flags: ReplicaFlags, until: number, commands: readonly ListedCommand[]) {
+async function replay(
+  stored: DirectoryReader,
+  flags: DirectoryFlags,
+  until: number,
+  commands: readonly ListedCommand[],
+) {
   if (flags.machine === undefined) return undefined;
   const query = flags.query === undefined ? undefined : parseQuery(flags.query);
   const machine = await loadMachineFile(flags.machine, stored.record.machine);
@@ -91,7 +96,7 @@ function parseQuery(text: string): { name: string; input: unknown } {
   }
 }
 
-function recordOf(stored: StoredReplica) {
+function recordOf(stored: DirectoryReader) {
   const { firstIndex, lastIndex, record, term } = stored;
   const { hasLeft, id, machine } = record;
   const identity = formatCluster(BigInt(record.identity));

@@ -3,8 +3,6 @@
 import { Entry, EntryKind } from "../../core/abi.js";
 import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
 import { entrySizeAt } from "../../core/entry.js";
-import { parseFacts } from "../../member/directory/record.js";
-import { type Facts, RECORD_FILE } from "../../member/directory/replica-record.js";
 import { continuesFrom, examine } from "../../node/recovery.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { expectNoOwner } from "../../storage/fs/lock/directory-lock.js";
@@ -17,11 +15,12 @@ import { Log } from "../../storage/wal/log.js";
 import { LogReader } from "../../storage/wal/reader.js";
 import { recover } from "../../storage/wal/recovery.js";
 import { DamageError, type Recovered, StorageError } from "../../traits/storage.js";
-import type { QueuedEntry } from "../state/batches.js";
+import { parseFacts } from "./record.js";
+import { type Facts, RECORD_FILE } from "./replica-record.js";
 
 const PIECE_BYTES = 1 << 20;
 
-export class StoredReplica {
+export class DirectoryReader {
   /** The intact snapshots that the log continues, oldest first. */
   snapshots: KeptSnapshot[] = [];
   /** One sentence for each damaged snapshot. */
@@ -38,7 +37,7 @@ export class StoredReplica {
   }
 
   /** @throws {StorageError} if it is no stopped replica's directory, or its log is damaged */
-  static async open(directory: string): Promise<StoredReplica> {
+  static async open(directory: string): Promise<DirectoryReader> {
     expectNoOwner(directory);
     const fs = new CheckedFileSystem(new NodeFileSystem());
     const record = parseFacts<Facts>(new OwnerFile(directory, new NodeFileSystem(), RECORD_FILE).read());
@@ -51,7 +50,7 @@ export class StoredReplica {
     const reader = new LogReader(fs, new Log(state, index));
     const entries = { [Symbol.iterator]: () => reader.runs() };
     const log = { compacted: state.compacted, entries, hardState: state.hardState, lastIndex: state.last };
-    const stored = new StoredReplica(directory, record, log, reader);
+    const stored = new DirectoryReader(directory, record, log, reader);
     const indexes = fs.list(directory).flatMap((name) => snapshotIndex(name) ?? []);
     for (const each of indexes.sort((a, b) => a - b)) if (each >= log.compacted) await stored.#addSnapshot(each);
     return stored;
@@ -82,7 +81,11 @@ export class StoredReplica {
   }
 
   /** Copies of the payloads after one index, up to another. */
-  *entries(after: number, until: number, kind: number = EntryKind.NORMAL): Generator<QueuedEntry> {
+  *entries(
+    after: number,
+    until: number,
+    kind: number = EntryKind.NORMAL,
+  ): Generator<{ index: number; bytes: Uint8Array }> {
     for (const { bytes, first } of this.log.entries) {
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       for (let at = 0, index = first; at < bytes.length; at += entrySizeAt(view, at), index++) {
