@@ -12,11 +12,12 @@ import type { QueryOptions } from "../../replica/calls/queries.js";
 import { checkToken } from "../headers.js";
 import { CommandSender } from "./command-sender.js";
 import type { Endpoints, Fetch } from "./endpoints.js";
-import { QuerySender } from "./query-sender.js";
+import { QuerySender, type WatchOptions } from "./query-sender.js";
 
 const DEFAULT_TIMEOUT = 30_000;
 const DEFAULT_MAX_PENDING = 65_536;
 const QUERY_OPTIONS = ["timeout", "signal", "consistency"];
+const WATCH_OPTIONS = [...QUERY_OPTIONS, "onConnection"];
 
 type Handlers = Pick<Machine<unknown, unknown, unknown>, "commands" | "queries">;
 
@@ -43,7 +44,7 @@ export interface Client<M extends Handlers = Machine> {
    * Live queries. They resume at another member, and end when their signal is aborted or the client is closed.
    * @example for await (const map of client.watch.map(undefined, { signal })) draw(map);
    */
-  readonly watch: Watchers<M["queries"], QueryOptions>;
+  readonly watch: Watchers<M["queries"], WatchOptions>;
   /**
    * Rejects the pending calls, and ends the live queries.
    * @example client.close();
@@ -90,8 +91,9 @@ export function connectOn<M extends Handlers>(
     checkData(input, subject, "input");
     return encodeData(input);
   };
-  const encodeQuery = (name: string, input: unknown, settings: QueryOptions = {}) => {
-    checkCallOptions(`query "${name}"`, settings, QUERY_OPTIONS);
+  const encodeQuery = (name: string, input: unknown, settings: WatchOptions = {}, fields = QUERY_OPTIONS) => {
+    checkCallOptions(`query "${name}"`, settings, fields);
+    expectFunction("onConnection", settings.onConnection);
     return encode(`query "${name}"`, input);
   };
   return {
@@ -102,8 +104,8 @@ export function connectOn<M extends Handlers>(
     queries: byName(async (name, input, settings?: QueryOptions) =>
       queries.query(name, encodeQuery(name, input, settings), settings),
     ),
-    watch: byName((name, input, settings?: QueryOptions) =>
-      queries.watch(name, encodeQuery(name, input, settings), settings),
+    watch: byName((name, input, settings?: WatchOptions) =>
+      queries.watch(name, encodeQuery(name, input, settings, WATCH_OPTIONS), settings),
     ),
     close: () => open.abort(),
   } as Client<M>;

@@ -10,3 +10,4 @@ export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica
 export { type Client, type ClientOptions, connect } from "./connect.js";
 export type { Fetch, FetchResponse } from "./endpoints.js";
 export { RequestError } from "./errors.js";
+export type { WatchOptions } from "./query-sender.js";

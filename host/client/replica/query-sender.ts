@@ -11,6 +11,11 @@ import { FAILURE_EVENT, type Failure, Path, type Reply } from "./protocol.js";
 
 const ENDED: Failure = { status: 503, error: "unreachable", message: "the live query has ended", definite: true };
 
+export interface WatchOptions extends QueryOptions {
+  /** Called with true when a member begins to send results, and with false when it is lost, so that the last result may be out of date. */
+  readonly onConnection?: ((isConnected: boolean) => void) | undefined;
+}
+
 export class QuerySender {
   readonly #running = new Set<AbortController>();
 
@@ -32,7 +37,7 @@ export class QuerySender {
   }
 
   /** Reads the stream as it comes, and keeps only the latest result for the caller. */
-  async *watch(name: string, body: Uint8Array, options: QueryOptions | undefined): AsyncGenerator<unknown, void> {
+  async *watch(name: string, body: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
     const hasEnded = () => this.signal.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
     const [call, attempts] = [new AbortController(), new Attempts(this.endpoints)];
@@ -41,13 +46,20 @@ export class QuerySender {
     let latest = "";
     let failure: { readonly error: unknown } | undefined;
     let wake = () => {};
+    let isConnected = false;
+    const report = (connected: boolean) => {
+      // An error of the listener must not pass for one of the connection.
+      if (connected !== isConnected && !call.signal.aborted) queueMicrotask(() => options?.onConnection?.(connected));
+      isConnected = connected;
+    };
     const onEvents = (chunks: AsyncIterable<Uint8Array>) =>
       readEvents(chunks, (data) => {
         if (latest === "") release();
         latest = data;
         attempts.succeeded();
+        report(true);
         wake();
-      });
+      }).finally(() => report(false));
     // A resumed query is linearizable, so its first result is not older than any from another member.
     const request = () => ({ path: pathOf(Path.WATCH, name, latest === "" ? options : undefined), body, onEvents });
     this.#repeat(call, attempts, request).catch((error: unknown) => {

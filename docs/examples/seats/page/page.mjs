@@ -11,9 +11,11 @@ const chosen = new Set();
 let map = new Map();
 let hold;
 let isBusy = false;
+let isLive = false;
 
 function say(text, className = "") {
   Object.assign(element("message"), { textContent: text, className });
+  if (text) element("message").scrollIntoView({ block: "nearest" });
 }
 
 function addSeat(seat) {
@@ -53,12 +55,20 @@ function draw() {
   element("timer").hidden = !hold;
   Object.assign(element("submit"), {
     textContent: isBusy ? "One moment…" : action,
-    disabled: isBusy || chosen.size === 0,
+    disabled: isBusy || !isLive || chosen.size === 0,
   });
 }
 
+function onConnection(isConnected) {
+  isLive = isConnected;
+  document.body.classList.toggle("live", isLive);
+  element("connection").textContent = isLive ? "Live" : "Reconnecting… The map may be out of date.";
+  draw();
+}
+
 function endHold(outcome) {
-  if (outcome === "sold") say(`Booked: ${[...chosen].join(", ")}. The tickets go to ${element("email").value}.`);
+  if (outcome === "sold")
+    say(`Booked: ${[...chosen].join(", ")}. The tickets go to ${element("email").value}.`, "success");
   else say("Your hold has expired. Please choose again.", "error");
   hold = undefined;
   chosen.clear();
@@ -81,8 +91,9 @@ async function holdSeats() {
 }
 
 async function pay() {
-  const response = await fetch(`${provider}/pay`, { method: "POST", body: JSON.stringify({ hold: hold.id }) });
-  if (!response.ok) throw new Error("The payment is not confirmed yet. Please try again.");
+  const body = JSON.stringify({ hold: hold.id });
+  const response = await fetch(`${provider}/pay`, { method: "POST", body }).catch(() => undefined);
+  if (!response?.ok) throw new Error("The payment is not confirmed yet. Please try again.");
   endHold(await response.text());
 }
 
@@ -100,4 +111,4 @@ document.querySelector("form").addEventListener("submit", async (event) => {
 });
 setInterval(countDown, 100);
 
-for await (map of client.watch.map(undefined, { timeout: Number.POSITIVE_INFINITY })) draw();
+for await (map of client.watch.map(undefined, { onConnection, timeout: Number.POSITIVE_INFINITY })) draw();

@@ -68,12 +68,14 @@ describe("a client", () => {
     const second = await serveReplica(replica, { listen: "127.0.0.1:0", calls: true });
     onTestFinished(() => second.stop());
     const { commands, watch } = open([url, second.url]);
-    const counts = watch.count(2);
+    const connections: boolean[] = [];
+    const counts = watch.count(2, { onConnection: (isConnected) => connections.push(isConnected) });
     expect((await counts.next()).value).toBe(0);
     const next = counts.next();
     await served.stop();
     await commands.add(1);
     expect((await next).value).toBe(2);
+    expect(connections).toEqual([true, false, true]);
     await commands.add(-5);
     await expect(counts.next()).rejects.toThrow("negative");
   });
