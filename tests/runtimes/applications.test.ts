@@ -67,3 +67,27 @@ it("SQLite keeps a key's outcome and a timer, although its process dies right at
   const run = projectWith("better-sqlite3");
   expect([run(program(true)), run(program(false))]).toEqual(["", "1 false\n"]);
 });
+
+it("SQLite works through equal deadlines, and backs off a command that leaves them", {
+  timeout: EXAMPLE_TIMEOUT,
+}, () => {
+  const output = projectWith("better-sqlite3")(`
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const earliest = (status) => (db) => db.prepare("SELECT min(at) FROM Jobs WHERE status = ?").pluck().get(status);
+    const machine = defineDurableMachine({
+      name: "m",
+      ...sqliteStore((file) => new Database(file)),
+      initial: (db) => db.exec("CREATE TABLE jobs (at, status, mails);" + "INSERT INTO jobs VALUES (1, 'pending', 0);".repeat(100)),
+      commands: {
+        start: (db) => void db.exec("UPDATE jobs SET status = 'running' WHERE rowid = (SELECT rowid FROM jobs WHERE status = 'pending')"),
+        remind: (db) => void db.exec("UPDATE jobs SET mails = mails + 1"),
+      },
+      queries: { mails: (db) => earliest("pending")(db) ? 0 : db.prepare("SELECT mails FROM jobs").pluck().get() },
+      due: { start: earliest("pending"), remind: earliest("running") },
+    });
+    const onNotice = ({ kind, message }) => kind === "due-stuck" && console.log(message.split(",")[0]);
+    const replica = await startReplica(machine, { data: "data", onNotice });
+    for await (const mails of replica.watch.mails()) if (mails > 3) await replica.stop();`);
+  expect(output).toBe('command "remind" is still due after 3 runs\n');
+});

@@ -6,8 +6,10 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeData } from "../../machine/codec.js";
 import { dueTime } from "../../machine/due.js";
+import { type Footprint, footprintOf } from "../../machine/footprint.js";
 import { isPromise, type StateStore } from "../../machine/machine.js";
 import { type MemberRuntime, sleep } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
@@ -17,6 +19,7 @@ import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
+import { Backlog } from "./backlog.js";
 import type { Forwarding } from "./forwarding.js";
 import { Throttle } from "./throttle.js";
 
@@ -29,6 +32,8 @@ const MIN_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 30_000;
 /** A command may stay due once or twice without a fault, such as when it compares times with `<`. */
 const RUNS_BEFORE_NOTICE = 3;
+/** A stuck command is measured again, because another one may have removed its obstacle. */
+const STAYS_PER_MEASUREMENT = 4;
 
 export interface SchedulerOptions {
   readonly node: RaftNode<void>;
@@ -42,6 +47,8 @@ export interface SchedulerOptions {
 
 interface Backoff {
   readonly failures: number;
+  /** The failures since the last error. */
+  readonly stays: number;
   /** The command's time after its last run. */
   readonly time: number | undefined;
   /** By the monotonic clock. */
@@ -56,6 +63,7 @@ export class Scheduler {
   /** By command. */
   readonly #times = new Map<string, number>();
   readonly #backoffs = new Map<string, Backoff>();
+  readonly #backlogs = new Map<string, Backlog>();
   /** The commands whose function in `due` failed the last time. */
   readonly #unreadable = new Set<string>();
   #hasChanged = true;
@@ -166,24 +174,47 @@ export class Scheduler {
       if (interpreter.responsesOf(this.#session) === undefined) await this.#register();
       const { lastIndex } = node.status;
       while (this.#leads() && node.status.applied < lastIndex) await this.#commitRound();
-      const [time, now] = [await this.#read(name), this.#now()];
-      if (now === undefined || !this.#leads() || node.status.lastIndex !== lastIndex) return false;
-      if (time === undefined || time > now) return true;
-      const running = this.#propose(name, now);
-      // After a failure, the timer is read before other commands can set it again.
-      if (!this.#backoffs.has(name)) release();
-      const outcome = await running;
-      const next = await this.#read(name);
-      // A time that has moved shows progress through a backlog, unless it only follows the clock.
-      const staysDue = next !== undefined && (next <= time || next === now);
-      if (outcome !== undefined) this.#account(name, outcome, staysDue);
-      return outcome !== undefined;
+      return await this.#runIfDue(name, lastIndex, release);
     } catch (error) {
       if (error instanceof RaftError) return false;
       throw error;
     } finally {
       release();
     }
+  }
+
+  /** @param lastIndex the log is applied up to here, and other commands wait until `release` */
+  async #runIfDue(name: string, lastIndex: number, release: () => void): Promise<boolean> {
+    const backlog = this.#backlogs.get(name) ?? new Backlog();
+    this.#backlogs.set(name, backlog);
+    const isMeasured = (this.#backoffs.get(name)?.stays ?? 0) % STAYS_PER_MEASUREMENT === 1;
+    const before = isMeasured ? await this.#footprint(name) : undefined;
+    const [time, now] = [await this.#read(name), this.#now()];
+    if (now === undefined || !this.#leads() || this.#options.node.status.lastIndex !== lastIndex) return false;
+    if (time === undefined || time > now) return true;
+    const running = this.#propose(name, now);
+    // After a failure, the timer is read before other commands can set it again.
+    if (!this.#backoffs.has(name)) release();
+    const outcome = await running;
+    const next = await this.#read(name);
+    if (outcome === undefined) return false;
+    if (before !== undefined) backlog.measured(before, await this.#footprint(name));
+    // A time that has moved shows progress, unless it only follows the clock.
+    const staysDue = next !== undefined && (next <= time || next === now);
+    this.#account(name, outcome, !backlog.ran(staysDue));
+    return true;
+  }
+
+  /** @returns undefined if the timer fails, which the next reading reports */
+  async #footprint(name: string): Promise<Footprint | undefined> {
+    const { interpreter, queue, runtime, store } = this.#options;
+    const read = (state: unknown) => dueTime(interpreter.versions.machine, name, state);
+    const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
+    let footprint: Footprint | undefined;
+    await queue.exclusively(async () => {
+      footprint = await footprintOf(store, read, slicer).catch(() => undefined);
+    });
+    return footprint;
   }
 
   #leads(): boolean {
@@ -217,18 +248,19 @@ export class Scheduler {
     return response ? decodeOutcome(response) : undefined;
   }
 
-  #account(name: string, outcome: Outcome, staysDue: boolean): void {
+  #account(name: string, outcome: Outcome, isStuck: boolean): void {
     const { notice, runtime } = this.#options;
     const failures = (this.#backoffs.get(name)?.failures ?? 0) + 1;
+    const stays = "error" in outcome ? 0 : (this.#backoffs.get(name)?.stays ?? 0) + 1;
     this.#backoffs.delete(name);
-    if (!staysDue && !("error" in outcome)) return;
+    if (!isStuck && !("error" in outcome)) return;
     const ms = Math.min(MIN_BACKOFF_MS * 2 ** (failures - 1), MAX_BACKOFF_MS);
-    this.#backoffs.set(name, { failures, time: this.#times.get(name), until: runtime.now() + ms });
+    this.#backoffs.set(name, { failures, stays, time: this.#times.get(name), until: runtime.now() + ms });
     const pauses = `the leader pauses up to ${MAX_BACKOFF_MS / 1000} s between runs`;
     if ("error" in outcome) {
       const message = `the due command "${name}" threw, so ${pauses}: ${reasonOf(outcome.error)}`;
       if (failures === 1 || ms === MAX_BACKOFF_MS) notice({ kind: "due-failed", message });
-    } else if (failures === RUNS_BEFORE_NOTICE || ms === MAX_BACKOFF_MS) {
+    } else if (stays === RUNS_BEFORE_NOTICE || ms === MAX_BACKOFF_MS) {
       const message = `command "${name}" is still due after ${failures} runs, so ${pauses}: let it handle everything up to context.now`;
       notice({ kind: "due-stuck", message });
     }

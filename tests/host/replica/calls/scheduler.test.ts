@@ -6,6 +6,11 @@ import { VirtualCluster } from "../virtual-cluster.js";
 const DAY = 86_400_000;
 const LOCAL = { consistency: "local" } as const;
 
+interface Reminders {
+  jobs: { at: number; tries: number }[];
+  sent: number;
+}
+
 /** `late` tells for each ring how many ms after its time it came. */
 const alarm = defineMachine({
   name: "alarm",
@@ -62,6 +67,48 @@ describe("a due command", () => {
     await cluster.settle(follower.commands.set([], { timeout: 100 }));
     expect((await cluster.settle(leader.queries.late())).length).toBeGreaterThan(30);
     expect(cluster.notices).toEqual([]);
+  });
+
+  it("works through more equal deadlines than one measurement allows", async () => {
+    const cluster = new VirtualCluster(1);
+    const { commands, queries } = await cluster.start(alarm, 1);
+    await cluster.settle(commands.set(Array(1100).fill(50)));
+    await cluster.sleep(5000);
+    expect(await queries.late(undefined, LOCAL)).toHaveLength(1100);
+    expect(cluster.notices).toEqual([]);
+  });
+
+  it("keeps working on a queue that other commands fill faster", async () => {
+    const cluster = new VirtualCluster(3);
+    const machine = defineMachine({
+      name: "m",
+      initial: (): number[] => [],
+      commands: { add: (queue) => queue.push(1, 2, 3), work: (queue) => void queue.shift() },
+      queries: { length: (queue) => queue.length },
+      due: { work: (queue) => (queue.length > 0 ? 0 : undefined) },
+    });
+    const [{ commands, queries }] = await cluster.startAll(machine);
+    for (let round = 0; round < 30; round++) await cluster.settle(commands.add());
+    await cluster.sleep(1000);
+    expect([await queries.length(undefined, LOCAL), cluster.notices]).toEqual([0, []]);
+  });
+
+  it.each([
+    ["other fields", 1000, (state: Reminders) => state.sent++],
+    ["its only job", 1, (state: Reminders) => state.jobs[0] && state.jobs[0].tries++],
+  ])("that stays due and changes %s backs off", async (_, length, remind) => {
+    const cluster = new VirtualCluster(1);
+    const initial = (): Reminders => ({ jobs: Array.from({ length }, () => ({ at: 0, tries: 0 })), sent: 0 });
+    const machine = defineMachine({
+      name: "m",
+      initial,
+      commands: { remind },
+      due: { remind: ({ jobs }) => jobs[0]?.at },
+    });
+    const { node } = await cluster.start(machine, 1);
+    await cluster.sleep(5000);
+    expect(node.status.lastIndex).toBeLessThan(30);
+    expect(cluster.notices).toEqual([expect.stringContaining("is still due")]);
   });
 
   const fail = (): never => {
