@@ -4,11 +4,11 @@
  * keys are refused until the oldest has been stored for the promised time.
  */
 
-import { type FieldReader, FieldWriter } from "../base/bytes.js";
+import { concat, type FieldReader, FieldWriter } from "../base/bytes.js";
 import { createSha256 } from "../base/system.js";
 import { checkIdempotencyKey, readKey } from "./envelope.js";
 import type { SessionLimits } from "./limits.js";
-import { inPieces } from "./pieces.js";
+import { inPieces, PIECE_BYTES } from "./pieces.js";
 import { refused } from "./responses.js";
 import { type Admission, readResponse, responseNotKept, writeResponse } from "./session-table.js";
 
@@ -44,9 +44,14 @@ export class KeyTable {
     return this.#keys.size;
   }
 
-  /** The length of all keys and responses. */
-  get bytes(): number {
-    return this.#bytes;
+  /** The keys that {@link expire} would leave: their number, and the length of them and their responses. */
+  usageAt(now: number): { readonly size: number; readonly bytes: number } {
+    let [size, bytes] = [this.size, this.#bytes];
+    for (let keyed = this.#oldest; keyed !== undefined && this.#hasExpired(keyed, now); keyed = keyed.next) {
+      size--;
+      bytes -= lengthOf(keyed);
+    }
+    return { size, bytes };
   }
 
   has(key: string): boolean {
@@ -55,8 +60,7 @@ export class KeyTable {
 
   /** Removes the keys whose lifetime has ended. */
   expire(now: number): void {
-    while (this.#oldest !== undefined && now - this.#oldest.time >= this.#limits.keyLifetime)
-      this.#forget(this.#oldest);
+    while (this.#oldest !== undefined && this.#hasExpired(this.#oldest, now)) this.#forget(this.#oldest);
   }
 
   /** Decides what to do with a command. */
@@ -82,10 +86,15 @@ export class KeyTable {
     return inPieces(() => new FieldWriter(), all, writeKeyed);
   }
 
-  /** Reads the output of `pieces` into an empty table. */
+  /** Like {@link pieces}, but each frame is the input of one call of `read`. */
+  frames(): Iterable<Uint8Array> {
+    return framesOf(this.#oldest, this.size);
+  }
+
+  /** Adds the output of `pieces`, or the next of the `frames`. */
   read(reader: FieldReader, now: number): void {
     const count = reader.u32();
-    for (let number = 0, last = 0; number < count && reader.fault === undefined; number++) {
+    for (let number = 0, last = this.#newest?.time ?? 0; number < count && reader.fault === undefined; number++) {
       const key = readKey(reader);
       const time = reader.u64();
       const fingerprint = charactersOf(reader.view(FINGERPRINT_BYTES));
@@ -96,6 +105,10 @@ export class KeyTable {
       this.#add({ key, time, fingerprint, response: readResponse(reader), next: undefined });
       last = time;
     }
+  }
+
+  #hasExpired({ time }: Keyed, now: number): boolean {
+    return now - time >= this.#limits.keyLifetime;
   }
 
   /** Forgets as many keys as necessary, if they are old enough. */
@@ -110,18 +123,34 @@ export class KeyTable {
 
   #add(keyed: Keyed): void {
     this.#keys.set(keyed.key, keyed);
-    this.#bytes += keyed.key.length + (keyed.response?.length ?? 0);
+    this.#bytes += lengthOf(keyed);
     if (this.#newest === undefined) this.#oldest = keyed;
     else this.#newest.next = keyed;
     this.#newest = keyed;
   }
 
   /** Removes the oldest. */
-  #forget({ key, next, response }: Keyed): void {
-    this.#bytes -= key.length + (response?.length ?? 0);
+  #forget(keyed: Keyed): void {
+    const { key, next } = keyed;
+    this.#bytes -= lengthOf(keyed);
     this.#keys.delete(key);
     this.#oldest = next;
     if (next === undefined) this.#newest = undefined;
+  }
+}
+
+function lengthOf({ key, response }: Keyed): number {
+  return key.length + (response?.length ?? 0);
+}
+
+/** A forgotten key keeps its link, so the table may change meanwhile. */
+function* framesOf(oldest: Keyed | undefined, count: number): Generator<Uint8Array> {
+  for (let keyed = oldest, left = count; left > 0; ) {
+    const [head, body, before] = [new FieldWriter(4), new FieldWriter(), left];
+    for (; keyed !== undefined && left > 0 && body.length < PIECE_BYTES; keyed = keyed.next, left--)
+      writeKeyed(body, keyed);
+    head.u32(before - left);
+    yield concat([head.take(), body.finish()]);
   }
 }
 

@@ -4,7 +4,7 @@ import type { FieldWriter } from "../base/bytes.js";
 
 /** Size from which a piece is passed on, in bytes: small enough to be made in a moment, and large enough to be worth a
  * write. */
-const PIECE_BYTES = 64 << 10;
+export const PIECE_BYTES = 64 << 10;
 
 /**
  * Writes a u32 count of items and then each item, which is made on demand. The items must not change until then.

@@ -3,6 +3,7 @@
 import type { Machine } from "../../machine/machine.js";
 import type { KeySettings } from "../state/deduplication.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
+import { KeyLimiter } from "./key-limiter.js";
 import { CallLimits, type CallOptions } from "./limits.js";
 import { type QueriesOptions, type QueryOptions, QueryRunner } from "./queries.js";
 import { Scheduler, type SchedulerOptions } from "./scheduler.js";
@@ -43,7 +44,7 @@ export class Calls {
     this.#options = options;
     this.submitter = submitter;
     this.#queryRunner = queryRunner;
-    this.#encoder = new CommandEncoder(submitter, interpreter, keys);
+    this.#encoder = new CommandEncoder(submitter, keys);
     this.watches = new Watches(queryRunner, validation, runtime);
     this.commands = byName(machine.commands, (name) =>
       monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.caller(name))),
@@ -52,6 +53,7 @@ export class Calls {
       monitor.wrap("query", name, validation.wrap("query", name, queryRunner.caller(name))),
     );
     this.watch = byName(machine.queries, (name) => (input, settings) => this.watches.values(name, input, settings));
+    forwarding.keyLimiter = new KeyLimiter(node, interpreter);
     interpreter.client = submitter;
     interpreter.onChanged = () => {
       this.watches.changed();

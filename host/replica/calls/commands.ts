@@ -1,9 +1,14 @@
 /** Turns the calls of commands into log entries. */
 
 import { checkData, encodeData, encodeTransient } from "../../machine/codec.js";
-import { encodeClientCommand, encodeClientSession, type KeySettings, type Ticket } from "../state/deduplication.js";
+import {
+  encodeClientCommand,
+  encodeClientSession,
+  encodeKeyedCommand,
+  type KeySettings,
+  type Ticket,
+} from "../state/deduplication.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
-import type { Interpreter } from "../state/interpreter.js";
 import { type CommandOptions, checkCommandOptions } from "./command-options.js";
 import type { CallOptions } from "./limits.js";
 import type { Submitter } from "./submitter.js";
@@ -19,7 +24,6 @@ export interface RemoteOptions extends CommandOptions {
 export class CommandEncoder {
   constructor(
     private readonly submitter: Submitter,
-    private readonly interpreter: Interpreter,
     private readonly keys: KeySettings | undefined,
   ) {}
 
@@ -29,7 +33,7 @@ export class CommandEncoder {
     const nameBytes = new TextEncoder().encode(name);
     const encode = (input: unknown, options: RemoteOptions | undefined, given: unknown) => {
       if (options?.key !== undefined) {
-        const body = this.interpreter.deduplication.encodeKeyed(options.key, given, encodeData(input), this.keys);
+        const body = encodeKeyedCommand(options.key, given, encodeData(input), this.keys);
         return encodeEntry(EntryKind.KEYED_COMMAND, body, nameBytes);
       }
       const ticket = options?.[TICKET];

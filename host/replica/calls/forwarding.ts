@@ -13,6 +13,7 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import { isEntry, stamp } from "../state/entry.js";
+import type { KeyLimiter } from "./key-limiter.js";
 
 /** The bytes of a request besides its entries, and those of an entry besides its own. */
 export const REQUEST_OVERHEAD = 8;
@@ -21,6 +22,7 @@ export const ENTRY_OVERHEAD = 4;
 export class Forwarding {
   /** Set during a {@link hold}. Resolves at its end. */
   held: Promise<void> | undefined;
+  keyLimiter: KeyLimiter | undefined;
   readonly #node: RaftNode<void>;
   readonly #runtime: MemberRuntime;
   readonly #timeout: number;
@@ -67,7 +69,9 @@ export class Forwarding {
     const time = this.stampTime();
     if (time === undefined) return 0;
     const random = () => this.#runtime.random();
-    const refused = entries.findIndex((entry) => {
+    const admitted = this.keyLimiter?.admit(entries, time);
+    const refused = entries.findIndex((entry, at) => {
+      if (at === admitted) return true;
       stamp(entry, time, random);
       return node.append(entry) !== undefined;
     });

@@ -1,6 +1,5 @@
 /** Runs a machine over the snapshot and log of a stopped replica, with the interpreter of a running one, in a store of its own. */
 
-import { FieldWriter } from "../../base/bytes.js";
 import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import { ByteReader } from "../../machine/byte-stream.js";
@@ -118,9 +117,8 @@ export class Replay {
   /** The contents of a backup of the present state. A restore replaces its members. */
   async *backup(): AsyncGenerator<Uint8Array> {
     const { machine, stored } = this.options;
-    const head = new FieldWriter();
-    head.value(this.#interpreter.snapshotHead());
-    yield* [encodeLabel(fullNameOf(machine)), encodeConfiguration([{ id: stored.record.id }]), head.finish()];
+    yield* [encodeLabel(fullNameOf(machine)), encodeConfiguration([{ id: stored.record.id }])];
+    yield* this.#interpreter.snapshotHead();
     yield* this.store.snapshot(() => undefined);
   }
 

@@ -2,15 +2,19 @@
  * Applies a command once, although its caller sends it to several members. The caller names it by an idempotency key, or by a number in a session.
  * Either stands in the entry's body, before the input:
  *
- *   KEYED_COMMAND    u64 lifetime in ms, u64 most keys, u32 × 2 hash of the input, u8 length of the key, the key
+ *   KEYED_COMMAND    u32 1 if a new key has room (set by the leader), u32 keys.maxBytes, u64 lifetime in ms,
+ *                    u32 × 2 hash of the input, u8 length of the key, the key
  *   CLIENT_COMMAND   u64 session, u64 sequence number, u64 lowest sequence number that the client still waits for
  *   CLIENT_SESSION   u64 session, and no input. A recovery's stand-in lists any number, and belongs to no replica's session
  *
  * Whether a command runs follows from the log alone. It depends neither on a member's settings, which the entry carries, nor on the stored
  * responses, which a member may lack or word differently.
+ *
+ * A snapshot has frames, each with a u32 length: one with the sessions, any number with a u64 lifetime and some of its keys, and an empty one.
  */
 
 import { concat, FieldReader, FieldWriter } from "../../base/bytes.js";
+import type { ByteReader } from "../../machine/byte-stream.js";
 import { hashOf } from "../../machine/equality.js";
 import { readKey } from "../../session/envelope.js";
 import { KeyTable } from "../../session/key-table.js";
@@ -45,6 +49,8 @@ export const BYTES_PER_KEY = 512;
 const HASH_BYTES = 8;
 /** The numbers at the start of the body of either kind of command. */
 const FIELD_BYTES = 24;
+/** With each run of a command, the expected size of its outcome falls to this share, unless the outcome was larger. */
+const DECAY = 0.99;
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 /** Part of the format. */
@@ -58,6 +64,42 @@ const CLIENT_LIMITS: SessionLimits = {
 /** The responses of all clients. Above it, those of the least recently used sessions are dropped. */
 const MAX_CLIENT_BYTES = 64 << 20;
 const encoder = new TextEncoder();
+
+/** @param given the input before its schema, whose defaults may differ from call to call */
+export function encodeKeyedCommand(
+  key: string,
+  given: unknown,
+  input: Uint8Array,
+  settings: KeySettings = {},
+): Uint8Array {
+  const { lifetime = DEFAULT_KEY_LIFETIME, maxBytes = DEFAULT_KEY_BYTES } = settings;
+  const { high, low } = hashOf(given);
+  const body = new FieldWriter();
+  body.u32(0);
+  body.u32(maxBytes);
+  body.u64(lifetime);
+  body.u32(low >>> 0);
+  body.u32(high >>> 0);
+  body.u8(key.length);
+  body.latin1(key);
+  body.bytes(input);
+  return body.finish();
+}
+
+export function keyFieldsOf(entry: Entry) {
+  const body = new FieldReader(entry.body);
+  return {
+    hasRoom: body.u32() === 1,
+    maxBytes: body.u32(),
+    lifetime: body.u64(),
+    hash: body.view(HASH_BYTES),
+    key: readKey(body),
+  };
+}
+
+export function markRoom({ body }: Entry, hasRoom: boolean): void {
+  body[0] = Number(hasRoom);
+}
 
 export function encodeClientCommand({ lowest, sequence, session }: Ticket, input: Uint8Array): Uint8Array {
   const body = new FieldWriter();
@@ -86,53 +128,46 @@ export function inputOf({ body, kind }: Entry): Uint8Array {
 }
 
 export class Deduplication {
+  /** By keyed command, the size to expect of its outcome. It is not replicated. */
+  readonly outcomeBytes = new Map<string, number>();
   /** By lifetime, so that a key keeps its own when the setting changes. */
   readonly #keys = new Map<number, KeyTable>();
   readonly #clients = new SessionTable(CLIENT_LIMITS);
 
-  /** @param saved the result of {@link save} at the log time `now` */
-  constructor(saved?: Uint8Array, now = 0) {
-    if (saved === undefined) return;
-    const reader = new FieldReader(saved);
-    this.#clients.read(reader, now);
-    while (reader.left > 0 && reader.fault === undefined) this.#tableOf(reader.u64()).read(reader, now);
-    if (reader.fault !== undefined) throw new Error(`the snapshot's keys cannot be read: ${reader.fault}`);
+  get isEmpty(): boolean {
+    return this.#clients.size + this.#keys.size === 0;
   }
 
-  /** The sessions, then each lifetime as a u64 with its keys; undefined if there is nothing. */
-  save(): Uint8Array | undefined {
-    if (this.#clients.size + this.#keys.size === 0) return undefined;
-    const tables = [...this.#keys].flatMap(([lifetime, table]) => {
-      const head = new FieldWriter();
-      head.u64(lifetime);
-      return [head.finish(), ...table.pieces()];
-    });
-    return concat([...this.#clients.pieces(), ...tables]);
+  /** The sessions and keys as they are now, in pieces that are made on demand. */
+  save(): Iterable<Uint8Array> {
+    return framesOf(
+      this.#clients.pieces(),
+      Array.from(this.#keys, ([lifetime, table]) => [lifetime, table.frames()]),
+    );
   }
 
-  /**
-   * Makes the body of a keyed command. The limit in bytes becomes a number of keys, by the mean size of those that this member stores.
-   * @param given the input before its schema, whose defaults may differ from call to call
-   */
-  encodeKeyed(key: string, given: unknown, input: Uint8Array, settings: KeySettings = {}): Uint8Array {
-    const { lifetime = DEFAULT_KEY_LIFETIME, maxBytes = DEFAULT_KEY_BYTES } = settings;
-    const meanBytes = this.#total("bytes") / this.#total("size") || key.length;
-    const { high, low } = hashOf(given);
-    const body = new FieldWriter();
-    body.u64(lifetime);
-    body.u64(Math.max(1, Math.floor(maxBytes / (BYTES_PER_KEY + meanBytes))));
-    body.u32(low >>> 0);
-    body.u32(high >>> 0);
-    body.u8(key.length);
-    body.latin1(key);
-    body.bytes(input);
-    return body.finish();
+  /** Reads the result of {@link save} at the log time `now` into empty tables. */
+  async load(stream: ByteReader, now: number): Promise<void> {
+    let frame = new FieldReader(await stream.value());
+    this.#clients.read(frame, now);
+    while (frame.fault === undefined) {
+      frame = new FieldReader(await stream.value());
+      if (frame.left === 0) return;
+      this.#tableOf(frame.u64()).read(frame, now);
+    }
+    throw new Error(`the snapshot's keys cannot be read: ${frame.fault}`);
+  }
+
+  /** The memory of the keys that have not expired by a time. */
+  keyBytesAt(time: number): number {
+    const usages = Array.from(this.#keys.values(), (table) => table.usageAt(Math.floor(time)));
+    return usages.reduce((sum, { bytes, size }) => sum + size * BYTES_PER_KEY + bytes, 0);
   }
 
   decide(entry: Entry, time: number): Decision {
     const now = Math.floor(time);
+    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now);
     const body = new FieldReader(entry.body);
-    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, body, now);
     const session = body.u64();
     if (entry.kind === EntryKind.CLIENT_SESSION) {
       this.#clients.expire(now);
@@ -150,27 +185,24 @@ export class Deduplication {
       if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, Math.floor(time));
   }
 
-  #decideByKey(entry: Entry, body: FieldReader, now: number): Decision {
-    const [lifetime, maxKeys, hash, key] = [body.u64(), body.u64(), body.view(HASH_BYTES), readKey(body)];
+  #decideByKey(entry: Entry, now: number): Decision {
+    const { hash, hasRoom, key, lifetime, maxBytes } = keyFieldsOf(entry);
     let known: KeyTable | undefined;
     for (const [each, table] of this.#keys) {
       table.expire(now);
       if (table.size === 0) this.#keys.delete(each);
       if (table.has(key)) known = table;
     }
-    if (known === undefined && this.#total("size") >= maxKeys) {
-      const reason = `${this.#total("size")} idempotency keys fill their memory, so command "${entry.name}" did not take effect`;
+    if (known === undefined && !hasRoom) {
+      const reason = `the idempotency keys fill their ${maxBytes} bytes, so command "${entry.name}" did not take effect`;
       const hint = "wait until keys expire, or raise keys.maxBytes";
       return { response: encodeRejection("KeyLimitError", `${reason}: ${hint}`) };
     }
     const admission = (known ?? this.#tableOf(lifetime)).admit(key, concat([hash, encoder.encode(entry.name)]), now);
-    return decisionOf(admission, { ...entry, key, body: inputOf(entry) });
-  }
-
-  #total(field: "size" | "bytes"): number {
-    let total = 0;
-    for (const table of this.#keys.values()) total += table[field];
-    return total;
+    const measure = ({ length }: Uint8Array) =>
+      this.outcomeBytes.set(entry.name, Math.max(length, DECAY * (this.outcomeBytes.get(entry.name) ?? 0)));
+    if (admission.kind === "answered") measure(admission.response);
+    return decisionOf(admission, { ...entry, key, body: inputOf(entry) }, measure);
   }
 
   #tableOf(keyLifetime: number): KeyTable {
@@ -182,11 +214,35 @@ export class Deduplication {
   }
 }
 
-function decisionOf(admission: Admission, entry: Entry): Decision {
+function* framesOf(
+  sessions: Iterable<Uint8Array>,
+  tables: readonly (readonly [number, Iterable<Uint8Array>])[],
+): Generator<Uint8Array> {
+  yield* framed([...sessions]);
+  for (const [lifetime, frames] of tables) {
+    const head = new FieldWriter(8);
+    head.u64(lifetime);
+    for (const keys of frames) yield concat(framed([head.take(), keys]));
+  }
+  yield* framed([]);
+}
+
+function framed(pieces: readonly Uint8Array[]): Uint8Array[] {
+  const head = new FieldWriter(4);
+  head.u32(pieces.reduce((sum, { length }) => sum + length, 0));
+  return [head.take(), ...pieces];
+}
+
+function decisionOf(admission: Admission, entry: Entry, onResponse?: (response: Uint8Array) => void): Decision {
   if (admission.kind === "answered") return admission;
-  // A response may be a view, which would keep a larger buffer alive.
-  if (admission.kind === "new")
-    return { entry, keep: (response) => admission.keep(response && new Uint8Array(response)) };
+  if (admission.kind === "new") {
+    const keep = (response: Uint8Array | null) => {
+      if (response !== null) onResponse?.(response);
+      // A response may be a view, which would keep a larger buffer alive.
+      admission.keep(response && new Uint8Array(response));
+    };
+    return { entry, keep };
+  }
   if (admission.code === "unknown session")
     return { response: encodeRejection("SessionExpiredError", admission.reason) };
   if (admission.code === "key reused") {

@@ -5,8 +5,8 @@
  * A durable store keeps only its index. After a restart, the entries up to that index rebuild the rest, and do not reach the machine.
  */
 
-import { FieldReader } from "../../base/bytes.js";
-import { concat } from "../../machine/byte-stream.js";
+import { FieldReader, FieldWriter } from "../../base/bytes.js";
+import { ByteReader, concat } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import {
   type CommandContext,
@@ -112,7 +112,8 @@ interface SnapshotHead {
   readonly identity: bigint;
   readonly versions: SavedVersions;
   readonly sessions: Uint8Array;
-  readonly deduplication?: Uint8Array | undefined;
+  /** Whether the frames of deduplication.ts follow, before the state. */
+  readonly deduplication?: true;
 }
 
 /** This member cannot derive the state from the log, although other members may have done so. */
@@ -146,6 +147,8 @@ export class Interpreter {
   identity = NO_IDENTITY;
   /** The last entry that was applied. */
   index = 0;
+  /** The last entry whose outcome was reported. */
+  completedIndex = 0;
   readonly #options: InterpreterOptions;
   #storedIndex: number;
   /** The last entry that the node has passed on, the last one of an adopted state, and the last one with a transaction of its own. */
@@ -240,6 +243,7 @@ export class Interpreter {
 
   /** Reports the entries that were applied since the last call. */
   notify(): void {
+    this.completedIndex = this.index;
     this.journal.flush();
     if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
     this.#notifiedAt = this.changedAt;
@@ -249,8 +253,8 @@ export class Interpreter {
     for (const notification of notifications) notification();
   }
 
-  /** Everything but the machine's state. */
-  snapshotHead(): Uint8Array {
+  /** Everything but the machine's state, as of this call. The pieces are made on demand. */
+  snapshotHead(): Generator<Uint8Array> {
     if (this.isAhead || this.hasFirstState) throw new Error("the machine's store is still ahead of the log");
     const head: SnapshotHead = {
       format: this.versions.clusterVersion,
@@ -260,8 +264,13 @@ export class Interpreter {
       versions: this.versions.save(),
       sessions: concat([...this.#sessions.pieces()]),
     };
-    const deduplication = this.deduplication.save();
-    return encodeData(deduplication === undefined ? head : { ...head, deduplication });
+    const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
+    const first = new FieldWriter();
+    first.value(encodeData(frames === undefined ? head : { ...head, deduplication: true }));
+    return (function* () {
+      yield first.finish();
+      yield* frames ?? [];
+    })();
   }
 
   /** Loads a snapshot. The state is not read if a durable store has it already. */
@@ -278,15 +287,17 @@ export class Interpreter {
     this.#adoptedIndex = this.index;
   }
 
-  async #load(head: SnapshotHead, state: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
+  async #load(head: SnapshotHead, rest: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
     checkClusterVersion(head.format);
     const sessions = new SessionTable(LIMITS);
     const reader = new FieldReader(head.sessions);
     sessions.read(reader, head.time);
     if (reader.fault !== undefined) throw new Error(`the snapshot's sessions cannot be read: ${reader.fault}`);
-    const deduplication = new Deduplication(head.deduplication, head.time);
+    const deduplication = new Deduplication();
+    const stream = new ByteReader(rest);
+    if (head.deduplication) await deduplication.load(stream, head.time);
     await this.versions.load(head.versions, async () => {
-      if (isNeeded) await this.#restoreStore(head.index, state);
+      if (isNeeded) await this.#restoreStore(head.index, stream.rest());
     });
     this.index = head.index;
     this.versions.clusterVersion = head.format;

@@ -4,7 +4,6 @@
  * empty, a machine in memory skips it.
  */
 
-import { FieldWriter } from "../../base/bytes.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
 import type { MaybePromise, StateStore } from "../../machine/machine.js";
@@ -155,19 +154,17 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const { interpreter, store } = this.#options;
     if (this.#snapshots > 0 && store.durability !== undefined && store.durability.isolation === undefined)
       throw new Abandoned("the store is being sent to another member");
-    const head = new FieldWriter();
-    head.value(interpreter.snapshotHead());
+    const head = interpreter.snapshotHead();
     this.#snapshots++;
     try {
       const pieces = store.snapshot(resume);
       // The head waits for the first piece, so that commands do not wait for the head's way to the disk or to a peer.
-      let first: Uint8Array | undefined = head.finish();
+      // It is a generator, and so is empty from then on.
       for await (const piece of pieces) {
-        if (first !== undefined) yield first;
-        first = undefined;
+        yield* head;
         yield piece;
       }
-      if (first !== undefined) yield first;
+      yield* head;
     } finally {
       this.#snapshots--;
     }

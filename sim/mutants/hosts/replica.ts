@@ -154,8 +154,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-snapshot-drops-keys",
     rule: "A snapshot holds the idempotency keys and the sessions of clients.",
     file: "host/replica/state/interpreter.ts",
-    text: "new Deduplication(head.deduplication, head.time)",
-    instead: "new Deduplication()",
+    text: "this.deduplication = deduplication;",
+    instead: "this.deduplication = new Deduplication();",
     ...FOUND_BY_REPLICAS,
   },
   {

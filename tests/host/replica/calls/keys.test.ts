@@ -1,8 +1,12 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { Readable } from "node:stream";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { startReplica } from "../../../../host/index.js";
+import { defineMachine, startReplica } from "../../../../host/index.js";
+import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { KeyLimitError, KeyReusedError } from "../../../../host/replica/errors.js";
+import { Deduplication, encodeKeyedCommand, markRoom } from "../../../../host/replica/state/deduplication.js";
+import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
@@ -45,6 +49,44 @@ describe("a command with a key", () => {
     await cluster.sleep(short.id * 2000);
     expect(await cluster.settle(short.commands.add("e", { key: "e" }))).toBe(5);
     expect(await cluster.settle(short.commands.add("a", key))).toBe(1);
+  });
+
+  it.each([0, 20])("stays within the memory in a burst of large outcomes, after %i small ones", async (small) => {
+    const cluster = new VirtualCluster(3);
+    const commands = { pad: (_: object, length: number) => new Uint8Array(length) };
+    const machine = defineMachine({ name: "m", initial: () => ({}), commands });
+    const replicas = await cluster.startAll(machine, () => ({ keys: { maxBytes: 1 << 20, lifetime: 2000 } }));
+    const burst = async (prefix: string, length: number, bytes: number) => {
+      const calls = Array.from({ length }, (_, at) => replicas[at % 3]?.commands.pad(bytes, { key: prefix + at }));
+      const refused = (await cluster.settle(Promise.allSettled(calls))).filter((call) => call.status === "rejected");
+      expect(refused.filter(({ reason }) => !(reason instanceof KeyLimitError))).toEqual([]);
+      return length - refused.length;
+    };
+    expect(await burst("small", small, 1)).toBe(small);
+    expect(await burst("large", 400, 50_000)).toBe(20);
+    await cluster.sleep(2000);
+    expect(await burst("later", 400, 50_000)).toBe(20);
+  });
+
+  it("enters a snapshot in small pieces, while later keys come and go", async () => {
+    const [before, after] = [new Deduplication(), new Deduplication()];
+    const isNew = (table: Deduplication, number: number, now = 0) => {
+      const body = encodeKeyedCommand(`key-${number}`, 0, Uint8Array.of(0), { lifetime: 10 + (number % 2) });
+      const entry = decodeEntry(encodeEntry(EntryKind.KEYED_COMMAND, body));
+      markRoom(entry, true);
+      const decision = table.decide(entry, now);
+      if ("keep" in decision) decision.keep(new Uint8Array(1000));
+      return "keep" in decision;
+    };
+    const numbers = Array.from({ length: 500 }, (_, at) => at);
+    for (const number of numbers) isNew(before, number);
+    const saved = before.save();
+    isNew(before, 500);
+    isNew(before, 501, 20);
+    const pieces = [...saved];
+    expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(70_000);
+    await after.load(new ByteReader(Readable.from(pieces)), 0);
+    expect([...numbers, 500, 501].filter((number) => isNew(after, number))).toEqual([500, 501]);
   });
 
   it("keeps its outcome on a durable machine, and does not run again if that is damaged", async () => {

@@ -1,0 +1,72 @@
+/**
+ * Keeps the idempotency keys within their memory. The leader marks each keyed command before it appends it, and all members follow that mark.
+ *
+ * An outcome has a size only once its command has run. So each command in flight reserves memory, and further ones wait while none is left.
+ */
+
+import type { RaftNode } from "../../node/raft-node.js";
+import { BYTES_PER_KEY, keyFieldsOf, markRoom } from "../state/deduplication.js";
+import { decodeEntry, type Entry, EntryKind, kindOfEntry } from "../state/entry.js";
+import type { Interpreter } from "../state/interpreter.js";
+
+/** Outcomes may grow at any time. Beyond a few commands in flight, each needs this much free memory. */
+const BYTES_PER_CALL = 64 << 10;
+const MIN_IN_FLIGHT = 16;
+/** A command is not refused while this share of the memory is free, however large its outcomes have been. */
+const MAX_UNUSED_SHARE = 1 / 8;
+
+export class KeyLimiter {
+  /** In the order of the log. */
+  #reservations: { readonly index: number; readonly bytes: number }[] = [];
+  #reservedBytes = 0;
+  /** The term of the reservations. */
+  #term = 0;
+
+  constructor(
+    private readonly node: RaftNode<void>,
+    private readonly interpreter: Interpreter,
+  ) {}
+
+  /**
+   * Marks the entries that the leader is about to append with this time.
+   * @returns how many of them, from the first on, need not wait
+   */
+  admit(entries: readonly Uint8Array[], time: number): number {
+    if (!entries.some(isKeyed)) return entries.length;
+    const { interpreter, node } = this;
+    const { lastIndex, term } = node.status;
+    this.#reservations = this.#reservations.filter(
+      ({ index }) => term === this.#term && index > interpreter.completedIndex && index <= lastIndex,
+    );
+    this.#reservedBytes = this.#reservations.reduce((sum, { bytes }) => sum + bytes, 0);
+    const used = interpreter.deduplication.keyBytesAt(Math.max(time, interpreter.time));
+    const waiting = entries.findIndex(
+      (entry, at) => isKeyed(entry) && !this.#mark(decodeEntry(entry), lastIndex + 1 + at, used),
+    );
+    return waiting < 0 ? entries.length : waiting;
+  }
+
+  /** @returns false if the entry must wait */
+  #mark(entry: Entry, index: number, used: number): boolean {
+    const { key, maxBytes } = keyFieldsOf(entry);
+    const expected = this.interpreter.deduplication.outcomeBytes.get(entry.name);
+    const [free, own] = [maxBytes - used, BYTES_PER_KEY + key.length];
+    const needed = own + Math.min(expected ?? 0, maxBytes * MAX_UNUSED_SHARE);
+    const hasRoom = used === 0 || needed <= free;
+    markRoom(entry, hasRoom);
+    if (!hasRoom) return true;
+    const inFlight = this.#reservations.length;
+    if (inFlight > 0 && this.#reservedBytes + needed > free) return false;
+    if (inFlight >= Math.max(MIN_IN_FLIGHT, free / BYTES_PER_CALL)) return false;
+    // The first entry of a term also stands for those of earlier leaders.
+    const bytes = expected === undefined || this.#term !== this.node.term ? maxBytes : own + expected;
+    this.#term = this.node.term;
+    this.#reservations.push({ index, bytes });
+    this.#reservedBytes += bytes;
+    return true;
+  }
+}
+
+function isKeyed(entry: Uint8Array): boolean {
+  return kindOfEntry(entry) === EntryKind.KEYED_COMMAND;
+}
