@@ -1,20 +1,15 @@
-/** `metalraft inspect DIR`: the record, commands and state of a stopped replica. */
+/** `metalraft inspect DIR`: the record and commands of a stopped member, and a replica's state. */
 
 import { inspect } from "node:util";
 import { reasonOf } from "../../base/fs-errors.js";
 import { checkBackupName } from "../../member/backup-file.js";
 import { DirectoryReader } from "../../member/directory/reader.js";
-import {
-  LISTED_COMMANDS,
-  type ListedCommand,
-  listCommands,
-  type Rehearsal,
-  rehearse,
-} from "../../replica/inspection/inspection.js";
+import { type ListedCommand, type Rehearsal, rehearse } from "../../replica/inspection/inspection.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
+import { LISTED_COMMANDS, listCommands } from "./commands.js";
 import { loadMachineFile } from "./machine-file.js";
 
 export interface DirectoryFlags {
@@ -45,6 +40,9 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
   const { from, until = stored.lastIndex } = flags;
   if (until > stored.lastIndex)
     throw new UsageError(`--until is ${until}, and the log ends at index ${stored.lastIndex}`);
+  if (from !== undefined && from > (flags.until ?? from))
+    throw new UsageError(`--from ${from} is after --until ${until}: leave one of them out`);
+  for (const problem of stored.damage) tell(problem);
   const record = recordOf(stored);
   const commands = listCommands(stored, from, until);
   const found = await replay(stored, flags, until, commands);
@@ -55,15 +53,14 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
     say(
       `\n${isCut ? "the last " : ""}${commands.length} commands up to index ${until}${isCut ? " (--from lists more)" : ""}`,
     );
-    for (const command of commands)
-      say(`  ${command.index}  ${new Date(command.time).toISOString()}  ${callText(command)}`);
-    say("");
-    for (const line of found === undefined
-      ? ["--machine FILE shows outcomes and the state"]
-      : rehearsalLines(found, until))
-      say(line);
+    for (const command of commands) {
+      const time = command.time === undefined ? "" : `${new Date(command.time).toISOString()}  `;
+      say(`  ${command.index}  ${time}${callText(command)}`);
+    }
+    if (found !== undefined) for (const line of ["", ...rehearsalLines(found, until)]) say(line);
+    else if (record.kind === "replica") say("\n--machine FILE shows outcomes and the state");
   }
-  for (const problem of [...stored.damage, ...(found?.skipped ?? [])]) tell(problem);
+  for (const problem of found?.skipped ?? []) tell(problem);
   if (found?.failure !== undefined) tell(found.failure);
   if ((found?.failure ?? found?.difference) !== undefined) process.exitCode = 1;
 }
@@ -75,6 +72,9 @@ async function replay(
   commands: readonly ListedCommand[],
 ) {
   if (flags.machine === undefined) return undefined;
+  const { kind } = stored.record;
+  if (kind !== "replica")
+    throw new UsageError(`--machine is only for replicas, and ${stored.directory} holds a ${kind}: leave it out`);
   const query = flags.query === undefined ? undefined : parseQuery(flags.query);
   const machine = await loadMachineFile(flags.machine, stored.record.machine);
   let scratch: string | undefined;
@@ -98,23 +98,25 @@ function parseQuery(text: string): { name: string; input: unknown } {
 
 function recordOf(stored: DirectoryReader) {
   const { firstIndex, lastIndex, record, term } = stored;
-  const { hasLeft, id, machine } = record;
-  const identity = formatCluster(BigInt(record.identity));
-  const members = stored.members()?.map(({ address, id }) => ({ id, address }));
+  const { hasLeft, id, initialMembers, kind, machine } = record;
+  const [cluster, identity] = [record.cluster, record.identity].map((each) =>
+    each === 0n ? undefined : formatCluster(each),
+  );
+  const members =
+    stored.members()?.map(({ address, id }) => ({ id, address })) ?? initialMembers.map((id) => ({ id, address: "" }));
   const snapshots = stored.snapshots.map(({ bytes, index }) => ({ index, bytes }));
-  return { machine, id, hasLeft, identity, members, term, firstIndex, lastIndex, snapshots };
+  const damage = [...stored.damage];
+  return { kind, machine, cluster, id, hasLeft, identity, members, term, firstIndex, lastIndex, snapshots, damage };
 }
 
 function recordLines(record: ReturnType<typeof recordOf>): string[] {
-  const { firstIndex, hasLeft, id, identity, lastIndex, machine, members, snapshots, term } = record;
+  const { cluster, firstIndex, hasLeft, id, identity, kind, lastIndex, machine, members, snapshots, term } = record;
   return columns([
-    ["machine", machine],
-    ["member", `${id}${hasLeft ? ", which has left its cluster" : ""}`],
-    ["identity", identity],
-    [
-      "members",
-      members?.map(({ address, id }) => (address ? `${id}=${address}` : id)).join(", ") ?? "the initial ones",
-    ],
+    ["kind", kind],
+    machine === "" ? ["cluster", cluster ?? "unknown"] : ["machine", machine],
+    ["member", `${id || "unknown"}${hasLeft ? ", which has left its cluster" : ""}`],
+    ["identity", identity ?? "unknown"],
+    ["members", members.map(({ address, id }) => (address ? `${id}=${address}` : id)).join(", ") || "unknown"],
     ["term", `${term}`],
     ["log", firstIndex > lastIndex ? "empty" : `${firstIndex} to ${lastIndex}`],
     ["snapshots", snapshots.map(({ bytes, index }) => `${index} (${bytes} bytes)`).join(", ") || "none"],
@@ -149,6 +151,7 @@ function callText(command: ListedCommand): string {
   const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})`;
   if ("error" in command)
     return `${call} throws ${brief(command.error instanceof Error ? `${command.error}` : command.error)}`;
+  if (command.skipped === true) return `${call} is skipped`;
   return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }
 

@@ -19,7 +19,7 @@ const EXAMPLES = `
 Examples:
   metalraft inspect                  the core of this package
   metalraft inspect other.wasm --json
-  metalraft inspect data/1           the record and commands of a stopped replica
+  metalraft inspect data/1           the record and commands of a stopped replica, server or board member
   metalraft inspect data/1 --machine bank.mjs                      also outcomes and state; a new version is migrated
   metalraft inspect data/1 --machine bank.mjs --until 41 --backup before.backup
 
@@ -39,7 +39,7 @@ const PLANS = { server: SERVER_CAPACITY, micro: MICRO_CAPACITY } as const;
 
 export function inspectCommand(): Command {
   return new Command("inspect")
-    .argument("[file]", "a replica's data directory, or a .wasm file (default: the core of this package)")
+    .argument("[file]", "a member's data directory, or a .wasm file (default: the core of this package)")
     .option("--machine <file>", "replay the log with the machine that this module exports, or with a .wasm machine")
     .option("--from <index>", "list the commands from this index on (default: the last ones)", logIndex)
     .option("--until <index>", "stop after this index (default: the end of the log)", logIndex)
@@ -55,9 +55,7 @@ async function runInspect(file: string | undefined, flags: DirectoryFlags): Prom
     return (await import("./directory.js")).inspectDirectory(file, flags);
   const flag = Object.keys(flags).find((name) => name !== "json");
   if (flag !== undefined)
-    throw new UsageError(
-      `--${flag} needs the data directory of a replica${file === undefined ? "" : `, and ${file} is none`}`,
-    );
+    throw new UsageError(`--${flag} needs a data directory${file === undefined ? "" : `, and ${file} is none`}`);
   inspectCore(file, flags);
 }
 

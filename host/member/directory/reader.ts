@@ -1,76 +1,75 @@
-/** The data directory of a stopped replica, open for reading. Nothing is written there, not even a lock. */
+/** The data directory of a stopped member, open for reading. Nothing is written there, not even a lock. */
 
 import { Entry, EntryKind } from "../../core/abi.js";
 import { decodeConfiguration, type MemberInfo } from "../../core/configuration.js";
-import { entrySizeAt } from "../../core/entry.js";
+import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import { continuesFrom, examine } from "../../node/recovery.js";
+import { LossyLog } from "../../node/repair/lossy-log.js";
+import { Salvaged } from "../../node/repair/salvaged.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
 import { expectNoOwner } from "../../storage/fs/lock/directory-lock.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { snapshotIndex } from "../../storage/fs/snapshot-names.js";
 import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
 import type { KeptSnapshot } from "../../storage/snapshot/image.js";
 import { Log } from "../../storage/wal/log.js";
 import { LogReader } from "../../storage/wal/reader.js";
+import { scan } from "../../storage/wal/recovery/scan.js";
 import { recover } from "../../storage/wal/recovery.js";
 import { DamageError, type Recovered, StorageError } from "../../traits/storage.js";
-import { parseFacts } from "./record.js";
-import { type Facts, RECORD_FILE } from "./replica-record.js";
+import { type RecordSummary, summarizeRecord } from "./summary.js";
 
 const PIECE_BYTES = 1 << 20;
 
 export class DirectoryReader {
   /** The intact snapshots that the log continues, oldest first. */
   snapshots: KeptSnapshot[] = [];
-  /** One sentence for each damaged snapshot. */
-  readonly damage: string[] = [];
+  /** One sentence for each damaged part. */
+  readonly damage = new Set<string>();
+  /** The first entry that damage has taken. The state is known only before it. */
+  firstLost: number | undefined;
+  readonly record: RecordSummary;
   readonly #store: DiskSnapshotStore;
+  #log: Recovered = { compacted: 0, entries: [], hardState: { term: 0, vote: 0 }, lastIndex: 0 };
+  #reader: LogReader | undefined;
 
-  private constructor(
-    readonly directory: string,
-    readonly record: Facts,
-    private log: Recovered,
-    private readonly reader: LogReader,
-  ) {
+  private constructor(readonly directory: string) {
+    this.record = summarizeRecord(directory);
     this.#store = new DiskSnapshotStore({ directory });
+    if (this.record.damage !== undefined) this.damage.add(this.record.damage);
   }
 
-  /** @throws {StorageError} if it is no stopped replica's directory, or its log is damaged */
+  /** @throws {StorageError} if it is no stopped member's directory */
   static async open(directory: string): Promise<DirectoryReader> {
     expectNoOwner(directory);
     const fs = new CheckedFileSystem(new NodeFileSystem());
-    const record = parseFacts<Facts>(new OwnerFile(directory, new NodeFileSystem(), RECORD_FILE).read());
-    const found = record && (await recover(fs, directory));
-    if (record === undefined || found === undefined) {
-      const missing = record === undefined ? `intact ${RECORD_FILE}` : "log";
-      throw new StorageError(`${directory} has no ${missing}: give the data directory of a stopped replica`, directory);
-    }
-    const { index, state } = found.replay;
-    const reader = new LogReader(fs, new Log(state, index));
-    const entries = { [Symbol.iterator]: () => reader.runs() };
-    const log = { compacted: state.compacted, entries, hardState: state.hardState, lastIndex: state.last };
-    const stored = new DirectoryReader(directory, record, log, reader);
-    const indexes = fs.list(directory).flatMap((name) => snapshotIndex(name) ?? []);
-    for (const each of indexes.sort((a, b) => a - b)) if (each >= log.compacted) await stored.#addSnapshot(each);
+    const stored = new DirectoryReader(directory);
+    const snapshots = fs.list(directory).flatMap((name) => snapshotIndex(name) ?? []);
+    snapshots.sort((a, b) => a - b);
+    await stored.#readLog(fs).catch((error: unknown) => {
+      if (!(error instanceof DamageError)) throw error;
+      return stored.#salvageLog(fs, snapshots);
+    });
+    for (const index of snapshots) if (index >= stored.#log.compacted) await stored.#addSnapshot(index);
     return stored;
   }
 
   get firstIndex(): number {
-    return this.log.compacted + 1;
+    return this.#log.compacted + 1;
   }
 
   get lastIndex(): number {
-    return this.log.lastIndex;
+    return this.#log.lastIndex;
   }
 
   get term(): number {
-    return Math.max(this.log.hardState.term, this.snapshots.at(-1)?.term ?? 0);
+    return Math.max(this.#log.hardState.term, this.snapshots.at(-1)?.term ?? 0);
   }
 
   /** The indexes from which a replay can start, ascending. 0 is the empty state. */
   get bases(): number[] {
-    return [...(this.log.compacted === 0 ? [0] : []), ...this.snapshots.map(({ index }) => index)];
+    return [...(this.#log.compacted === 0 ? [0] : []), ...this.snapshots.map(({ index }) => index)];
   }
 
   /** Undefined while only the program's options list them. */
@@ -86,7 +85,7 @@ export class DirectoryReader {
     until: number,
     kind: number = EntryKind.NORMAL,
   ): Generator<{ index: number; bytes: Uint8Array }> {
-    for (const { bytes, first } of this.log.entries) {
+    for (const { bytes, first } of this.#log.entries) {
       const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       for (let at = 0, index = first; at < bytes.length; at += entrySizeAt(view, at), index++) {
         if (index > until) return;
@@ -97,7 +96,7 @@ export class DirectoryReader {
     }
   }
 
-  /** The replica's part of a snapshot. */
+  /** The machine's part of a snapshot. */
   async *read({ bytes, configuration, index }: KeptSnapshot): AsyncGenerator<Uint8Array> {
     for (let at = configuration.length; at < bytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
@@ -107,19 +106,54 @@ export class DirectoryReader {
   }
 
   async close(): Promise<void> {
-    this.reader.close();
+    this.#reader?.close();
     await this.#store.close();
+  }
+
+  async #readLog(fs: FileSystem): Promise<void> {
+    const { directory } = this;
+    const found = await recover(fs, directory);
+    if (found === undefined)
+      throw new StorageError(`${directory} has no log: give the data directory of a stopped member`, directory);
+    const { index, state } = found.replay;
+    const reader = new LogReader(fs, new Log(state, index));
+    const entries = { [Symbol.iterator]: () => reader.runs() };
+    this.#reader = reader;
+    this.#log = { compacted: state.compacted, entries, hardState: state.hardState, lastIndex: state.last };
+    if (found.torn !== undefined)
+      this.damage.add("the log has a torn tail, which is left out: writes in progress when the member stopped");
+  }
+
+  /** Reads the log as `recover` would leave it: from the newest snapshot on, with empty entries in place of the damaged ones. */
+  async #salvageLog(fs: FileSystem, snapshots: readonly number[]): Promise<void> {
+    const survey = (index: number) => scan(fs, this.directory, index);
+    const salvaged = await Salvaged.read({ survey }, this.#store, snapshots.toReversed(), []);
+    const log = new LossyLog(salvaged);
+    const compacted = log.snapshot?.index ?? 0;
+    function* runs() {
+      let first = compacted + 1;
+      for (const bytes of log.entries()) {
+        yield { first, bytes };
+        first += [...entriesIn(bytes)].length;
+      }
+    }
+    const hardState = { term: salvaged.own.term, vote: 0 };
+    this.#log = { compacted, entries: { [Symbol.iterator]: runs }, hardState, lastIndex: log.head.index };
+    this.firstLost = log.dropped[0]?.first ?? (log.hasLostTail ? log.head.index + 1 : undefined);
+    for (const sentence of salvaged.damage) this.damage.add(sentence);
+    for (const { first, last } of log.dropped) this.damage.add(`the entries ${first} to ${last} are lost`);
+    if (log.hasLostTail) this.damage.add(`entries after ${log.head.index} may be lost`);
   }
 
   async #addSnapshot(index: number): Promise<void> {
     const snapshot = await examine(this.#store, index).catch((error: unknown) => {
       if (!(error instanceof DamageError)) throw error;
-      this.damage.push(error.message);
+      this.damage.add(error.message);
     });
     if (snapshot === undefined) return;
     // A leader's snapshot may have replaced the whole log.
-    if (!continuesFrom(this.log, snapshot)) {
-      this.log = { ...this.log, compacted: index, lastIndex: index, entries: [] };
+    if (!continuesFrom(this.#log, snapshot)) {
+      this.#log = { ...this.#log, compacted: index, lastIndex: index, entries: [] };
       this.snapshots = [];
     }
     this.snapshots.push(snapshot);

@@ -7,30 +7,26 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { UsageError } from "../../base/usage-error.js";
-import { decodeData } from "../../machine/codec.js";
 import type { Machine } from "../../machine/machine.js";
 import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { fullNameOf } from "../parts.js";
-import { inputOf } from "../state/deduplication.js";
-import { decodeEntry, isEntry } from "../state/entry.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import { type StateView, viewOf } from "./state-view.js";
 
-/** The commands that are listed by default. */
-export const LISTED_COMMANDS = 50;
-
 export interface ListedCommand {
   readonly index: number;
-  /** In ms since 1970. */
-  readonly time: number;
+  /** In ms since 1970. Only replicas log it. */
+  readonly time?: number;
   readonly name: string;
   readonly input: unknown;
-  /** After a replay, one of these is set, unless the entry repeats an earlier one. */
+  /** After a replay, one of these is set. */
   readonly result?: unknown;
   readonly error?: unknown;
+  /** The entry ran no command. Most such entries are copies, after a retry. */
+  skipped?: true;
 }
 
 export interface RehearsalOptions extends Pick<ReplayOptions, "directory"> {
@@ -55,22 +51,6 @@ export interface Rehearsal extends StateView {
   failure?: string;
 }
 
-/** @param from undefined for the last ones */
-export function listCommands(stored: DirectoryReader, from: number | undefined, until: number): ListedCommand[] {
-  const found = [];
-  for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
-    const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
-    if (entry === undefined || entry.name === "") continue;
-    if (found.push({ index, entry }) > LISTED_COMMANDS && from === undefined) found.shift();
-  }
-  return found.map(({ entry, index }) => ({
-    index,
-    time: entry.time,
-    name: entry.name,
-    input: decodeData(inputOf(entry)),
-  }));
-}
-
 /**
  * @param listed these commands get their outcomes
  * @throws {UsageError} if it is another machine, or the directory does not reach back to the index
@@ -84,6 +64,10 @@ export async function rehearse(
   const name = fullNameOf(machine);
   if ((stored.record.machine || name) !== name)
     throw new UsageError(`${stored.directory} holds machine "${stored.record.machine}", and --machine is "${name}"`);
+  if (stored.firstLost !== undefined && until >= stored.firstLost) {
+    const hint = `give --until ${stored.firstLost - 1}, or try another member's directory`;
+    throw new UsageError(`the state is unknown from index ${stored.firstLost} on, which is damaged: ${hint}`);
+  }
   const older = stored.bases.filter((index) => index <= until);
   const base = older.pop();
   if (base === undefined) {
@@ -95,21 +79,26 @@ export async function rehearse(
   let isStateChanged = false;
   const onCommand: ReplayOptions["onCommand"] = ({ context, index, input, name, outcome }, isSame) => {
     Object.assign(byIndex.get(index) ?? {}, outcome);
+    byIndex.delete(index);
     found.replayed++;
     if (isSame !== undefined) found.compared++;
     if (isSame !== false) return;
     found.difference ??= { index, time: context().now, name, input, ...outcome };
     isStateChanged ||= index > base;
   };
+  const markSkipped = (start: number, end: number) => {
+    for (const [index, command] of byIndex) if (index > start && index <= end) command.skipped = true;
+  };
   const { journal } = new OutcomeFile(stored.directory, new NodeFileSystem());
   const replaying = { stored, machine, journal, directory, onCommand };
   for (const [at, start] of older.entries()) {
     const end = older[at + 1] ?? base;
-    await Replay.run(replaying, start, end).catch((error: unknown) => {
+    await Replay.run(replaying, start, end, async () => markSkipped(start, end)).catch((error: unknown) => {
       found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reasonOf(error)}`);
     });
   }
   await Replay.run(replaying, base, until, async (replay) => {
+    markSkipped(base, until);
     if (isStateChanged && options.backup !== undefined)
       throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
     await conclude(replay, stored.term, options, found);

@@ -1,9 +1,20 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, it } from "vitest";
 import { defineMachine, startReplica } from "../../../../host/index.js";
+import { startServer } from "../../../../host/server/index.js";
 import { makeProject } from "../../../support/processes/example.js";
 import { runCli } from "../../../support/processes/harness.js";
+import { freePort } from "../../../support/processes/ports.js";
 
 const counter = defineMachine({
   name: "counter",
@@ -18,6 +29,17 @@ let root = "";
 let indexes: number[] = [];
 const path = (name: string) => join(root, name);
 const inspect = (...flags: string[]) => runCli(["inspect", path("data"), ...flags]);
+
+const files = (directory = path("data")) => [
+  statSync(directory).mtimeMs,
+  readdirSync(directory).map((name) => readFileSync(join(directory, name), "base64")),
+];
+
+/** @returns the log of a copy of the directory without snapshots, as after a crash */
+function copyAsCrashed(): string {
+  cpSync(path("data"), path("crashed"), { recursive: true, filter: (name) => !name.endsWith(".snap") });
+  return path(`crashed/${readdirSync(path("crashed")).find((name) => name.endsWith(".log"))}`);
+}
 
 /** @returns the flags for the counter with some other fields */
 function machine(fields = ""): string[] {
@@ -46,10 +68,6 @@ beforeEach(async () => {
 
 describe("metalraft inspect of a replica", () => {
   it("shows its record, commands and state, and changes nothing", async () => {
-    const files = () => [
-      statSync(path("data")).mtimeMs,
-      readdirSync(path("data")).map((name) => readFileSync(path(`data/${name}`), "hex")),
-    ];
     const before = files();
     expect((await inspect()).stdout).toMatch(/machine +counter\nmember +1\n.*add\(20\)\n/s);
     const { code, stdout } = await inspect(...machine());
@@ -62,6 +80,47 @@ describe("metalraft inspect of a replica", () => {
     );
     expect(json).toMatchObject({ queries: { times: 642 }, commands: [{ name: "add", input: 300, result: 321 }] });
     expect(files()).toEqual(before);
+  });
+
+  it("reads a log with a torn tail, and a damaged record", async () => {
+    appendFileSync(copyAsCrashed(), "half of a record");
+    writeFileSync(path("crashed/replica.json"), "{");
+    const before = files(path("crashed"));
+    expect(await runCli(["inspect", path("crashed"), ...machine()])).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("count: 321"),
+      stderr: expect.stringMatching(/replica.json is damaged.*torn tail/s),
+    });
+    expect(files(path("crashed"))).toEqual(before);
+  });
+
+  it("lists the commands around a damaged one, and shows the state only before it", async () => {
+    const log = copyAsCrashed();
+    const bytes = readFileSync(log);
+    bytes[bytes.lastIndexOf("add", bytes.lastIndexOf("add") - 1)] = 0;
+    writeFileSync(log, bytes);
+    const before = files(path("crashed"));
+    const damaged = (...flags: string[]) => runCli(["inspect", path("crashed"), ...flags]);
+    expect(JSON.parse((await damaged("--json")).stdout).commands).toMatchObject([{ input: 1 }, { input: 300 }]);
+    expect((await damaged(...machine())).stderr).toContain(`give --until ${indexes[0]}`);
+    expect((await damaged(...machine(), "--until", `${indexes[0]}`)).stdout).toContain("count: 1 ");
+    expect(files(path("crashed"))).toEqual(before);
+  });
+
+  it("marks the entry of a retry, which must not be sent again", async () => {
+    const replica = await startReplica(counter, { data: path("data") });
+    await Promise.all([1, 2].map(() => replica.commands.add(4, { key: "once" }))).finally(() => replica.stop());
+    expect((await inspect(...machine())).stdout).toMatch(/add\(4\) -> 325\n.*add\(4\) is skipped/);
+  });
+
+  it("shows the record and commands of a server, too", async () => {
+    const port = await freePort();
+    const server = await startServer({ port, data: path("server") });
+    await fetch(`http://127.0.0.1:${port}/v1/kv/colour`, { method: "PUT", body: "red" }).finally(() => server.stop());
+    const before = files(path("server"));
+    expect((await runCli(["inspect", path("server")])).stdout).toMatch(/kind +server.*member +1.*put.*colour.*red/s);
+    expect((await runCli(["inspect", path("server"), ...machine()])).stderr).toContain("only for replicas");
+    expect(files(path("server"))).toEqual(before);
   });
 
   it("undoes a command with a backup from before it", async () => {
@@ -96,7 +155,7 @@ describe("metalraft inspect of a replica", () => {
     expect((await inspect(...machine('name: "other"'))).stderr).toContain('holds machine "counter"');
     expect((await inspect("--until", "999")).stderr).toContain("the log ends at");
     expect((await inspect("--backup", path("backup"))).stderr).toContain("give --machine");
-    expect((await runCli(["inspect", root])).stderr).toContain("no intact replica.json");
+    expect((await runCli(["inspect", root])).stderr).toContain("has no log");
     const replica = await startReplica(counter, { data: path("data") });
     expect((await inspect().finally(() => replica.stop())).stderr).toContain("stop it");
   });

@@ -1,0 +1,61 @@
+/** The commands in a stopped member's log, decoded as far as its kind allows. */
+
+import { isUtf8 } from "node:buffer";
+import { decodeCommand } from "../../kv/command.js";
+import { decodeRequest, isRequest } from "../../kv/request.js";
+import { decodeData } from "../../machine/codec.js";
+import type { DirectoryReader } from "../../member/directory/reader.js";
+import type { ListedCommand } from "../../replica/inspection/inspection.js";
+import { inputOf } from "../../replica/state/deduplication.js";
+import { decodeEntry, isEntry } from "../../replica/state/entry.js";
+import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
+
+/** The commands that are listed by default. */
+export const LISTED_COMMANDS = 50;
+
+/** Undefined for an entry without a command. */
+type Decoded = Omit<ListedCommand, "index"> | undefined;
+
+/** @param from undefined for the last ones */
+export function listCommands(stored: DirectoryReader, from: number | undefined, until: number): ListedCommand[] {
+  const found: ListedCommand[] = [];
+  for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
+    const command = decode(stored, bytes);
+    if (command === undefined) continue;
+    if (found.push({ index, ...command }) > LISTED_COMMANDS && from === undefined) found.shift();
+  }
+  return found;
+}
+
+function decode({ record }: DirectoryReader, bytes: Uint8Array): Decoded {
+  try {
+    if (record.kind === "replica") return replicaCommand(bytes);
+    if (record.kind === "server") return storeCommand(bytes);
+  } catch {
+    // A later release may have written it.
+  }
+  return { name: "bytes", input: Buffer.from(bytes).toString("hex") };
+}
+
+function replicaCommand(bytes: Uint8Array): Decoded {
+  const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
+  if (entry === undefined || entry.name === "") return undefined;
+  return { time: entry.time, name: entry.name, input: decodeData(inputOf(entry)) };
+}
+
+function storeCommand(bytes: Uint8Array): Decoded {
+  const envelope = isEnvelope(bytes) ? decodeEnvelope(bytes) : { command: bytes };
+  if (!("command" in envelope)) return undefined;
+  const { command } = envelope;
+  const { kind, ...fields } = isRequest(command) ? decodeRequest(command).asked : decodeCommand(command);
+  // A change of the users may hold the hash of a password.
+  return { name: kind, input: kind === "rules" ? undefined : withText(fields) };
+}
+
+/** Keys and values are bytes, and most are text. */
+function withText(value: unknown): unknown {
+  if (value instanceof Uint8Array) return isUtf8(value) ? Buffer.from(value).toString() : value;
+  if (Array.isArray(value)) return value.map(withText);
+  if (typeof value !== "object" || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withText(field)]));
+}
