@@ -64,6 +64,7 @@ export class ConnectionLimiter {
   readonly #taken = new Map<string, number>();
   #used = 0;
   #grpc = 0;
+  #isUnreferenced = false;
 
   constructor(private readonly most = maxConnectionsFor(descriptorLimit())) {}
 
@@ -118,7 +119,14 @@ export class ConnectionLimiter {
     for (const socket of this.#slots.keys()) socket.destroy();
   }
 
+  /** No present or future connection keeps the process alive. */
+  unref(): void {
+    this.#isUnreferenced = true;
+    for (const socket of this.#slots.keys()) socket.unref();
+  }
+
   #enter(socket: Socket, address: string): void {
+    if (this.#isUnreferenced) socket.unref();
     this.#slots.set(socket, { address, use: undefined, hasGrpc: false, used: ++this.#used });
     this.#taken.set(address, (this.#taken.get(address) ?? 0) + 1);
     socket.once("close", () => this.#leave(socket));

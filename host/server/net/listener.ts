@@ -117,9 +117,10 @@ export class ClientListener {
     });
   }
 
-  /** The port alone no longer keeps the process alive. */
+  /** The port and its connections no longer keep the process alive. */
   unref(): void {
     this.#server.unref();
+    this.#limiter.unref();
   }
 
   /** The port listened on. */

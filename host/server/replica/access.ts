@@ -10,7 +10,7 @@ import type { RequestContext, Route } from "../net/http/route.js";
 const CHALLENGE = { "www-authenticate": 'Bearer realm="metalraft"' };
 /** The only client whose certificate administers. Any other may be a caller, if only of another port or member. */
 const ADMINISTRATOR = "root";
-const CERTIFICATE_HINT = `run "metalraft certs --client ${ADMINISTRATOR}", and give its files with --cert and --key`;
+const CERTIFICATE_HINT = `run "metalraft certs --directory DIR --client ${ADMINISTRATOR}", and give --certs DIR --cert DIR/${ADMINISTRATOR}.pem --key DIR/${ADMINISTRATOR}-key.pem`;
 
 export interface AccessPolicy {
   /** The host on which the port listens. */
@@ -39,7 +39,8 @@ export function expectAdministrator({ adminToken, hasTls, host, token }: AccessP
   if (hasToken(caller, adminToken)) return;
   if (certified !== undefined) {
     if (certified.kind === "node" || certified.name === ADMINISTRATOR) return;
-    const hint = `give the adminToken, or ${CERTIFICATE_HINT}`;
+    const hint =
+      adminToken === undefined ? CERTIFICATE_HINT : `give the adminToken with --token, or ${CERTIFICATE_HINT}`;
     throw new HttpError(
       403,
       "no permission",

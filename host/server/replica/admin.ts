@@ -115,7 +115,8 @@ async function backup({ operations }: RunningReplica, context: RequestContext): 
       operations.backup((position, pieces) => sendBackup(context, position, pieces), { timeout }),
     );
   } catch (error) {
-    if (error instanceof NotAppliedError) throw new ClusterError("no leader", error.message);
+    if (error instanceof NotAppliedError)
+      throw new ClusterError("no leader", "no leader has confirmed that this member is up to date");
     throw error instanceof CorruptError ? new ClusterError("no state", error.message) : error;
   }
 }

@@ -41,12 +41,18 @@ class Bank extends ProcessCluster {
     }
     for (const id of ids) {
       const probe = () =>
-        fetch(`http://${this.#http.get(id)}/readyz`).then(
-          ({ ok }) => ok || undefined,
+        this.get(id, "/readyz").then(
+          (ok) => ok || undefined,
           () => undefined,
         );
       await eventually(`the readiness of pod ${id}`, probe, WAIT);
     }
+  }
+
+  async get(id: number, path: string): Promise<boolean> {
+    const response = await fetch(`http://${this.#http.get(id)}${path}`);
+    await response.arrayBuffer();
+    return response.ok;
   }
 
   stop(ids: readonly number[], signal: NodeJS.Signals) {
@@ -108,4 +114,16 @@ it("the bank is backed up, moves, loses two members, is recovered, and keeps all
   await bank.stop(IDS, "SIGKILL");
   await bank.start(IDS, "restored", { RESTORE: "bank.backup" });
   expect(await bank.pay(3, 0)).toBe("900 100");
+
+  await bank.command(1, "remove", "3");
+  // A scraper's connection must not keep the process of a removed member alive.
+  await eventually(
+    "the exit of pod 3",
+    () =>
+      bank.get(3, "/metrics").then(
+        () => undefined,
+        () => true,
+      ),
+    WAIT,
+  );
 });

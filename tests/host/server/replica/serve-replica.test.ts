@@ -131,7 +131,7 @@ describe("serveReplica", () => {
     const { cli, json } = await serve(await start(), { tls });
     const guarded = await serve(await start(), { tls, adminToken: "secret" });
     for (const run of [cli, guarded.cli])
-      expect((await run("status", "--certs", tls)).stderr).toContain("only for calls");
+      expect((await run("status", "--certs", tls)).stderr).toMatch(/only for calls.*--cert DIR\/root.pem/);
     const root = ["--cert", join(tls, "root.pem"), "--key", join(tls, "root-key.pem")];
     expect(await json("status", "--certs", tls, ...root)).toMatchObject({ leader: 1 });
     expect((await cli("status", "--ca", join(tls, "ca.pem"))).stderr).toContain("needs a certificate");
