@@ -48,6 +48,14 @@ export interface CorruptRecord {
   withBitCorrected(): Uint8Array | undefined;
 }
 
+export interface LastRecord extends Pick<CorruptRecord, "first" | "length"> {
+  /**
+   * Makes the scan's head exact, if the record's checksum shows that it held these entries.
+   * @returns whether it did
+   */
+  identify(entries: Uint8Array): boolean;
+}
+
 /** Entries that a damaged node has copied from its peers. They belong to one log. */
 export type PeerCopies = Pick<LogScan, "spans" | "configurations" | "read">;
 
@@ -76,6 +84,8 @@ export interface LogScan {
   readonly lastConfiguration?: EntryPosition | undefined;
   /** The corrupt records. The name is that of release 0.2.0, which a storage of its own may implement. */
   readonly suspects: readonly CorruptRecord[];
+  /** The corrupt record that ends the log, while it makes `head` an upper bound. Release 0.1.0 kept no other record of the end. */
+  readonly lastRecord?: LastRecord | undefined;
   /** @deprecated Ignored. */
   readonly regions?: readonly unknown[];
   /** See {@link Salvage.keepCopies}. */

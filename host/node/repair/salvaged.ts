@@ -21,7 +21,7 @@ export class Salvaged implements Holdings {
     readonly log: LogScan,
     private readonly store: SnapshotStore | undefined,
     private readonly snapshots: Snapshots,
-    initialMembers: readonly MemberInfo[],
+    private readonly initialMembers: readonly MemberInfo[],
   ) {
     const { damaged, headers, intact } = snapshots;
     const commit = Math.max(log.compacted, ...damaged.keys(), ...intact.map(({ index }) => index));
@@ -77,6 +77,12 @@ export class Salvaged implements Holdings {
     const snapshots: Snapshots = { intact: [], headers: [], damaged: new Map() };
     for (const index of stored) if (store !== undefined) await examine(store, index, snapshots);
     return new Salvaged(await salvage.survey(stored[0] ?? 0), store, snapshots, initialMembers);
+  }
+
+  /** The same with an exact bound, if these are the entries of the log's corrupt last record. */
+  endingWith(entries: Uint8Array): Salvaged | undefined {
+    const { initialMembers, log, snapshots, store } = this;
+    return log.lastRecord?.identify(entries) === true ? new Salvaged(log, store, snapshots, initialMembers) : undefined;
   }
 
   /** The vote in the inventory's term; undefined if it is unknown. */

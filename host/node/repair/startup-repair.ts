@@ -5,17 +5,18 @@
  * only entries that nobody has.
  */
 
+import { concat } from "../../base/bytes.js";
 import { shortList } from "../../base/short-list.js";
 import type { MemberInfo } from "../../core/configuration.js";
 import { entriesIn } from "../../core/entry.js";
 import type { SnapshotStore } from "../../storage/snapshot/store.js";
 import { withoutHint } from "../../storage/wal/errors.js";
-import type { Salvage } from "../../traits/repair.js";
+import type { LastRecord, Salvage, Span } from "../../traits/repair.js";
 import { DamageError, type HardState, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError } from "../../transport/requests/peer-requests.js";
 import type { NodeNotice } from "../options.js";
-import { describeRanges, type Inventory, isWitness } from "./inventory.js";
+import { contains, describeRanges, type Inventory, isWitness } from "./inventory.js";
 import { OWN, planLossyLog } from "./lossy-log.js";
 import { planRepair, type RepairPlan, type Verdict } from "./plan.js";
 import type { RepairClient } from "./protocol.js";
@@ -80,6 +81,11 @@ export class StartupRepair {
       try {
         if (verdict.kind === "repair")
           return await this.#carryOut(salvaged, verdict.plan, verdict.hardState, inventories);
+        const exact = await this.#identifyEnd(salvaged, inventories);
+        if (exact !== undefined) {
+          this.salvaged = salvaged = exact;
+          continue;
+        }
         await this.#keepCopies(salvaged, inventories);
         this.#report(salvaged, verdict, round);
         failures = 0;
@@ -126,6 +132,39 @@ export class StartupRepair {
       verdict = plan();
     }
     return { inventories, verdict };
+  }
+
+  /** A corrupt last record has room for more entries than it held. A peer's intact copy shows where the log ended. */
+  async #identifyEnd(salvaged: Salvaged, inventories: ReadonlyMap<NodeId, Inventory>): Promise<Salvaged | undefined> {
+    const { id } = this.#options;
+    const { lastRecord } = salvaged.log;
+    if (lastRecord === undefined) return undefined;
+    const witnesses = isWitness(id, inventories.values());
+    for (const [peer, { spans }] of inventories) {
+      if (peer === id || (!witnesses && isWitness(peer, inventories.values()))) continue;
+      const exact = salvaged.endingWith(await this.#fetchCopy(lastRecord, peer, spans, witnesses));
+      if (exact !== undefined) return exact;
+    }
+    return undefined;
+  }
+
+  /** A peer's entries in the place of a record. Empty if it has too few. */
+  async #fetchCopy(
+    { first, length }: LastRecord,
+    from: NodeId,
+    spans: readonly Span[],
+    witnesses: boolean,
+  ): Promise<Uint8Array> {
+    let [copy, next]: [Uint8Array, number] = [new Uint8Array(0), first];
+    for (const span of spans) {
+      if (span.isLost === true || !contains(span, next)) continue;
+      for await (const run of this.#options.client.entries({ ...span, first: next, from }, witnesses)) {
+        copy = concat([copy, run]);
+        if (copy.length >= length) return copy.subarray(0, length);
+      }
+      next = span.last + 1;
+    }
+    return new Uint8Array(0);
   }
 
   /** Stores the entries and the snapshot that the peers can add to this node's intact data. */

@@ -6,7 +6,7 @@ import type { EntryPosition } from "../../../traits/machine.js";
 import type { CorruptRecord } from "../../../traits/repair.js";
 import { openStored, readSectors } from "../../fs/bad-sectors.js";
 import type { FileSystem } from "../../fs/file-system.js";
-import { findFlippedBit, getInteger, RECORD_HEADER_BYTES } from "../format.js";
+import { findFlippedBit, getInteger, isRecordSound, RECORD_HEADER_BYTES } from "../format.js";
 
 export interface RecordLocation {
   readonly file: string;
@@ -49,9 +49,21 @@ export class StoredCorruptRecord implements CorruptRecord {
     return record.subarray(RECORD_HEADER_BYTES);
   }
 
-  /** Its last entry, if one flipped bit explains the checksum. Other damage that passes for one would also have to leave well-formed entries. */
-  findEnd(): EntryPosition | undefined {
-    const entries = [...entriesIn(this.withBitCorrected() ?? new Uint8Array(0))];
+  /** Whether these entries give the record its checksum. */
+  held(entries: Uint8Array): boolean {
+    if (entries.length !== this.length) return false;
+    const record = readLocation(this.fs, this.location);
+    record.set(entries, RECORD_HEADER_BYTES);
+    return isRecordSound(record, new DataView(record.buffer), 0);
+  }
+
+  /**
+   * Its last entry.
+   * @param body by default its own, if one flipped bit explains the checksum. Other damage that passes for one would also have to leave
+   *   well-formed entries
+   */
+  findEnd(body = this.withBitCorrected()): EntryPosition | undefined {
+    const entries = [...entriesIn(body ?? new Uint8Array(0))];
     const terms = entries.map(termOf);
     const isFilled = entries.reduce((sum, { length }) => sum + length, 0) === this.length;
     const isOrdered = terms.every((term, i) => term >= (terms[i - 1] ?? 1));

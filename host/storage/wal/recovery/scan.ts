@@ -7,7 +7,7 @@
 import { concat } from "../../../base/bytes.js";
 import { Entry, EntryFrame, EntryKind } from "../../../core/abi.js";
 import { entriesIn } from "../../../core/entry.js";
-import type { LogScan, PeerCopies, Span, TermStart } from "../../../traits/repair.js";
+import type { LastRecord, LogScan, PeerCopies, Span, TermStart } from "../../../traits/repair.js";
 import { DamageError } from "../../../traits/storage.js";
 import { openStored } from "../../fs/bad-sectors.js";
 import type { FileSystem, WalFile } from "../../fs/file-system.js";
@@ -118,6 +118,8 @@ class Scan implements LogScan {
   #isAtSnapshot = false;
   /** No gap follows the last header or checkpoint, so the next entry continues `head`. */
   #isAtReached = false;
+  /** The head that the last corrupt record has left. */
+  #corruptHead: LogScan["head"] | undefined;
 
   constructor(
     private readonly fs: FileSystem,
@@ -126,6 +128,17 @@ class Scan implements LogScan {
 
   get spans(): readonly Span[] {
     return this.#spans.filter(({ first, last }) => first <= last);
+  }
+
+  get lastRecord(): LastRecord | undefined {
+    const record = this.suspects.at(-1);
+    if (record === undefined || this.head !== this.#corruptHead || this.head.term !== undefined) return undefined;
+    const identify = (entries: Uint8Array) => {
+      const end = record.held(entries) ? record.findEnd(entries) : undefined;
+      this.head = end ?? this.head;
+      return end !== undefined;
+    };
+    return { first: record.first, length: record.length, identify };
   }
 
   read(span: Span, index: number): Uint8Array {
@@ -211,6 +224,7 @@ class Scan implements LogScan {
     this.#interrupt();
     const index = Math.max(this.head.index, record.first - 1) + Math.floor(record.length / EntryFrame.HEADER);
     this.head = record.findEnd() ?? { index: Math.min(UNBOUNDED, index), term: undefined };
+    this.#corruptHead = this.head;
   }
 
   /** So many bytes of unknown records. */
@@ -419,8 +433,11 @@ class SegmentScan {
       first !== undefined &&
       isRecordHeader(header, 0, salt, location.offset) &&
       recordKind(header, 0) === RecordKind.entries;
-    if (isEntries && !spills && recordSize(header, 0) === location.size) {
-      scan.corruptRecord(new StoredCorruptRecord(fs, location, first));
+    const size = isEntries ? recordSize(header, 0) : 0;
+    // Damage at the end of the file takes the mark after the record, too.
+    const hasLostMark = size + RECORD_HEADER_BYTES === location.size && location.offset + location.size === limit;
+    if (isEntries && !spills && (size === location.size || hasLostMark)) {
+      scan.corruptRecord(new StoredCorruptRecord(fs, { ...location, size }, first));
       return false;
     }
     scan.gap(location.size);
