@@ -82,9 +82,9 @@ export async function chooseSnapshot<Loaded>(
         cause,
       });
     }
-    const found = damages.length > 0 ? damages.join("; ") : `there is none (${COPY_HINT})`;
+    const found = damages.length > 0 ? damages.join("; ") : "there is none";
     const where = store === undefined ? "" : ` in ${store.place}`;
-    const wanted = `${behind}, and no snapshot${where} reaches that far: ${found}`;
+    const wanted = `${behind}, and no snapshot${where} reaches that far: ${found} (${COPY_HINT})`;
     // Without a store, no peer's snapshot could be kept.
     throw new (store === undefined ? StorageError : DamageError)(`${wanted}. ${hint}.`);
   }

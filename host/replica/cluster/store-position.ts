@@ -4,6 +4,7 @@
  */
 
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
+import { COPY_HINT } from "../../storage/wal/errors.js";
 
 /** The store of a durable machine holds commands that the cluster's log has lost for good. */
 export class StoreAheadError extends Error {
@@ -11,8 +12,8 @@ export class StoreAheadError extends Error {
   constructor(storedIndex: number, logIndex: number) {
     super(
       `the machine's store is at index ${storedIndex}, and the log is intact only up to ${logIndex}: the store has commands that other ` +
-        "members would never get. Move the store's files away (usually machine/ in the data directory), and start again: it is rebuilt " +
-        "from the snapshot and the log",
+        `members would never get (${COPY_HINT}). Move the store's files away (usually machine/ in the data directory), and start again: ` +
+        "it is rebuilt from the snapshot and the log",
     );
   }
 }

@@ -137,7 +137,10 @@ test("a leader whose store is ahead of its log stops, however often it is restar
   const data = await filled(machine);
   ledgerOf(1).index += 2;
   for (let starts = 0; starts < 4; starts++)
-    await expect(start(data, machine)).rejects.toMatchObject({ name: "StoreAheadError" });
+    await expect(start(data, machine)).rejects.toMatchObject({
+      name: "StoreAheadError",
+      message: expect.stringMatching(/copied while.*backup/),
+    });
 });
 
 test("the identity is new before the log changes", async () => {
