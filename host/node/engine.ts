@@ -167,6 +167,7 @@ export class Engine<Result> implements NodeContext {
       },
       onDamage: (error, index) => this.repairs.found(error, index),
       promises,
+      runtime,
       slicer,
     });
     this.#peerSync = new PeerSync(this.core, transport, members, onConfiguration);

@@ -37,12 +37,25 @@ const GROUPS = [1, 3, 3, 6];
 const HOSTS_OF_GROUPS = [2, 3, 3, 3, 3, 5];
 /** Multipliers for the rates of rot, which each of those worlds has. */
 const ROT_FACTORS = [1, 3, 10];
+/** One run in this many, of each kind of world, has shortages of file descriptors. */
+const EMFILE_RUNS = 5;
 const KEYS = [1, 6, 6, 12];
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x2f0b4a91;
 
 /** The worlds that a campaign can run. */
-export const SWARMS = { all: drawHostSwarm, servers: drawServerSwarm, replicas: drawReplicaSwarm } as const;
+export const SWARMS = {
+  all: withEmfile(drawHostSwarm),
+  servers: withEmfile(drawServerSwarm),
+  replicas: withEmfile(drawReplicaSwarm),
+} as const;
+
+function withEmfile(draw: (seed: number) => Partial<HostSettings>): typeof draw {
+  return (seed) => {
+    const drawn = draw(seed);
+    return seed % EMFILE_RUNS === 0 ? { ...drawn, faults: new Map(drawn.faults).set("emfile", 1) } : drawn;
+  };
+}
 
 export function swarmOf({
   replicas,

@@ -198,13 +198,15 @@ export class HeadTable {
     for (const result of results) if (result.status === "rejected") throw result.reason;
     for (const name of [JOURNAL_NAME, HEADS_NAME]) fs.rename(`${directory}/${name}.new`, `${directory}/${name}`);
     await fs.syncFolder(directory);
-    if ((await withDescriptor(() => fs.list(directory))).includes(OBSOLETE_NAME))
+    if ((await withDescriptor(fs, () => fs.list(directory))).includes(OBSOLETE_NAME))
       await fs.remove(`${directory}/${OBSOLETE_NAME}`);
-    this.#journal = await withDescriptor(() => fs.open(`${directory}/${JOURNAL_NAME}`, "update"));
+    this.#journal = await withDescriptor(fs, () => fs.open(`${directory}/${JOURNAL_NAME}`, "update"));
   }
 
   async #write(name: string, mode: "create" | "update", bytes: Uint8Array, at: number): Promise<void> {
-    const file = await withDescriptor(() => this.#options.fs.open(`${this.#options.directory}/${name}`, mode));
+    const file = await withDescriptor(this.#options.fs, () =>
+      this.#options.fs.open(`${this.#options.directory}/${name}`, mode),
+    );
     try {
       await file.write(bytes, at);
       await file.sync();

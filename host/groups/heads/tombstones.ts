@@ -45,7 +45,7 @@ export class Tombstones {
     const updated = this.#queue.then(async () => {
       await this.#add(removals.filter(({ envelope }) => envelope > (this.#stored.at(-1)?.envelope ?? 0)));
       if ((this.#stored[0]?.envelope ?? Number.POSITIVE_INFINITY) > compacted) return;
-      const present = new Set(await withDescriptor(() => this.fs.list(this.#directory)));
+      const present = new Set(await withDescriptor(this.fs, () => this.fs.list(this.#directory)));
       const needless = this.#stored.splice(0, this.#stored.findLastIndex(({ envelope }) => envelope <= compacted) + 1);
       for (const name of needless.map(nameOf))
         if (present.has(name)) await this.fs.remove(`${this.#directory}/${name}`);
@@ -62,9 +62,9 @@ export class Tombstones {
   async #add(removals: readonly Removal[]): Promise<void> {
     const { fs } = this;
     if (removals.length === 0) return;
-    if (this.#stored.length === 0) await withDescriptor(() => fs.makeFolder(this.#directory));
+    if (this.#stored.length === 0) await withDescriptor(fs, () => fs.makeFolder(this.#directory));
     for (const removal of removals) {
-      await withDescriptor(() => fs.open(`${this.#directory}/${nameOf(removal)}`, "create").close());
+      await withDescriptor(fs, () => fs.open(`${this.#directory}/${nameOf(removal)}`, "create").close());
       this.#stored.push(removal);
     }
     await fs.syncFolder(this.#directory);

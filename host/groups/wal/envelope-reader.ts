@@ -13,7 +13,7 @@ const INITIAL_BYTES = 8192;
 /** The underlying log has failed, and has reported why. */
 export class ReadFailure extends StorageError {}
 
-/** Its results are valid until its next call. Its methods throw a {@link ReadFailure}. */
+/** Its results are valid until its next call. Its methods throw a {@link ReadFailure}, or another StorageError while no file descriptor is free. */
 export class EnvelopeReader {
   /** As large as the largest envelope so far. */
   #buffer = new Uint8Array(INITIAL_BYTES);
@@ -64,7 +64,7 @@ export class EnvelopeReader {
     const kept = this.recovered?.find(envelope);
     if (kept !== undefined) return kept;
     if (size > this.#buffer.length) this.#buffer = new Uint8Array(size);
-    const length = this.storage.read(envelope, 1, this.#buffer);
+    const length = (this.options.layout ?? this.storage).read(envelope, 1, this.#buffer);
     if (length < 0) {
       const cause = this.options.failure?.();
       throw new ReadFailure(`the log of the groups has failed: ${cause?.message}`, undefined, undefined, { cause });

@@ -5,6 +5,7 @@
  * bytes written. Damaged segments are left behind in the same way.
  */
 
+import { lacksDescriptor } from "../../base/fs-errors.js";
 import { LogState } from "../../storage/wal/log-state.js";
 import type { LogLayout } from "../../storage/wal/wal.js";
 import { DamageError, type EntryRun, READ_FAILED, READ_LATER, type Storage } from "../../traits/storage.js";
@@ -300,7 +301,7 @@ export class SharedLog {
   /**
    * Frees space if there is more than `min` bytes of garbage, and more garbage than anything else. Writes up to about
    * `step` bytes of groups again. Later calls do the rest, each after the written part is durable.
-   * @returns whether something was written
+   * @returns whether a sync is due
    */
   clean(min: number, step: number): boolean {
     const garbage = this.bytes - this.#liveBytes;
@@ -316,6 +317,8 @@ export class SharedLog {
       }
     } catch (error) {
       if (error instanceof ReadFailure) return true;
+      // An unfinished copy of a group has no effect, as after a crash.
+      if (lacksDescriptor(error)) return false;
       throw error;
     }
     const [{ origin = this.#next, position = this.#position } = {}] = this.#groups.values();

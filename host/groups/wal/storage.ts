@@ -1,5 +1,6 @@
 /** One group's storage: its part of the shared log. */
 
+import { lacksDescriptor } from "../../base/fs-errors.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { READ_COMPACTED, READ_FAILED, READ_LATER } from "../../traits/storage.js";
 import { encodeNote } from "./format.js";
@@ -96,8 +97,13 @@ export class GroupStorage implements Storage {
     const { compacted, last } = log.state(this.#group);
     if (index <= compacted) return READ_COMPACTED;
     if (index > last) throw new Error(`read of entry ${index}, after last index ${last}`);
-    const length = log.read(this.#group, index, count, into);
-    return length === READ_LATER && this.#events?.damaged === undefined ? READ_FAILED : length;
+    try {
+      const length = log.read(this.#group, index, count, into);
+      return length === READ_LATER && this.#events?.damaged === undefined ? READ_FAILED : length;
+    } catch (error) {
+      if (lacksDescriptor(error)) return READ_LATER;
+      throw error;
+    }
   }
 
   sync(): void {

@@ -16,6 +16,7 @@ import { directoryOf } from "../../base/directory-option.js";
 import { shortList } from "../../base/short-list.js";
 import { TORN_TAIL } from "../../member/notices.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import { withDescriptor } from "../../storage/fs/descriptors.js";
 import { expectKind } from "../../storage/fs/directory-kind.js";
 import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -93,7 +94,7 @@ export class GroupWal implements GroupOwner {
   #isConfirmationDue = false;
   #isClosing = false;
   /** The replacement of damaged files that is in progress. */
-  #healing: Promise<void> | undefined;
+  #repairing: Promise<void> | undefined;
   /** The write of the newest batch's rows to the table of heads. */
   #headsWritten = Promise.resolve();
   /** The background reads in flight. */
@@ -149,7 +150,7 @@ export class GroupWal implements GroupOwner {
 
   /** Whether damaged files are being replaced. */
   get isDamaged(): boolean {
-    return this.#healing !== undefined;
+    return this.#repairing !== undefined;
   }
 
   /**
@@ -210,7 +211,7 @@ export class GroupWal implements GroupOwner {
     this.#isClosing = true;
     this.#notifyWatchers();
     await Promise.all([...this.#storages.values()].map((storage) => storage.close()));
-    await Promise.allSettled([this.#scrubbing, this.#healing]);
+    await Promise.allSettled([this.#scrubbing, this.#repairing]);
     try {
       await this.flush();
       await parts.table.copy({ isFinal: true });
@@ -263,6 +264,8 @@ export class GroupWal implements GroupOwner {
     if (!this.#isUsable) return;
     this.#wal.repair.committed(Number.POSITIVE_INFINITY);
     this.#parts?.table.copy({ isFinal: false }).catch((error: unknown) => this.#failed(error));
+    // An evacuation that lacked a file descriptor must not wait for a group's next write.
+    if (this.log?.isEvacuating === true) this.#clean();
   }
 
   /**
@@ -307,7 +310,7 @@ export class GroupWal implements GroupOwner {
     const events: StorageEvents = {
       durable: (sequence) => this.#durable(sequence),
       failed: (error) => this.#failed(error),
-      damaged: (error) => this.#heal(withoutHint(error), () => this.#replaceSegments()),
+      damaged: (error) => this.#repair(withoutHint(error), () => this.#replaceSegments()),
     };
     const { compacted, damage, lacksGroups, next, recovered, replay, torn } = await openLog({
       wal,
@@ -353,21 +356,21 @@ export class GroupWal implements GroupOwner {
     if (!this.#isUsable || this.isDamaged || table === undefined) return true;
     if (!(await this.#wal.repair.scrub(SCRUB_BYTES))) return false;
     const damage = this.isDamaged ? undefined : await table.verify();
-    if (damage !== undefined) this.#heal(damage, () => table.confirm());
+    if (damage !== undefined) this.#repair(damage, () => table.confirm());
     return true;
   }
 
   /** One repair runs at a time. Damage that it does not remove is found again by the next pass. */
-  #heal(damage: string, repair: () => Promise<void>): void {
+  #repair(damage: string, repair: () => Promise<void>): void {
     if (!this.#isUsable || this.isDamaged) return;
-    this.#healing = Promise.resolve()
+    this.#repairing = Promise.resolve()
       .then(repair)
       .then(() => {
-        this.#healing = undefined;
+        this.#repairing = undefined;
         if (this.#isUsable) this.#reportRepair();
       })
       .catch((error: unknown) => {
-        this.#healing = undefined;
+        this.#repairing = undefined;
         this.#failed(error);
       });
     this.#parts?.onNotice({ kind: "damage-found", message: `${damage}. The host goes on, and repairs it` });
@@ -376,7 +379,8 @@ export class GroupWal implements GroupOwner {
   async #replaceSegments(): Promise<void> {
     // The pass marks the records of a missing file as damaged. A read of one would fail the log.
     await this.#scrubbing;
-    while (this.#isUsable && !(await this.#wal.repair.scrub(SCRUB_BYTES))) await this.fileSystem.pause();
+    const scrub = () => !this.#isUsable || this.#wal.repair.scrub(SCRUB_BYTES);
+    while (!(await withDescriptor(this.fileSystem, scrub))) await this.fileSystem.pause();
     if (!this.#isUsable) return;
     const log = this.expectWritable();
     log.evacuate();
@@ -425,8 +429,12 @@ export class GroupWal implements GroupOwner {
     }
     this.#notifyWatchers();
     if (!this.#isUsable) return;
-    if (this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
+    this.#clean();
     if (!this.#isConfirmationDue) this.#confirmWhenIdle().catch((error: unknown) => this.#failed(error));
+  }
+
+  #clean(): void {
+    if (this.log?.clean(this.#garbageBytes, CLEANING_STEP_BYTES) === true) this.sync();
   }
 
   /** While batches follow each other closely, the rows of each one confirm the one before it. */

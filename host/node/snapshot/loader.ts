@@ -14,6 +14,7 @@ import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import { SnapshotError, StoppedError } from "../errors.js";
 import type { PromiseMonitor } from "../monitors/promise-monitor.js";
+import { EVENT_LOOP, type Runtime } from "../runtime.js";
 
 /** Bytes read at a time, and of these, how many the machine gets at a time: a short step. In a new process, its code is not compiled
  * yet, so it begins with fewer, and each step has a few more. */
@@ -37,6 +38,7 @@ export class StatePreparation {
     private readonly promises: PromiseMonitor,
     /** False once the node has stopped. */
     private readonly isWanted = () => true,
+    private readonly timers: Pick<Runtime, "after"> = EVENT_LOOP,
   ) {}
 
   /**
@@ -141,7 +143,7 @@ export class StatePreparation {
   async #read({ index }: SnapshotInfo, at: number, piece: Uint8Array): Promise<Uint8Array> {
     await this.store.prefetch?.(index, at, piece.length);
     if (!this.isWanted()) throw new StoppedError();
-    return piece.subarray(0, await withDescriptor(() => this.store.read(index, at, piece)));
+    return piece.subarray(0, await withDescriptor(this.timers, () => this.store.read(index, at, piece)));
   }
 }
 

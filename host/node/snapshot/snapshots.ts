@@ -18,6 +18,7 @@ import type { NodeContext } from "../context.js";
 import { type RaftError, SnapshotError } from "../errors.js";
 import type { PromiseMonitor } from "../monitors/promise-monitor.js";
 import type { SnapshotThresholds } from "../options.js";
+import type { Runtime } from "../runtime.js";
 import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
 import { SnapshotSchedule } from "./policy.js";
 import { SnapshotReceiver } from "./receiver.js";
@@ -46,6 +47,7 @@ export interface SnapshotsOptions {
    */
   readonly onDamage: (error: DamageError, index: number) => boolean;
   readonly promises: PromiseMonitor;
+  readonly runtime?: Runtime;
   /** For reading and writing them. */
   readonly slicer: TimeSlicer;
 }
@@ -338,8 +340,8 @@ export class Snapshots {
   }
 
   #preparation(store: SnapshotStore): StatePreparation {
-    const { machine, promises, slicer } = this.#options;
-    return new StatePreparation(store, machine, slicer, this.#context.id, promises, () => !this.#isClosed);
+    const { machine, promises, runtime, slicer } = this.#options;
+    return new StatePreparation(store, machine, slicer, this.#context.id, promises, () => !this.#isClosed, runtime);
   }
 
   /**

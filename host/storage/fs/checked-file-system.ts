@@ -20,6 +20,7 @@ type Counters = { -readonly [K in keyof WalStats]: WalStats[K] };
 
 export class CheckedFileSystem implements FileSystem {
   readonly lull?: () => Promise<void>;
+  readonly after?: (ms: number, task: () => void) => void;
   private readonly counters: Counters = { syncs: 0, bytes: 0 };
 
   /**
@@ -32,6 +33,7 @@ export class CheckedFileSystem implements FileSystem {
     private readonly next?: string,
   ) {
     if (inner.lull !== undefined) this.lull = inner.lull.bind(inner);
+    if (inner.after !== undefined) this.after = inner.after.bind(inner);
   }
 
   get sectorBytes(): number | undefined {
@@ -90,7 +92,7 @@ export class CheckedFileSystem implements FileSystem {
     return attemptLater(
       "sync the directory",
       directory,
-      () => withDescriptor(() => this.inner.syncFolder(directory)),
+      () => withDescriptor(this.inner, () => this.inner.syncFolder(directory)),
       this.next,
     );
   }

@@ -4,19 +4,21 @@
  */
 
 import { lacksDescriptor } from "../../base/fs-errors.js";
+import { runAfter } from "../../base/next-tick.js";
+import type { FileSystem } from "./file-system.js";
 
 const RETRY_MS = 50;
 /** A longer shortage is a leak, which only a restart ends. */
 const MAX_WAIT_MS = 60_000;
 
 /** Repeats a call that opens a file or a directory until a descriptor is free. */
-export async function withDescriptor<T>(call: () => T | Promise<T>): Promise<T> {
+export async function withDescriptor<T>(timers: Pick<FileSystem, "after">, call: () => T | Promise<T>): Promise<T> {
   for (let waited = 0; ; waited += RETRY_MS) {
     try {
       return await call();
     } catch (error) {
       if (!lacksDescriptor(error) || waited >= MAX_WAIT_MS) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    await new Promise<void>((resolve) => (timers.after ?? runAfter).call(timers, RETRY_MS, resolve));
   }
 }

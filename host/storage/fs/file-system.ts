@@ -61,6 +61,8 @@ export interface FileSystem {
   prefetch?(file: string, at: number, length: number): Promise<void>;
   /** Resolves after a moment, for what need not be written at once. If this method is missing, nothing waits. */
   lull?(): Promise<void>;
+  /** Runs a task after `ms` ms. If this method is missing, the timers of the process do. */
+  after?(ms: number, task: () => void): void;
   /** The names in a directory, in any order. */
   list(directory: string): string[];
   open(file: string, mode: OpenMode, hints?: OpenHints): WalFile;

@@ -31,7 +31,7 @@ export async function replaceFileWith(
   write: (opened: WalFile) => Promise<void>,
 ): Promise<void> {
   const unfinished = file + UNFINISHED;
-  const opened = await withDescriptor(() => fs.open(unfinished, "create"));
+  const opened = await withDescriptor(fs, () => fs.open(unfinished, "create"));
   try {
     await write(opened);
     await opened.sync();

@@ -107,8 +107,8 @@ export function replaceCheckpoint(fs: FileSystem, directory: string, bytes: Uint
 }
 
 export async function writeCheckpoint(fs: FileSystem, directory: string, bytes: Uint8Array): Promise<void> {
-  const exists = await withDescriptor(() => fs.list(directory).includes(CHECKPOINT_NAME));
-  const file = await withDescriptor(() => fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create"));
+  const exists = await withDescriptor(fs, () => fs.list(directory).includes(CHECKPOINT_NAME));
+  const file = await withDescriptor(fs, () => fs.open(`${directory}/${CHECKPOINT_NAME}`, exists ? "update" : "create"));
   try {
     await file.write(bytes, 0);
     if (file.size() > bytes.length) file.truncate(bytes.length);

@@ -144,7 +144,7 @@ export class LastBatchFile implements BatchBound {
     try {
       if (this.#file === undefined) {
         await replaceFileWith(this.fs, this.#name, (file) => file.write(bytes, 0));
-        this.#file = await withDescriptor(() => this.fs.open(this.#name, "update"));
+        this.#file = await withDescriptor(this.fs, () => this.fs.open(this.#name, "update"));
       } else {
         await this.#file.write(bytes, 0);
         await this.#file.sync();

@@ -3,6 +3,7 @@
  * checked each time it is read from a file.
  */
 
+import { lacksDescriptor } from "../../base/fs-errors.js";
 import { entriesIn, entrySizeAt } from "../../core/entry.js";
 import { DamageError, type EntryRun, StorageError } from "../../traits/storage.js";
 import { openStored } from "../fs/bad-sectors.js";
@@ -78,7 +79,7 @@ export class LogReader {
       const from = skipped.reduce((sum, entry) => sum + entry.length, 0);
       return bytes.subarray(from, skipped.length < index - first ? from : from + length);
     } catch (error) {
-      if (error instanceof StorageError) return new Uint8Array(0);
+      if (error instanceof StorageError && !lacksDescriptor(error)) return new Uint8Array(0);
       throw error;
     }
   }

@@ -114,7 +114,7 @@ export class Rewrite {
 
 /** Removes the files of a rewrite that was not committed. Its base goes last, because that one hides the others. */
 export async function discardRewrite(fs: FileSystem, directory: string): Promise<void> {
-  const { pending } = await withDescriptor(() => listSegments(fs, directory));
+  const { pending } = await withDescriptor(fs, () => listSegments(fs, directory));
   for (const name of pending) {
     await fs.remove(name);
     await fs.syncFolder(directory);

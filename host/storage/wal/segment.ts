@@ -89,7 +89,7 @@ export class Segment {
  */
 export async function createSegment(fs: FileSystem, directory: string, header: SegmentHeader): Promise<WalFile> {
   const name = segmentFile(directory, header.number);
-  const file = await withDescriptor(() => fs.open(name + UNFINISHED, "create"));
+  const file = await withDescriptor(fs, () => fs.open(name + UNFINISHED, "create"));
   try {
     await file.write(encodeSegmentHeader(header), 0);
     await file.sync();
@@ -98,5 +98,5 @@ export async function createSegment(fs: FileSystem, directory: string, header: S
   }
   fs.rename(name + UNFINISHED, name);
   await fs.syncFolder(directory);
-  return withDescriptor(() => fs.open(name, "update"));
+  return withDescriptor(fs, () => fs.open(name, "update"));
 }

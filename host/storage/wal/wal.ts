@@ -22,7 +22,7 @@ import { OwnerFile } from "../fs/owner-file.js";
 import { Prefetcher } from "../fs/prefetcher.js";
 import { CHECKPOINT_NAME, readCheckpoint } from "./checkpoint.js";
 import { damage, missingLog } from "./errors.js";
-import { GROUPS_FORMAT_VERSION, SEGMENT_HEADER_BYTES } from "./format.js";
+import { SEGMENT_HEADER_BYTES } from "./format.js";
 import { type BatchBound, LAST_BATCH_NAME, LastBatchFile, type LogEnd, readLogEnd } from "./last-batch.js";
 import { Log } from "./log.js";
 import { LogIndex } from "./log-index.js";
@@ -84,6 +84,8 @@ export interface WalOptions extends DirectoryOption {
 export interface LogLayout {
   /** The next batch begins a segment, so that a compaction can remove all present ones. */
   endSegment(): void;
+  /** Like `Storage.read`, but READ_LATER always means damage. Throws a StorageError while no file descriptor is free. */
+  read(index: number, count: number, into: Uint8Array): number;
   /** Up to `length` bytes from the entry at `index` on, although its record is damaged. */
   readUnverified(index: number, length: number): Uint8Array;
 }
@@ -113,6 +115,7 @@ export class WalStorage implements Storage {
     endSegment: () => {
       this.openParts().writer.isRollDue = true;
     },
+    read: (index, count, into) => this.readNow(index, count, into),
     readUnverified: (index, length) => this.openParts().reader.readUnverified(index, length),
   };
   private readonly directory: string;
@@ -199,6 +202,15 @@ export class WalStorage implements Storage {
   }
 
   read(index: number, count: number, into: Uint8Array): number {
+    try {
+      return this.readNow(index, count, into);
+    } catch (error) {
+      if (lacksDescriptor(error)) return READ_LATER;
+      throw error;
+    }
+  }
+
+  private readNow(index: number, count: number, into: Uint8Array): number {
     const { log, writer, reader } = this.openParts();
     if (writer.failure !== undefined) return READ_FAILED;
     if (index <= log.state.compacted) return READ_COMPACTED;
@@ -208,9 +220,7 @@ export class WalStorage implements Storage {
       return reader.read(index, count, into);
     } catch (error) {
       if (error instanceof DamageError && this.found(error, index)) return READ_LATER;
-      // A host of groups would take a deferred read for a lost entry.
-      if (lacksDescriptor(error) && this.version !== GROUPS_FORMAT_VERSION) return READ_LATER;
-      if (!(error instanceof StorageError)) throw error;
+      if (!(error instanceof StorageError) || lacksDescriptor(error)) throw error;
       writer.fail(error);
       return READ_FAILED;
     }

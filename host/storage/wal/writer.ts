@@ -443,7 +443,7 @@ export class Writer {
   private async remove(file: string): Promise<void> {
     if (this.failure !== undefined) return;
     const { directory, fs } = this.options;
-    const names = await withDescriptor(() => fs.list(directory));
+    const names = await withDescriptor(fs, () => fs.list(directory));
     await this.confirm();
     // The damage that led to a rewrite may be that it is gone.
     if (names.includes(file.slice(directory.length + 1))) await fs.remove(file);

@@ -2,9 +2,6 @@
 
 import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
 import {
-  drawHostSwarm,
-  drawReplicaSwarm,
-  drawServerSwarm,
   ENDLESS_TICK,
   FaultListError,
   formatHostFaults,
@@ -15,6 +12,7 @@ import {
   runHostWorld,
   Watchdog,
 } from "../../host-world/index.js";
+import { SWARMS } from "../../host-world/swarm.js";
 import { moduleOf, onCore } from "../core.js";
 import { conclude } from "../run.js";
 import { tellSound } from "../shrink.js";
@@ -56,9 +54,9 @@ async function runOnce(flags: HostFlags): Promise<void> {
 }
 
 function settingsOf({ faults, nodes, replicas, seed, servers, steps, swarm }: HostFlags): Partial<HostSettings> {
-  if (replicas) return drawReplicaSwarm(seed);
-  if (servers) return drawServerSwarm(seed);
-  if (swarm) return drawHostSwarm(seed);
+  if (replicas) return SWARMS.replicas(seed);
+  if (servers) return SWARMS.servers(seed);
+  if (swarm) return SWARMS.all(seed);
   if (nodes > MAX_HOSTS) throw new UsageError(`--host takes up to ${MAX_HOSTS} nodes`);
   try {
     return { seed, nodes, steps, faults: parseHostFaults(faults) };

@@ -6,10 +6,10 @@ import { DiskError } from "./mount.js";
 /** Most nested causes to examine. */
 const MAX_CAUSES = 8;
 
-/** Whether an injected disk error caused this one. */
+/** Whether an injected disk error caused this one. A short lack of file descriptors excuses no failure. */
 export function isSimulated(error: unknown): boolean {
   for (let cause = error, depth = 0; cause instanceof Error && depth < MAX_CAUSES; cause = cause.cause, depth++) {
-    if (cause instanceof DiskError) return true;
+    if (cause instanceof DiskError) return cause.code !== "EMFILE";
   }
   return false;
 }

@@ -14,6 +14,8 @@ const WRITE_TIME = 300;
 const SYNC_TIME = 4000;
 const SLOW_TIME = 2_000_000;
 const MICROSECONDS = 1000;
+/** The calls that need a file descriptor. */
+const OPENING_CALLS = new Set(["open", "list", "makeFolder", "syncFolder"]);
 
 /** Never resolves. Each call gets its own, because a shared promise would keep everything that waits for it in
  * memory. */
@@ -32,14 +34,17 @@ export class DiskError extends Error {
 export class Mount implements FileSystem {
   /** A file that fails to open again would be lost. That is rot, which must leave a copy; so a random error comes once. */
   private failedToOpen: string | undefined;
+  readonly after?: (ms: number, task: () => void) => void;
   readonly handles = new Set<{ readonly inode: Inode }>();
 
   constructor(
     private readonly volume: Volume,
     private readonly process: Process,
   ) {
+    if (process.after !== undefined) this.after = process.after.bind(process);
     // Closes whatever earlier processes had open.
     volume.openFiles = 0;
+    volume.descriptors = Number.POSITIVE_INFINITY;
   }
 
   get sectorBytes(): number {
@@ -123,6 +128,7 @@ export class Mount implements FileSystem {
     const { site, options } = this.volume;
     const { faults, random } = options;
     this.volume.calls++;
+    if (OPENING_CALLS.has(name) && this.volume.descriptors-- <= 0) throw new DiskError("EMFILE");
     if (isSpared || !faults.draws("eio", random, site)) return;
     faults.count("eio", () => "a call of the disk fails with EIO");
     throw new DiskError("EIO");

@@ -47,6 +47,8 @@ export class Volume {
   hasBrokenWord = false;
   /** Bytes of free space; Infinity unless the disk is full. */
   room = Number.POSITIVE_INFINITY;
+  /** How many more calls of the present process get a file descriptor. */
+  descriptors = Number.POSITIVE_INFINITY;
   /** Open files. */
   openFiles = 0;
   /** Counts calls of all processes. */

@@ -9,7 +9,7 @@ import { Rng } from "./rng.js";
 import type { Injection } from "./script.js";
 
 const MICROSECONDS = 1000;
-/** Longest pause of a process, partition and shortage of disk space, in microseconds. */
+/** Longest pause of a process, partition and shortage of disk space or descriptors, in microseconds. */
 const MAX_PAUSE = 1_500_000;
 const MAX_PARTITION = 3_000_000;
 const MAX_SHORTAGE = 3_000_000;
@@ -18,6 +18,8 @@ const MIN_UNHEARD = 500_000;
 const MAX_UNHEARD = 4_000_000;
 /** Bytes that still fit on a full disk, at most. */
 const LAST_ROOM = 600;
+/** Calls that still get a descriptor, at most. So a shortage may begin within an operation. */
+const LAST_DESCRIPTORS = 8;
 /** A process that should end between two disk calls ends after this many at most; and the same limit for calls made
  * while a long write is unsynced. */
 const MAX_CALLS = 40;
@@ -31,6 +33,7 @@ const OF_A_NODE: readonly ChaosFault[] = [
   "bit-rot",
   "scattered-rot",
   "enospc",
+  "emfile",
   "snapshot",
   "clock",
 ];
@@ -48,6 +51,7 @@ export interface ChaosTarget {
     readonly owes: boolean;
     readonly isDamaged: boolean;
     room: number;
+    descriptors: number;
     rot(): boolean;
   };
   /** The process, while it is up. */
@@ -196,6 +200,9 @@ export class Chaos {
       case "enospc":
         this.#fill(host);
         return;
+      case "emfile":
+        this.#exhaustDescriptors(host);
+        return;
       case "clock":
         operator.stepClock?.(host);
         return;
@@ -288,6 +295,17 @@ export class Chaos {
     queue.at(queue.now + pause, EventLabel.CHAOS, 0, () => {
       this.#hearing = undefined;
       network.heal();
+    });
+  }
+
+  #exhaustDescriptors({ id, up, volume }: ChaosTarget): void {
+    if (up === undefined) return;
+    const { faults, queue, random } = this.world;
+    volume.descriptors = random.below(LAST_DESCRIPTORS);
+    const pause = random.below(MAX_SHORTAGE);
+    faults.count("emfile", () => `no file descriptor is free for ${Math.round(pause / MICROSECONDS)} ms`);
+    queue.at(queue.now + pause, EventLabel.CHAOS, id, () => {
+      volume.descriptors = Number.POSITIVE_INFINITY;
     });
   }
 

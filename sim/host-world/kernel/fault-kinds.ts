@@ -63,8 +63,8 @@ export const SERVER_FAULTS = [
   /** A member returns with an empty volume, and later with its own. */
   "empty-volume",
 ] as const;
-/** `deploy`: the program of replicas is edited, upgraded or rolled back. */
-export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy"] as const;
+/** `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while. */
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile"] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
@@ -88,6 +88,7 @@ export const CHAOS = [
   "move",
   "deploy",
   "empty-volume",
+  "emfile",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

@@ -46,6 +46,7 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   move: 20,
   "empty-volume": 20,
   deploy: 20,
+  emfile: 20,
 };
 
 export * from "./fault-kinds.js";

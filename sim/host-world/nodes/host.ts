@@ -4,6 +4,7 @@
  * reason. It must repair a damaged disk, and keep all committed entries that it had.
  */
 
+import { lacksDescriptor } from "../../../host/base/fs-errors.js";
 import { Node as NodeLayout, Role } from "../../../host/core/abi.js";
 import { NodeFailedError } from "../../../host/node/errors.js";
 import type { NodeNotice } from "../../../host/node/options.js";
@@ -242,7 +243,7 @@ export class Host extends Supervisor<NodeContext> implements SimulatedHost {
   #refused(error: unknown): void {
     if (error instanceof SilentLoss) {
       this.#lose();
-    } else if (isSimulated(error)) {
+    } else if (isSimulated(error) || lacksDescriptor(error)) {
       this.world.probe("starts that met an error of the disk");
       // The log may fail by itself, while the start waits for something else.
       this.#checkMessage(error instanceof NodeFailedError ? error.cause : error);

@@ -184,6 +184,17 @@ test("a host outlives a shortage of file descriptors", async () => {
   expect(wal.failure).toBeUndefined();
 });
 
+test("a read waits for a file descriptor, and loses no entry", async () => {
+  const { disk, wal } = await written();
+  const read = () => wal.storage(1).read(6, 1, new Uint8Array(4096));
+  disk.fault = (call) => (call === "open" ? "EMFILE" : undefined);
+  expect(read()).toBe(READ_LATER);
+  disk.fault = () => undefined;
+  expect(read()).toBeGreaterThan(0);
+  await wal.close();
+  expect(wal.failure).toBeUndefined();
+});
+
 describe("at a start", () => {
   test("a stale table of heads cuts no intact entries", async () => {
     const { disk, wal, writers } = await written();

@@ -95,6 +95,16 @@ describe("a fault of a disk", () => {
   });
 });
 
+it.each([
+  ["nodes", {}],
+  ["hosts of groups", { groups: 3 }],
+])("%s outlive shortages of file descriptors", async (_, world) => {
+  const faults = parseHostFaults("emfile,partition");
+  const result = await run({ ...world, seed: 1, faults, chaos: 200, segmentBytes: 4096, snapshotEntries: 15 });
+  expect([result.rule, result.detail]).toEqual([null, null]);
+  expect(result.faults["emfile"]).toBeGreaterThan(0);
+});
+
 /** Forgets who has asked for what: applies every command in an envelope as if nobody had. */
 const forgetful = withMachine((machine) => ({
   apply: (command, position) => {
