@@ -133,4 +133,4 @@ export {
 export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/aead/keys.js";
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
-export type { MachineNames, UdpStats } from "./transport/udp/udp-options.js";
+export type { HelloMachine, HelloTimes, MachineNames, UdpStats } from "./transport/udp/udp-options.js";

@@ -11,14 +11,16 @@
 
 /* The origin and the machine's digest. More follows if the sender keeps an identity. */
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
+#define AT_TIMES (HELLO_BYTES + 1u)
+#define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 /* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
  * goes with each of them, and its response to each of this node's. Few clusters with a final identity have older members. */
 #define LEGACY_AFTER 4u
 #define LEGACY_AFTER_IF_FINAL 16u
 /* An older peer gets a hello with one of so many messages, in case it is a newer one. */
 #define LEGACY_HELLO_INTERVAL 64u
-/* The same for a peer that lacks the next machine, in case it has been flashed. */
-#define UPGRADE_HELLO_INTERVAL 16u
+/* The same for a peer that lacks the next machine, in case it has been flashed; and from a leader, for the time. */
+#define REFRESH_INTERVAL 16u
 /* Messages without a response after which a hello goes with each: another node may have taken the peer's address. */
 #define SILENT_AFTER 8u
 
@@ -42,11 +44,11 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
   payload[HELLO_BYTES] = 1;
-  memcpy(payload + HELLO_BYTES + 1, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
-  if (mr_machine_status(node)->is_typed) *(rpc.is_response ? &rpc.index : &rpc.incarnation) = mr_clock_elapsed(node);
+  mr_clock_show(node, payload + AT_TIMES);
+  memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
-  rpc.length = node->upgrade.has_next ? MR_HELLO_BYTES : HELLO_BYTES + 1;
+  rpc.length = node->upgrade.has_next ? MR_HELLO_BYTES : node->options.machine->extension != NULL ? AT_NEXT : AT_TIMES;
   mr_wire_send_rpc(node, &rpc);
 }
 
@@ -75,12 +77,11 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
-  mr_version_compare(node, rpc->payload + 4, rpc->length >= MR_HELLO_BYTES ? rpc->payload + HELLO_BYTES + 1 : NULL, hello);
+  mr_version_compare(node, rpc->payload + 4, rpc->length >= MR_HELLO_BYTES ? rpc->payload + AT_NEXT : NULL, hello);
   hello->dropped = 0;
   if (matches(node, hello)) {
-    const uint64_t clock = rpc->is_response ? rpc->index : rpc->incarnation;
     hello->is_reported = 0;
-    if (clock > mr_clock_elapsed(node)) mr_clock_set(node, clock);
+    if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES);
   }
   if (!rpc->is_response) send_hello(node, mr_wire_response(node, rpc, METALRAFT_STATUS_OK));
 }
@@ -89,7 +90,9 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
 static int is_hello_due(const mr_node *node, mr_hello *hello) {
   if (hello->kind == MR_PEER_LEGACY) return ++hello->sent % LEGACY_HELLO_INTERVAL == 0;
   if (hello->sent >= SILENT_AFTER) return 1;
-  if (node->upgrade.has_next && !hello->has_next_machine && ++hello->sent_in_upgrade % UPGRADE_HELLO_INTERVAL == 0) return 1;
+  const int is_awaited = node->upgrade.has_next && !hello->has_next_machine;
+  const int is_time_source = mr_machine_status(node)->is_typed && node->core.state->role == METALRAFT_ROLE_LEADER;
+  if ((is_awaited || is_time_source) && ++hello->sent_to_refresh % REFRESH_INTERVAL == 0) return 1;
   hello->sent++;
   return hello->kind == MR_PEER_KEEPS_IDENTITY && !mr_origin_is_shared(node, hello);
 }

@@ -36,8 +36,9 @@ static inline const metalraft_machine_status *mr_machine_status(const mr_node *n
 
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
 
-/* The longest payload of a hello (rpc.h). */
-#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u)
+/* The times in a hello, and its longest payload (rpc.h). */
+#define MR_CLOCK_BYTES 16u
+#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u + MR_CLOCK_BYTES)
 
 /* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
 #define MR_RPC_REPEAT 150u
@@ -52,11 +53,13 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 
 /* machine/clock.c */
 
-/* Takes a stamp or a peer's clock, unless it has had a later one. */
-void mr_clock_set(mr_node *node, uint64_t time);
-/* The cluster's own clock; and the time for a stamp, which is the date if there is one. */
-uint64_t mr_clock_elapsed(const mr_node *node);
-uint64_t mr_clock_now(const mr_node *node);
+/* Keeps the clock from being behind the machine's time. */
+void mr_clock_advance(mr_node *node);
+/* On the leader: the time for a stamp. */
+uint64_t mr_clock_now(mr_node *node);
+/* Write and read the times in a hello. */
+void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]);
+void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES]);
 /* Proposes a command to the core, and stamps it if it has an envelope. */
 int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length);
 

@@ -57,7 +57,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   memset(node, 0, sizeof *node);
   node->platform = platform;
   node->options = *options;
-  node->clock.at = mr_node_now(node);
+  node->clock.offset = 0 - mr_node_now(node);
   /* Drawn anew: a late response to a read of an earlier incarnation must match no ticket of this one. 32 + 20 bits. */
   const uint64_t drawn = platform->random(platform->context);
   node->options.plan.incarnation = drawn << 20 | (platform->random(platform->context) >> 12);

@@ -116,8 +116,10 @@ typedef struct mr_hello {
   /* Messages from the peer that were dropped since its last hello, and messages to it since its last message. */
   uint8_t dropped;
   uint8_t sent;
-  /* Messages to the peer while it lacked the next machine. */
-  uint8_t sent_in_upgrade;
+  /* Messages to the peer while its hello needed refreshing. */
+  uint8_t sent_to_refresh;
+  /* Its date less the platform's clock; 0 if it has no date. */
+  uint64_t date_offset;
 } mr_hello;
 
 /* A peer whose address the platform has (routes.c). Free if `id` is 0. */
@@ -240,10 +242,10 @@ typedef struct mr_node {
   int is_labelled;
   mr_upgrade upgrade;
   mr_duties duties;
-  /* The cluster's clock had this time at this moment of the platform's (machine/clock.c). */
+  /* The cluster's clock less the platform's, modulo 2^64, and whether it stems from a leader (machine/clock.c). */
   struct {
-    uint64_t time;
-    uint64_t at;
+    uint64_t offset;
+    int is_set;
   } clock;
   /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;

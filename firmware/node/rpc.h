@@ -27,12 +27,12 @@
  *   RECONFIGURE  u64 index of the present configuration, the new one
  *   TRANSFER     u32 target
  *   HELLO        u32 origin, SHA-256 of the machine's name, and the   the same of the responder (hello.c)
- *                byte 1 if the sender keeps an identity; before a
- *                switch, SHA-256 of the next machine's name
+ *                byte 1 if the sender keeps an identity. With a
+ *                .wasm machine, u64 clock and u64 date, each 0 if
+ *                unknown (machine/clock.c). Before a switch,
+ *                SHA-256 of the next machine's name
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
  *   JOIN         the requester's address                              NOT_LEADER: the leader's address
- *
- * A HELLO has the sender's clock (machine/clock.c), or 0: a request in place of the incarnation, a response in place of the index.
  *
  * A datagram may be lost or duplicated, so a requester repeats a request unchanged until it has the response. The leader carries
  * out PROPOSE, RECONFIGURE and TRANSFER once, and keeps each lane's latest response for its term. It refuses a request of another

@@ -49,6 +49,7 @@ import {
 } from "../wasm-machine/wasm-machine.js";
 import { type BoardCallOptions, BoardCalls, type BoardQueryOptions } from "./board-calls.js";
 import { type Applied, BoardMachine } from "./board-machine.js";
+import { ClusterClock } from "./cluster-clock.js";
 import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { MachineDuties } from "./machine-duties.js";
@@ -133,7 +134,12 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       ...parseAddress(options.listen),
       id,
       cluster,
-      machineNames: () => this.#machine.names,
+      wasmMachine: {
+        names: () => this.#machine.names,
+        isTimeSource: () => this.#machine.running.isTyped && this.node.isLeader,
+        times: () => clock.show(),
+        onTimes: (peer, times) => clock.receive(peer, times),
+      },
       identity: { node: () => this.node, store: this.#identityFile },
       maxMessageBytes: BOARD_CAPACITY.maxMessage,
       keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
@@ -180,7 +186,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       notice: onNotice,
     });
     const parts = { node: this.node, machine: this.#machine };
-    this.#duties = new MachineDuties({ ...parts, peers: transport, onNotice });
+    const clock = new ClusterClock(this.node, this.#machine);
+    this.#duties = new MachineDuties({ ...parts, clock, peers: transport, onNotice });
     const propose = (entry: Uint8Array) => this.#duties.propose(entry);
     this.#calls = new BoardCalls({ ...parts, rpc: this.#rpc, propose, timeout, stopReason: () => this.#stopReason() });
     this.commands = this.#calls.callers("command") as typeof this.commands;

@@ -11,25 +11,23 @@ import type { UdpTransport } from "../transport/udp/udp.js";
 import { envelop, stamped } from "../wasm-machine/envelope.js";
 import { CallCode } from "../wasm-machine/program.js";
 import type { Applied, BoardMachine } from "./board-machine.js";
+import type { ClusterClock } from "./cluster-clock.js";
 
 /** ms between two looks at the peers and the date, while a switch or a timer is ahead. */
 const POLL_MS = 100;
 /** ms between two rehearsals that fail. */
 const REHEARSAL_INTERVAL_MS = 10_000;
-/** A lower time is that of boards without a date. */
-const EARLIEST_DATE = Date.UTC(2020, 0);
 
 export interface MachineDutiesOptions {
   readonly node: Pick<RaftNode<Applied>, "isLeader" | "members" | "propose" | "read" | "snapshot" | "status">;
   readonly machine: BoardMachine;
+  readonly clock: ClusterClock;
   readonly peers: Pick<UdpTransport, "peerHasMachine">;
   readonly onNotice: (notice: Notice) => void;
 }
 
 export class MachineDuties {
   readonly #options: MachineDutiesOptions;
-  /** The machine's latest time, and when this member's clock had it. */
-  #clock = { time: 0, at: performance.now() };
   /** The last rehearsal that failed. */
   #failure: { readonly index: number; readonly at: number } | undefined;
   /** The term in which this leader has applied all entries of earlier leaders. */
@@ -47,15 +45,15 @@ export class MachineDuties {
    * @throws {BusyError} while the log comes to rest for the switch
    */
   async propose(entry: Uint8Array): Promise<Applied> {
-    const { machine, node } = this.#options;
+    const { clock, machine, node } = this.#options;
     if (this.#isSwitchDue() || (machine.newest.isTyped && node.isLeader && !this.#isReady())) throw new BusyError();
     this.#proposals++;
-    return node.propose(machine.running.isTyped ? stamped(entry, this.#now()) : entry).finally(() => this.#proposals--);
+    return node.propose(machine.running.isTyped ? stamped(entry, clock.now()) : entry).finally(() => this.#proposals--);
   }
 
   /** To be called after each change of the machine or the leader. */
   wake(): void {
-    this.#setClock(this.#options.machine.time);
+    this.#options.clock.advance();
     // Not at once: the node may be in the middle of a step.
     queueMicrotask(() => this.#tick());
   }
@@ -74,28 +72,13 @@ export class MachineDuties {
     return this.#readyTerm === this.#options.node.status.term;
   }
 
-  /** A leader does not go back to its own stamps: it would lose the duration of each commit. A follower drops any lead. */
-  #setClock(time: number): void {
-    if (time <= this.#clock.time) return;
-    const isOwnStamp = this.#options.node.isLeader && this.#isReady();
-    const stampedAt = isOwnStamp ? this.#clock.at + (time - this.#clock.time) : Infinity;
-    this.#clock = { time, at: Math.min(stampedAt, performance.now()) };
-  }
-
-  /** Among boards without a date, the date would fire every timer at once. So it waits until none is set. */
-  #now(): number {
-    const { due, time } = this.#options.machine;
-    const keepsBoardTime = time > 0 && time < EARLIEST_DATE && Number.isFinite(due);
-    return Math.max(time, keepsBoardTime ? this.#clock.time + performance.now() - this.#clock.at : Date.now());
-  }
-
   #tickAfter(delay: number): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => this.#tick(), delay).unref();
   }
 
   #tick(): void {
-    const { machine, node } = this.#options;
+    const { clock, machine, node } = this.#options;
     if (this.#work !== undefined || !node.status.running) return;
     const resume = (delay: number) => {
       this.#work = undefined;
@@ -107,17 +90,17 @@ export class MachineDuties {
       () => resume(POLL_MS),
     );
     const waits = node.isLeader && (machine.names.next !== undefined || Number.isFinite(machine.due));
-    if (this.#work === undefined && waits) this.#tickAfter(Math.max(1, Math.min(POLL_MS, machine.due - this.#now())));
+    if (this.#work === undefined && waits) this.#tickAfter(Math.max(1, Math.min(POLL_MS, machine.due - clock.now())));
   }
 
   #nextStep(): Promise<void> | undefined {
-    const { machine, node } = this.#options;
+    const { clock, machine, node } = this.#options;
     const { applied, lastIndex } = node.status;
     if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
     if (!node.isLeader) return undefined;
     if (!this.#isReady()) return this.#catchUp();
     if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
-    return machine.due <= this.#now() ? this.#runTimer() : undefined;
+    return machine.due <= clock.now() ? this.#runTimer() : undefined;
   }
 
   async #catchUp(): Promise<void> {

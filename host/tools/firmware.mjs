@@ -112,6 +112,7 @@ function posix(engine) {
       "metalraft-node",
       "metalraft-node-faults",
       "metalraft-node-counter",
+      "metalraft-clock-test",
       "metalraft-forwarding-test",
       "metalraft-hello-test",
       "metalraft-identity-test",

@@ -10,11 +10,13 @@ import { describe, expect, it } from "vitest";
 
 /** For one run, in ms: a bound on hanging. */
 const RUN_TIMEOUT = 240_000;
+const TALLIES = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
 
 describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpreter) => {
   const fileOf = (name: string) =>
     fileURLToPath(new URL(`../../build/firmware/posix-${interpreter}/metalraft-${name}-test`, import.meta.url));
-  const run = (name: string) => spawnSync(fileOf(name), { encoding: "utf8", timeout: RUN_TIMEOUT });
+  const run = (name: string, files: readonly string[] = []) =>
+    spawnSync(fileOf(name), files, { encoding: "utf8", timeout: RUN_TIMEOUT });
 
   it.skipIf(!existsSync(fileOf("late-snapshot")))(
     "keep what they applied when their log has passed a leader's snapshot",
@@ -36,8 +38,7 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
   it.skipIf(interpreter === "wasm2c" || !existsSync(fileOf("typed")))(
     "apply each typed command once, and switch machines at one index",
     () => {
-      const files = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
-      const { status, stderr, stdout } = spawnSync(fileOf("typed"), files, { encoding: "utf8", timeout: RUN_TIMEOUT });
+      const { status, stderr, stdout } = run("typed", TALLIES);
       expect([status, stderr]).toEqual([0, ""]);
       expect(stdout).toMatch(
         /^\d+ seeds: \d{4,} done, \d{2,} of them repeated in the log, \d+ not done, \d+ unknown\n$/,
@@ -46,12 +47,30 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
   );
 
   it.skipIf(interpreter !== "fast" || !existsSync(fileOf("switch")))(
-    "switch machines with a power cut in every write, and keep their time across restarts",
+    "switch machines with a power cut in every write",
     () => {
-      const files = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
-      const { status, stderr, stdout } = spawnSync(fileOf("switch"), files, { encoding: "utf8", timeout: RUN_TIMEOUT });
+      const { status, stderr, stdout } = run("switch", TALLIES);
       expect([status, stderr]).toEqual([0, ""]);
-      expect(stdout).toMatch(/^\d{3} power cuts\na timer of 300 heartbeats fires after 300\n$/);
+      expect(stdout).toMatch(/^\d{3} power cuts\n$/);
+    },
+  );
+
+  it.skipIf(interpreter !== "fast" || !existsSync(fileOf("clock")))(
+    "fire a timer on time, whatever one clock says",
+    () => {
+      expect(run("clock", TALLIES).stdout.split("\n")).toEqual([
+        "an upgrade: 600",
+        "a joiner with a longer uptime: 600",
+        "a fast follower: 600",
+        "a follower that was cut off: 600",
+        "one date ahead: 600",
+        "one date behind: 600",
+        "one date missing: 600",
+        "one date alone: 600",
+        "all dates a year back: 600",
+        "all dates 40 s ahead: 200",
+        "",
+      ]);
     },
   );
 

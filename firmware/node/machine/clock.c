@@ -1,28 +1,75 @@
 /*
- * The time that a leader stamps on the commands of a typed machine: the date, or without one the cluster's own clock.
+ * The time that a leader stamps on the commands of a typed machine. host/boards/cluster-clock.ts has the same rules.
  *
- * Every member keeps that clock, as the newest stamp plus the time since, so a new leader continues where the old one was. Hellos
- * carry it to members that have restarted. It writes nothing to flash, so after all members were off it resumes at the last stamp.
+ * It is the date, if a majority of the voters has one. Otherwise it is the cluster's own clock, which the leader's hellos carry to all
+ * members: so a new leader continues where the old one was. That clock is not on flash. After all members were off, it resumes at
+ * the last stamp.
  */
 #include <string.h>
 
 #include "internal.h"
 
-void mr_clock_set(mr_node *node, uint64_t time) {
-  if (time <= node->clock.time) return;
-  /* A leader would lose the duration of each commit. A follower does go back, or a fast crystal's lead would grow without bound. */
-  const int keeps_pace = node->running && node->core.state->role == METALRAFT_ROLE_LEADER && time <= mr_clock_elapsed(node);
-  node->clock.at = keeps_pace ? node->clock.at + (time - node->clock.time) : mr_node_now(node);
-  node->clock.time = time;
+/* ms by which two dates may differ and both be right. */
+#define MAX_SKEW 30000u
+
+static uint64_t read_clock(const mr_node *node) { return mr_node_now(node) + node->clock.offset; }
+
+static void set_clock(mr_node *node, uint64_t time) { node->clock.offset = time - mr_node_now(node); }
+
+void mr_clock_advance(mr_node *node) {
+  if (read_clock(node) < mr_machine_status(node)->time) set_clock(node, mr_machine_status(node)->time);
 }
 
-uint64_t mr_clock_elapsed(const mr_node *node) { return node->clock.time + (mr_node_now(node) - node->clock.at); }
+/* 0 if the member has none, or has not shown it. */
+static uint64_t date_of(const mr_node *node, uint32_t id) {
+  const mr_platform *platform = node->platform;
+  if (id == node->options.plan.id) return platform->date == NULL ? 0 : platform->date(platform->context);
+  for (const mr_hello *hello = node->hellos; hello < node->hellos + MR_NODE_PEERS; hello++) {
+    if (hello->id == id && hello->date_offset != 0) return mr_node_now(node) + hello->date_offset;
+  }
+  return 0;
+}
 
-uint64_t mr_clock_now(const mr_node *node) {
-  const uint64_t date = node->platform->date == NULL ? 0 : node->platform->date(node->platform->context);
-  const uint64_t last = mr_machine_status(node)->time;
-  if (date == 0) return mr_clock_elapsed(node);
-  return date > last ? date : last;
+/* The latest date that a majority of the voters has reached, or 0. */
+static uint64_t majority_date(const mr_node *node) {
+  uint64_t latest_first[MR_NODE_PEERS] = {0};
+  uint32_t voters = 0;
+  for (uint32_t i = 0; i < node->core.state->members && voters < MR_NODE_PEERS; i++) {
+    const uint8_t *member = mr_configuration_at(mr_node_configuration(node), i);
+    if ((mr_member_roles(member) & METALRAFT_MEMBER_ROLE_VOTER) == 0) continue;
+    const uint64_t date = date_of(node, mr_member_id(member));
+    uint32_t at = voters++;
+    for (; at > 0 && latest_first[at - 1] < date; at--) latest_first[at] = latest_first[at - 1];
+    latest_first[at] = date;
+  }
+  return latest_first[voters / 2];
+}
+
+uint64_t mr_clock_now(mr_node *node) {
+  const uint64_t own = date_of(node, node->options.plan.id);
+  const uint64_t agreed = majority_date(node);
+  const uint64_t date = own <= agreed + MAX_SKEW && agreed <= own + MAX_SKEW ? own : agreed;
+  /* Waiting for a date far behind the last stamp would stop all timers. */
+  if (date != 0 && date + MAX_SKEW >= mr_machine_status(node)->time) set_clock(node, date);
+  node->clock.is_set = 1;
+  mr_clock_advance(node);
+  return read_clock(node);
+}
+
+void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]) {
+  const int leads = node->core.state->role == METALRAFT_ROLE_LEADER;
+  mr_put_u64(times, leads ? mr_clock_now(node) : node->clock.is_set ? read_clock(node) : 0);
+  mr_put_u64(times + 8, date_of(node, node->options.plan.id));
+}
+
+void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES]) {
+  const uint64_t clock = mr_get_u64(times);
+  const uint64_t date = mr_get_u64(times + 8);
+  hello->date_offset = date == 0 ? 0 : date - mr_node_now(node);
+  /* A member that has restarted takes any peer's clock: it may be elected before it hears a leader. */
+  if (clock == 0 || (node->clock.is_set && hello->id != node->core.state->leader)) return;
+  node->clock.is_set = 1;
+  set_clock(node, clock);
 }
 
 int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length) {

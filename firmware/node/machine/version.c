@@ -20,7 +20,7 @@ void mr_version_start(mr_node *node) {
 
 void mr_version_changed(mr_node *node) {
   node->counts.changes++;
-  mr_clock_set(node, mr_machine_status(node)->time);
+  mr_clock_advance(node);
   if (!node->upgrade.has_next || mr_machine_status(node)->next != NULL) return;
   mr_version_start(node);
   node->upgrade.needs_snapshot = 1;

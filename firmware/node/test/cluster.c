@@ -46,6 +46,8 @@ typedef struct board {
   uint32_t source;
   mr_aead aead;
   uint32_t lives;
+  uint64_t gained;
+  uint64_t date;
 } board;
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
@@ -81,9 +83,11 @@ static void put(queue *into, uint32_t from, const uint8_t *bytes, uint32_t lengt
   memcpy(slot->bytes, bytes, length);
 }
 
-static uint64_t tell_time(void *context) {
-  (void)context;
-  return now;
+static uint64_t tell_time(void *context) { return now + ((const board *)context)->gained; }
+
+static uint64_t tell_date(void *context) {
+  const board *own = context;
+  return own->date == 0 ? 0 : own->date + now;
 }
 
 static uint32_t random_bits(void *context) {
@@ -222,7 +226,7 @@ static void start(board *own, uint32_t members) {
     member[METALRAFT_MEMBER_OFFSET_ROLES] = METALRAFT_MEMBER_ROLE_VOTER;
   }
   own->platform = (mr_platform){own,   tell_time, random_bits, receive,  note_sender,     send_to,
-                                reply, sender,    locate,      log_line, &own->nor.device, move, broadcast, NULL};
+                                reply, sender,    locate,      log_line, &own->nor.device, move, broadcast, tell_date};
   for (uint32_t id = 0; id <= CLUSTER_BOARDS; id++) own->routes[id] = id;
   own->machine = make_machine == NULL ? mr_kv_machine(&own->kv) : make_machine(own->id);
   if (keys != NULL) {
@@ -323,6 +327,10 @@ void cluster_settle(void) {
 }
 
 void cluster_pass(void) { now += CLUSTER_HEARTBEAT; }
+
+void cluster_gain(uint32_t id, uint64_t time) { board_of(id)->gained += time; }
+
+void cluster_set_date(uint32_t id, uint64_t date) { board_of(id)->date = date; }
 
 void cluster_hold_up(uint32_t from, uint32_t to) {
   held_from = from;

@@ -67,6 +67,10 @@ void cluster_tick(uint32_t id);
 void cluster_settle(void);
 /* Lets time pass, by a heartbeat interval. */
 void cluster_pass(void);
+/* Puts one board's uptime ahead, in ms. */
+void cluster_gain(uint32_t id, uint64_t time);
+/* Gives a board a date, by its value at the cluster's opening; 0 takes it away. */
+void cluster_set_date(uint32_t id, uint64_t date);
 
 /* From here on, messages with entries are held up on this one link, and all others on it are lost. */
 void cluster_hold_up(uint32_t from, uint32_t to);

@@ -182,7 +182,7 @@ static void run_timer(void) {
   const uint32_t other = leader % MEMBERS + 1;
   /* The followers' crystals have gained 5 s. */
   for (uint32_t id = 1; id <= MEMBERS; id++) {
-    if (id != leader) cluster_board(id)->clock.at -= 50 * CLUSTER_HEARTBEAT;
+    if (id != leader) cluster_board(id)->clock.offset += 50 * CLUSTER_HEARTBEAT;
   }
   submit(other, "arm", 200 * CLUSTER_HEARTBEAT, NULL);
   pass(5);

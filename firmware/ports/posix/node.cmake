@@ -21,11 +21,11 @@ function(metalraft_posix_node)
   target_compile_definitions(metalraft-node-faults PRIVATE METALRAFT_NODE_FAULTS=1)
 
   # Boards in one process, on the real core, with a network that a test moves by hand (tests/firmware/in-process.test.ts).
-  add_library(test_cluster STATIC node/test/cluster.c flash/test/nor_model.c)
+  add_library(test_cluster STATIC node/test/cluster.c node/test/tally.c flash/test/nor_model.c)
   target_include_directories(test_cluster PUBLIC flash/test)
   target_compile_options(test_cluster PUBLIC -Wall -Wextra -Werror -pedantic)
   target_link_libraries(test_cluster PUBLIC mr_node metalraft)
-  foreach(name forwarding hello identity late_snapshot routes sealed switch typed)
+  foreach(name clock forwarding hello identity late_snapshot routes sealed switch typed)
     string(REPLACE "_" "-" program metalraft-${name}-test)
     add_executable(${program} node/test/${name}_test.c)
     target_link_libraries(${program} PRIVATE test_cluster)

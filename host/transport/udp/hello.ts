@@ -5,7 +5,7 @@
  *
  *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | 1 if the sender keeps an identity |
  *
- * The SHA-256 of the next machine's name follows, while the sender has a switch ahead.
+ * With a `.wasm` machine, | u64 clock | u64 date | follows, and before a switch the SHA-256 of the next machine's name.
  */
 
 import { createHash } from "node:crypto";
@@ -21,7 +21,7 @@ import {
   RpcKind,
   type RpcRequest,
 } from "./rpc-format.js";
-import type { MachineNames } from "./udp-options.js";
+import type { HelloMachine, MachineNames } from "./udp-options.js";
 
 /** METALRAFT_STORE_NAME of the firmware. */
 const STORE_NAME = "kv";
@@ -29,13 +29,14 @@ const ORIGIN_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** The shortest hello. */
 const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
+const HelloAt = { CLOCK: HELLO_BYTES + 1, DATE: HELLO_BYTES + 9, NEXT: HELLO_BYTES + 17 } as const;
 /** Far more than a board's members: the oldest peer gives way, and is asked for its hello again. */
 const MAX_PEERS = 64;
 /** The firmware has these six too, with their reasons. */
 const LEGACY_AFTER = 4;
 const LEGACY_AFTER_IF_FINAL = 16;
 const LEGACY_HELLO_INTERVAL = 64;
-const UPGRADE_HELLO_INTERVAL = 16;
+const REFRESH_INTERVAL = 16;
 const SILENT_AFTER = 8;
 const REPORT_AFTER = 8;
 
@@ -50,7 +51,7 @@ const WAITS_FOR_LEADER =
 export interface HellosOptions {
   readonly id: NodeId;
   readonly cluster: bigint;
-  readonly machine: string | (() => MachineNames) | undefined;
+  readonly machine: string | HelloMachine | undefined;
   /** Without it, only machines are compared. */
   readonly identity: BoardIdentityOptions | undefined;
   readonly send: (to: NodeId, message: Uint8Array) => void;
@@ -69,11 +70,17 @@ interface Peer {
   dropped: number;
   /** Messages to the peer since its last message. */
   sent: number;
-  /** Messages to the peer while it lacked the next machine. */
-  sentInUpgrade: number;
+  /** Messages to the peer while its hello needed refreshing. */
+  sentToRefresh: number;
 }
 
 const sha256 = (name: string) => createHash("sha256").update(name).digest("hex");
+
+function encodeTime(time: number) {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64LE(BigInt.asUintN(64, BigInt(Math.floor(time))));
+  return bytes;
+}
 
 const LEGACY: Hello = { kind: "legacy", identity: 0, term: 0, machine: sha256(STORE_NAME), next: "" };
 
@@ -139,7 +146,8 @@ export class Hellos {
           (hello.kind === "keeps-identity" && !identity.isShared(hello));
     const { next } = this.#names;
     const isAwaited = next !== undefined && !this.hasMachine(to, next);
-    if (isDue || (isAwaited && ++peer.sentInUpgrade % UPGRADE_HELLO_INTERVAL === 0)) this.#sendHello(to);
+    const needsRefresh = isAwaited || this.#wasmMachine?.isTimeSource();
+    if (isDue || (needsRefresh && ++peer.sentToRefresh % REFRESH_INTERVAL === 0)) this.#sendHello(to);
     return true;
   }
 
@@ -158,7 +166,8 @@ export class Hellos {
     const { from, payload, term } = rpc;
     if (payload.length < HELLO_BYTES) return;
     const keepsIdentity = payload.length > HELLO_BYTES;
-    const identity = new DataView(payload.buffer, payload.byteOffset).getUint16(0, true);
+    const view = new DataView(payload.buffer, payload.byteOffset);
+    const identity = view.getUint16(0, true);
     const peer = this.#peer(from);
     peer.dropped = 0;
     peer.hello = {
@@ -166,9 +175,12 @@ export class Hellos {
       identity: keepsIdentity || isFinal(identity) ? identity : 0,
       term,
       machine: Buffer.from(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)).toString("hex"),
-      next: Buffer.from(payload.subarray(HELLO_BYTES + 1, HELLO_BYTES + 1 + DIGEST_BYTES)).toString("hex"),
+      next: Buffer.from(payload.subarray(HelloAt.NEXT, HelloAt.NEXT + DIGEST_BYTES)).toString("hex"),
     };
-    this.#matches(from, peer.hello);
+    if (this.#matches(from, peer.hello) && payload.length >= HelloAt.NEXT) {
+      const timeAt = (at: number) => Number(view.getBigUint64(at, true));
+      this.#wasmMachine?.onTimes(from, { clock: timeAt(HelloAt.CLOCK), date: timeAt(HelloAt.DATE) });
+    }
     const own = isRequest ? this.#own() : undefined;
     if (own !== undefined) this.#options.send(from, encodeResponse(rpc, this.#options.id, own));
   }
@@ -200,9 +212,14 @@ export class Hellos {
     return this.#options.machine === undefined;
   }
 
+  get #wasmMachine(): HelloMachine | undefined {
+    const { machine } = this.#options;
+    return typeof machine === "object" ? machine : undefined;
+  }
+
   get #names(): MachineNames {
     const { machine = STORE_NAME } = this.#options;
-    return typeof machine === "string" ? { name: machine, next: undefined } : machine();
+    return typeof machine === "string" ? { name: machine, next: undefined } : machine.names();
   }
 
   #digestOf(name: string): string {
@@ -224,7 +241,7 @@ export class Hellos {
     if (known !== undefined) return known;
     const [oldest = 0] = this.#peers.keys();
     if (this.#peers.size === MAX_PEERS) this.#peers.delete(oldest);
-    const peer = { hello: undefined, dropped: 0, sent: 0, sentInUpgrade: 0 };
+    const peer = { hello: undefined, dropped: 0, sent: 0, sentToRefresh: 0 };
     this.#peers.set(id, peer);
     return peer;
   }
@@ -249,7 +266,9 @@ export class Hellos {
     const { name, next } = this.#names;
     const parts = [origin, Buffer.from(this.#digestOf(name), "hex")];
     if (identity !== undefined) parts.push(Buffer.of(1));
-    if (identity !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
+    const times = identity && this.#wasmMachine?.times();
+    if (times !== undefined) parts.push(encodeTime(times.clock), encodeTime(times.date));
+    if (times !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
     return { term: shown.term, payload: Buffer.concat(parts) };
   }
 

@@ -16,6 +16,21 @@ export interface MachineNames {
   readonly next: string | undefined;
 }
 
+/** The times in a hello, in ms: the cluster's own clock, and the sender's date. Each is 0 if it is unknown. */
+export interface HelloTimes {
+  readonly clock: number;
+  readonly date: number;
+}
+
+/** A `.wasm` machine's part in the hellos among boards. */
+export interface HelloMachine {
+  names(): MachineNames;
+  /** Whether this node stamps the time, and so has to repeat its hellos. */
+  isTimeSource(): boolean;
+  times(): HelloTimes;
+  onTimes(peer: NodeId, times: HelloTimes): void;
+}
+
 export interface UdpTransportOptions {
   /** This node's id, 1 to 4294967295. */
   readonly id: NodeId;
@@ -39,8 +54,8 @@ export interface UdpTransportOptions {
   readonly unsealedToo?: boolean | undefined;
   /** Among boards with a machine of their own: its name. Only peers with the same one are admitted. Default: the key-value store. */
   readonly machine?: string | undefined;
-  /** In place of `machine`, for one that may switch to a next machine while the node runs. */
-  readonly machineNames?: (() => MachineNames) | undefined;
+  /** In place of `machine`, for one that has a time, and may switch to a next machine while the node runs. */
+  readonly wasmMachine?: HelloMachine | undefined;
   /** Keeps the identity of the cluster, and refuses peers that were bootstrapped apart. Without it, the node keeps none. */
   readonly identity?: BoardIdentityOptions | undefined;
   /** Hears what an operator should know. May be called from inside `send` and must not throw. */
@@ -71,7 +86,7 @@ export function emptyUdpStats(): UdpStats {
 
 /** The options with their defaults. */
 export type UdpLimits = Required<
-  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "machineNames" | "unsealedToo" | "identity">
+  Omit<UdpTransportOptions, "onNotice" | "keys" | "machine" | "wasmMachine" | "unsealedToo" | "identity">
 >;
 
 const MAX_NODE_ID = 0xffffffff;
@@ -93,7 +108,7 @@ export function resolveUdpOptions({
   onNotice: _onNotice,
   unsealedToo: _unsealedToo,
   machine: _machine,
-  machineNames: _machineNames,
+  wasmMachine: _wasmMachine,
   ...given
 }: UdpTransportOptions): UdpLimits {
   const names = [
@@ -104,7 +119,7 @@ export function resolveUdpOptions({
     "keys",
     "unsealedToo",
     "machine",
-    "machineNames",
+    "wasmMachine",
     "identity",
     "onNotice",
   ];

@@ -91,7 +91,7 @@ export class UdpTransport implements Transport {
   constructor(options: UdpTransportOptions) {
     this.#options = resolveUdpOptions(options);
     this.#gate = new NoticeThrottle(options.onNotice, this.#options.noticeIntervalMs, () => performance.now());
-    const { cluster, id, identity, keys, machine, machineNames, unsealedToo = false } = options;
+    const { cluster, id, identity, keys, machine, wasmMachine, unsealedToo = false } = options;
     this.#joiner = identity?.node;
     this.#sealer = keys === undefined ? undefined : new Sealer({ id, cluster, keys, now: () => performance.now() });
     this.#unsealedToo = unsealedToo;
@@ -99,7 +99,7 @@ export class UdpTransport implements Transport {
     this.#hellos = new Hellos({
       id,
       cluster,
-      machine: machineNames ?? machine,
+      machine: wasmMachine ?? machine,
       identity,
       onRefused,
       send: (to, message) => this.#send(to, message),

@@ -1,0 +1,77 @@
+/**
+ * The time that a Node member stamps while it leads boards: the date if a majority of the voters has one, and otherwise the cluster's
+ * own clock. firmware/node/machine/clock.c has the same rules, with their reasons.
+ */
+
+import { isVoter } from "../node/membership/change-plan.js";
+import type { RaftNode } from "../node/raft-node.js";
+import type { NodeId } from "../traits/transport.js";
+import type { HelloTimes } from "../transport/udp/udp-options.js";
+import type { Applied, BoardMachine } from "./board-machine.js";
+
+const MAX_SKEW_MS = 30_000;
+/** Far more than a board's members. */
+const MAX_PEERS = 64;
+/** A computer's clock that shows less was never set. */
+const EARLIEST_DATE = Date.UTC(2020, 0);
+
+const ownDate = () => (Date.now() < EARLIEST_DATE ? 0 : Date.now());
+
+export class ClusterClock {
+  /** The cluster's clock and the members' dates, each less `performance.now()`. */
+  #offset = -performance.now();
+  readonly #dateOffsets = new Map<NodeId, number>();
+  /** Whether the clock stems from a leader. */
+  #isSet = false;
+
+  constructor(
+    private readonly node: Pick<RaftNode<Applied>, "isLeader" | "members" | "status">,
+    private readonly machine: Pick<BoardMachine, "time">,
+  ) {}
+
+  /** Keeps the clock from being behind the machine's time. */
+  advance(): void {
+    this.#offset = Math.max(this.#offset, this.machine.time - performance.now());
+  }
+
+  /** On the leader: the time for a stamp. */
+  now(): number {
+    const [own, agreed] = [ownDate(), this.#majorityDate()];
+    const date = Math.abs(own - agreed) <= MAX_SKEW_MS ? own : agreed;
+    if (date !== 0 && date + MAX_SKEW_MS >= this.machine.time) this.#offset = date - performance.now();
+    this.#isSet = true;
+    this.advance();
+    return performance.now() + this.#offset;
+  }
+
+  /** The times for a hello. */
+  show(): HelloTimes {
+    const followed = this.#isSet ? performance.now() + this.#offset : 0;
+    return { clock: this.node.isLeader ? this.now() : followed, date: ownDate() };
+  }
+
+  receive(peer: NodeId, { clock, date }: HelloTimes): void {
+    this.#dateOffsets.delete(peer);
+    if (date !== 0) this.#dateOffsets.set(peer, date - performance.now());
+    const [oldest = 0] = this.#dateOffsets.keys();
+    if (this.#dateOffsets.size > MAX_PEERS) this.#dateOffsets.delete(oldest);
+    if (clock === 0 || (this.#isSet && peer !== this.node.status.leader)) return;
+    this.#isSet = true;
+    this.#offset = clock - performance.now();
+  }
+
+  /** The latest date that a majority of the voters has reached, or 0. */
+  #majorityDate(): number {
+    const dates = this.node
+      .members()
+      .filter(isVoter)
+      .map(({ id }) => this.#dateOf(id));
+    return dates.sort((one, other) => other - one)[dates.length >> 1] ?? 0;
+  }
+
+  #dateOf(member: NodeId): number {
+    if (member === this.node.status.id) return ownDate();
+    const offset = this.#dateOffsets.get(member);
+    return offset === undefined ? 0 : performance.now() + offset;
+  }
+}
