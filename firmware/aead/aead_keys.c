@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "bytes.h"
-#include "sha256.h"
+#include "cipher.h"
 
 #define BLOCK 64u
 #define TAG 16u
@@ -33,13 +33,6 @@ static void begin(text *into, const char *label, uint64_t cluster) {
   add_u32(into, (uint32_t)(cluster >> 32));
 }
 
-static void sha256(const uint8_t *bytes, uint32_t length, uint8_t digest[AEAD_HASH]) {
-  mr_sha256 hash;
-  mr_sha256_begin(&hash);
-  mr_sha256_update(&hash, bytes, length);
-  mr_sha256_finish(&hash, digest);
-}
-
 int mr_aead_hmac(const uint8_t key[MR_AEAD_KEY], const void *bytes, uint32_t length, uint8_t hash[AEAD_HASH]) {
   uint8_t inner[BLOCK + AEAD_MAX_SIGNED];
   uint8_t outer[BLOCK + AEAD_HASH];
@@ -50,9 +43,7 @@ int mr_aead_hmac(const uint8_t key[MR_AEAD_KEY], const void *bytes, uint32_t len
     outer[i] = byte ^ 0x5c;
   }
   memcpy(inner + BLOCK, bytes, length);
-  sha256(inner, BLOCK + length, outer + BLOCK);
-  sha256(outer, sizeof outer, hash);
-  return 1;
+  return mr_cipher_hash(inner, BLOCK + length, outer + BLOCK) && mr_cipher_hash(outer, sizeof outer, hash);
 }
 
 /* The value of a hexadecimal digit; 16 if it is none. */
@@ -75,7 +66,7 @@ static int read_key(const char *word, size_t length, mr_aead_key *key) {
   }
   add(&named, "metalraft key", 13);
   add(&named, key->bytes, MR_AEAD_KEY);
-  sha256(named.bytes, named.length, hash);
+  if (!mr_cipher_hash(named.bytes, named.length, hash)) return 0;
   key->id = mr_get_u32(hash);
   return 1;
 }

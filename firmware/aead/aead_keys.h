@@ -1,4 +1,5 @@
-/* Keys of sealed datagrams, and their derivation by HMAC-SHA-256. Functions of type int return whether they succeeded. */
+/* Keys of sealed datagrams, and their derivation by HMAC-SHA-256. Functions of type int return whether they succeeded:
+ * a chip's hash unit may fail. */
 #ifndef MR_AEAD_KEYS_H
 #define MR_AEAD_KEYS_H
 

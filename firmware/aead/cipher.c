@@ -35,8 +35,15 @@ int mr_cipher_decrypt(const uint8_t *key, const uint8_t *nonce, uint8_t *datagra
   return status == PSA_SUCCESS;
 }
 
+int mr_cipher_hash(const uint8_t *bytes, uint32_t length, uint8_t hash[MR_CIPHER_HASH]) {
+  size_t written;
+  return psa_crypto_init() == PSA_SUCCESS &&
+         psa_hash_compute(PSA_ALG_SHA_256, bytes, length, hash, MR_CIPHER_HASH, &written) == PSA_SUCCESS;
+}
+
 #else
 #include <mbedtls/chachapoly.h>
+#include <mbedtls/sha256.h>
 
 int mr_cipher_encrypt(const uint8_t *key, const uint8_t *nonce, uint8_t *datagram, uint32_t head, const uint8_t *message,
                       uint32_t length) {
@@ -57,6 +64,10 @@ int mr_cipher_decrypt(const uint8_t *key, const uint8_t *nonce, uint8_t *datagra
                       mbedtls_chachapoly_auth_decrypt(&cipher, length, nonce, datagram, head, body + length, body, body) == 0;
   mbedtls_chachapoly_free(&cipher);
   return is_done;
+}
+
+int mr_cipher_hash(const uint8_t *bytes, uint32_t length, uint8_t hash[MR_CIPHER_HASH]) {
+  return mbedtls_sha256(bytes, length, hash, 0) == 0;
 }
 
 #endif
