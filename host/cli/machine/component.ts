@@ -8,11 +8,11 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readMachineFile } from "../../wasm-machine/file.js";
+import { keepEarlier } from "./earlier.js";
 
 const SOURCE = "firmware/ports/esp-idf/components/metalraft";
 const PORTABLE = "aead base cmake console core engine flash frame include kv net node settings wasm".split(" ");
@@ -70,22 +70,15 @@ export function checkComponentDirectory(directory: string): void {
 }
 
 /**
- * Removes the generated parts of an earlier component. Boards may still run its machine, so that file is kept unless the new one
- * takes over from it.
- * @returns a warning for such a file
+ * Removes the generated parts of an earlier component, but keeps its machine.
+ * @returns warnings
  */
 function removeEarlier(directory: string, bytes: Uint8Array): string[] {
   const machines = join(directory, "modules/machine");
-  const { previous, sha256 } = readMachineFile(bytes);
   const warnings: string[] = [];
   for (const name of namesIn(machines).filter((each) => each.endsWith(".wasm"))) {
-    const earlier = readFileSync(join(machines, name));
-    const digest = createHash("sha256").update(earlier).digest("hex");
+    warnings.push(...keepEarlier(join(machines, name), join(directory, "earlier"), readMachineFile(bytes)));
     rmSync(join(directory, "include", `${name}.h`), { force: true });
-    if (digest === sha256 || digest === previous?.sha256) continue;
-    const kept = join(directory, "earlier", `${digest.slice(0, 8)}.wasm`);
-    write(kept, earlier);
-    warnings.push(`the component had another machine. If boards run that one, build with --previous ${kept}`);
   }
   for (const part of ["firmware", "modules"]) rmSync(join(directory, part), { recursive: true, force: true });
   return warnings;

@@ -12,6 +12,7 @@ import { formatCall } from "../../wasm-machine/schema.js";
 import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 import { COMPONENT_ENGINES, type ComponentOptions, checkComponentDirectory, writeComponent } from "./component.js";
+import { keepEarlier } from "./earlier.js";
 import { describeRam, ramOf } from "./ram.js";
 
 const HELP = `
@@ -80,9 +81,13 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
   else if (engine !== undefined)
     throw new UsageError("--engine needs --component: the file itself runs on every engine");
   const previous = await readPrevious(flags);
-  const { bytes, warnings } = await naming(source, () => buildMachine(source, previous));
-  const { calls } = readMachineFile(bytes);
+  const built = await naming(source, () => buildMachine(source, previous));
+  const { bytes } = built;
+  const file = readMachineFile(bytes);
+  const { calls } = file;
+  const warnings = [...built.warnings];
   await naming(output, async () => {
+    warnings.push(...keepEarlier(output, `${output}.earlier`, file));
     await writeFile(output, bytes);
     if (calls.length === 0) return;
     await writeFile(`${output}.d.ts`, declarationsOf(name, calls));
