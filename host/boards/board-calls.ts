@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { expectWhole } from "../base/checks.js";
+import { expectObject, expectWhole } from "../base/checks.js";
 import { expectKnownFields } from "../machine/machine.js";
 import {
   BusyError,
@@ -33,14 +33,14 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 export interface BoardCallOptions {
   /** In ms. Default: five election timeouts or five seconds, as on a board. */
-  readonly timeout?: number;
+  readonly timeout?: number | undefined;
   /** Ends the wait as the timeout does. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface BoardQueryOptions extends BoardCallOptions {
   /** Boards have no leases, so "lease" is linearizable too. */
-  readonly consistency?: "linearizable" | "lease" | "local";
+  readonly consistency?: "linearizable" | "lease" | "local" | undefined;
 }
 
 export interface BoardCallsOptions {
@@ -64,6 +64,19 @@ interface Progress {
   lastError: RaftError;
 }
 
+/** @throws {TypeError} for an option that a call among boards would otherwise ignore */
+function checkOptions(kind: Call["kind"], options: BoardQueryOptions & { readonly key?: unknown } = {}): void {
+  const what = `the options of a ${kind} among boards`;
+  expectObject(what, options);
+  const { key, ...others } = options;
+  if (key !== undefined) {
+    throw new TypeError(
+      "boards keep no idempotency keys: leave out key, or pass an id as an argument and let the machine recognize a repeat",
+    );
+  }
+  expectKnownFields(what, others, ["timeout", "signal", ...(kind === "query" ? ["consistency"] : [])]);
+}
+
 export class BoardCalls {
   readonly #options: BoardCallsOptions;
   #id = randomBytes(8).readBigUInt64LE() >> 1n;
@@ -78,12 +91,8 @@ export class BoardCalls {
   /** A function for each command or query of the newest machine. */
   callers(kind: Call["kind"]): unknown {
     const { calls } = this.#options.machine.newest.file;
-    const send = (bytes: Uint8Array, options: BoardQueryOptions = {}) => {
-      expectKnownFields(`the options of a ${kind} among boards`, options, [
-        "timeout",
-        "signal",
-        ...(kind === "query" ? ["consistency"] : []),
-      ]);
+    const send = (bytes: Uint8Array, options?: BoardQueryOptions) => {
+      checkOptions(kind, options);
       return this[kind](bytes, options, calls.length > 0);
     };
     if (calls.length === 0)

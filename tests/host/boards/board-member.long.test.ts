@@ -29,6 +29,7 @@ it("count each command once when the leader stops, run a timer, and switch unles
 
   const alone = await restart(1, first);
   await expect(alone.commands.add({ amount: 1 }, { timeout: 50 })).rejects.toMatchObject({ definite: true });
+  await expect(alone.commands.add({ amount: 1 }, { key: "a" } as never)).rejects.toThrow("no idempotency keys");
   for (const id of [2, 3]) await restart(id, first);
   const [leader, follower] = [await find(true), await find(false)];
   await follower.commands.arm({ delay: 500 }, patient);
