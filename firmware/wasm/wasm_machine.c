@@ -39,7 +39,7 @@ static const uint8_t switch_magic[SWITCH_INDEX] = {0xff, 's', 'w', 'i', 't', 'c'
 #define METALRAFT_MACHINE_STACK_BYTES 4096u
 #endif
 
-enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, STILL_DUE = 6, MALFORMED = 7, UNKNOWN_CALL = 8 };
+enum { TRAPPED = 1, INPUT_TOO_LONG = 2, RESULT_TOO_LONG = 3, STILL_DUE = 6, MALFORMED = 7, UNKNOWN_CALL = 8, FIRST_KEY = 1 << 30 };
 enum { NOT_A_MACHINE = -1, ENGINE_FAILED = -2, OTHER_SNAPSHOT = -3, OTHER_SWITCH = -4, NO_ROOM = -5 };
 
 static int is_typed(const mr_wasm_file *file) { return file->calls.length > 0; }
@@ -286,6 +286,10 @@ const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8
 
 const mr_wasm_machine *mr_wasm_machine_of(const metalraft_machine *machine) {
   return machine->describe == describe ? machine->context : NULL;
+}
+
+int32_t mr_wasm_public_code(const metalraft_machine *machine, int32_t code) {
+  return machine->extension != NULL && code >= FIRST_KEY ? TRAPPED : code;
 }
 
 const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length) {

@@ -33,4 +33,7 @@ const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8
 /* NULL for a machine of another kind. */
 const mr_wasm_machine *mr_wasm_machine_of(const metalraft_machine *machine);
 
+/* A failed assertion travels as the key of its text. An application gets 1 for it, as for any trap. Other codes stay. */
+int32_t mr_wasm_public_code(const metalraft_machine *machine, int32_t code);
+
 #endif

@@ -22,6 +22,7 @@ function run(): void {
   else if (input.take("copy")) memory.copy(<usize>number(), <usize>number(), <usize>number());
   else if (input.take("fill")) memory.fill(<usize>number(), <u8>count, <usize>number());
   else if (input.take("talk")) for (let left = number(); left > 0; left--) output.text(".");
+  else assert(!input.take("assert"), "as asked");
   output.decimal(count);
 }
 

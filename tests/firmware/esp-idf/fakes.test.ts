@@ -55,7 +55,8 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
   });
 
   it("another project uses the component from several tasks, with its own app_main and machine", async () => {
-    expect(await powerOn(newHardware(), "own_project").type("")).toBe("passed");
+    const hardware = newHardware({ MACHINE: "build/firmware/machines/probe.wasm" });
+    expect(await powerOn(hardware, "own_project").type("")).toBe("passed");
   });
 
   it("a board with the defaults bootstraps no cluster", async () => {

@@ -62,6 +62,20 @@ static void wake_a_sleeping_member(metalraft_replica_config config) {
   metalraft_replica_stop();
 }
 
+/* MACHINE names the file of wasm/test/probe.ts. */
+static void fail_an_assertion(metalraft_replica_config config) {
+  static uint8_t bytes[32768];
+  metalraft_reply reply = {.result = NULL};
+  FILE *file = fopen(getenv("MACHINE"), "rb");
+  EXPECT(file != NULL);
+  config.machine = metalraft_wasm_machine(bytes, (uint32_t)fread(bytes, 1, sizeof bytes, file));
+  fclose(file);
+  metalraft_replica_stop();
+  EXPECT(metalraft_replica_erase("raftlog") == NULL && metalraft_replica_start(&config) == NULL);
+  EXPECT(metalraft_replica_propose("assert", 6, &reply) == METALRAFT_DONE && reply.code == 1);
+  EXPECT(strcmp(reply.reason, "as asked") == 0);
+}
+
 void app_main(void) {
   pthread_t tasks[TASKS];
   metalraft_reply reply = {.result = NULL};
@@ -104,6 +118,7 @@ void app_main(void) {
   EXPECT(metalraft_replica_query("key", 3, METALRAFT_LINEARIZABLE, &reply) == METALRAFT_DONE && value == '7');
   EXPECT(metalraft_store_delete("key", NULL) == METALRAFT_DONE);
   EXPECT(metalraft_replica_query("key", 3, METALRAFT_LOCAL, &reply) == METALRAFT_DONE && reply.code != 0);
+  fail_an_assertion(config);
   printf("passed\n");
   exit(0);
 }

@@ -5,6 +5,7 @@
 
 #include "kv_machine.h"
 #include "replica.h"
+#include "wasm_machine.h"
 
 typedef char sizes_agree[METALRAFT_LINE_BYTES == MR_CONSOLE_LINE && METALRAFT_RESPONSE_BYTES == MR_CONSOLE_RESPONSE ? 1 : -1];
 
@@ -26,7 +27,7 @@ static request *request_of(replica_call *call, mr_console *console) {
 }
 
 static void set_code(request *own, int32_t code) {
-  own->reply->code = code;
+  own->reply->code = mr_wasm_public_code(own->node->options.machine, code);
   if (code != 0) own->reply->reason = mr_node_code_text(own->node, code);
 }
 
