@@ -49,7 +49,7 @@ function assemble(
 /** Both formats of one source have the same static data, so even unnamed data and addresses carry over. */
 function copyEverything(old: Layout, next: Layout): Copy[] {
   if (Buffer.compare(old.image.subarray(0, old.dataEnd), next.image.subarray(0, next.dataEnd)) !== 0)
-    throw new MachineFileError("its static data differs between the two formats: please report this, with the source");
+    throw new MachineFileError("its static data differs between the two formats");
   const globals = [...old.addresses].flatMap(([name, from]) => {
     const to = next.addresses.get(name);
     return to === undefined ? [] : [{ from: from - At.STATE, to: to - At.STATE, bytes: GLOBAL_BYTES }];
@@ -78,6 +78,22 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
   return { bytes: assemble(built, exports, previous, copies), warnings };
 }
 
+/** Format 2 is a little larger. A source that fits only format 1 keeps the file that release 0.2.0 made of it. */
+async function buildOverFormat1(compiler: Compiler, exports: Exports, released: BuiltModule): Promise<BuiltMachine> {
+  const previous = fileOfFormat1(released);
+  try {
+    const built = await buildFormat2(compiler, exports);
+    const copies = copyEverything(released.layout, built.layout);
+    return { bytes: assemble(built, { ...exports, migration: undefined }, previous, copies), warnings: [] };
+  } catch (error) {
+    if (!(error instanceof MachineFileError)) throw error;
+    const bytes = writeMachineFile(previous);
+    verifyMachine(bytes);
+    const lack = "the file has format 1, without the texts of assertions and without trailing zeros in numbers";
+    return { bytes, warnings: [`${lack}. In format 2, ${error.message}`] };
+  }
+}
+
 /**
  * Compiles a source. Without `previous`, one of interface 1 takes over from the file that release 0.2.0 made of it.
  * @param previous the machine from which the new one takes over
@@ -89,17 +105,8 @@ export async function buildMachine(source: string, previous?: MachineFile): Prom
   // This also refuses what interface 1 does not allow.
   const released = exports.handlers.length === 0 ? await buildFormat1(compiler) : undefined;
   if (previous !== undefined) return buildUpgrade(compiler, exports, previous);
-  const built = await buildFormat2(compiler, exports);
-  if (released === undefined) return { bytes: assemble(built, exports), warnings: [] };
-  return {
-    bytes: assemble(
-      built,
-      { ...exports, migration: undefined },
-      fileOfFormat1(released),
-      copyEverything(released.layout, built.layout),
-    ),
-    warnings: [],
-  };
+  if (released !== undefined) return buildOverFormat1(compiler, exports, released);
+  return { bytes: assemble(await buildFormat2(compiler, exports), exports), warnings: [] };
 }
 
 /** The file of {@link buildMachine}. */

@@ -163,7 +163,7 @@ export function dueOf(number: i32): i64 {
 
 export function setDue(number: i32, due: i64): void {
   const timer = timerAt(number);
-  timer.due = due > 0 ? due : NEVER;
+  timer.due = due >= 0 ? due : NEVER;
   if (timer.due > now()) timer.backoff = 0;
   // A caller's command may have removed the cause of a failure.
   if (timer.due > now() || !isTimerEntry()) timer.retryAt = 0;

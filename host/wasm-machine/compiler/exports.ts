@@ -5,7 +5,7 @@ import { ENVELOPE_BYTES } from "../envelope.js";
 import { MAX_COMMAND_RESULT_BYTES, MAX_INPUT_BYTES, MAX_QUERY_RESULT_BYTES, MachineFileError } from "../layout.js";
 import { type Call, encodedBytes, type Field, isScalar, keyOf, type Text } from "../schema.js";
 import type { Compiler } from "./assemblyscript.js";
-import { errorAt, previousNames, tagOf } from "./syntax.js";
+import { errorAt, previousNames, refuseDecoratorTags, tagOf } from "./syntax.js";
 import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
 
 /** After the envelope and the selector. */
@@ -121,6 +121,11 @@ function refuseHiddenTags(compiler: Compiler, program: Program, exported: readon
   }
 }
 
+/** The `query` of interface 1 returns nothing, whatever its comment says. */
+function isTypedQuery({ functionTypeNode, identifierNode }: FunctionPrototype): boolean {
+  return functionTypeNode.returnType.range.toString() !== "void" && tagOf(identifierNode, "query") !== undefined;
+}
+
 /** @throws {MachineFileError} */
 export async function readExports(compiler: Compiler): Promise<Exports> {
   const program = await compiler.parse();
@@ -132,9 +137,10 @@ export async function readExports(compiler: Compiler): Promise<Exports> {
     previousNames: migrate ? previousNames(compiler, program.sources) : new Set<string>(),
   };
   const query = functions.get("query");
-  const isUntyped = query ? tagOf(query.identifierNode, "query") === undefined : functions.size === 1;
+  const isUntyped = query ? !isTypedQuery(query) : functions.size === 1;
   if (functions.has("apply") && isUntyped) return { ...common, handlers: [], timers: [] };
 
+  refuseDecoratorTags(compiler, program.sources);
   refuseHiddenTags(compiler, program, [...functions.values()]);
   const timers = [...functions].filter(([, { identifierNode }]) => tagOf(identifierNode, "due") !== undefined);
   for (const [name] of timers) functions.delete(name);

@@ -28,7 +28,7 @@ function commentsBefore({ range: { source, start } }: Node): string {
 
 /** The word after a tag such as `@due`, in the comment of a declared name; empty without a word, and undefined without the tag. */
 export function tagOf(name: Node, tag: string): string | undefined {
-  return new RegExp(String.raw`@${tag}\b[ \t]*(\w*)`).exec(commentsBefore(name))?.[1];
+  return new RegExp(String.raw`@${tag}\b[ \t]*(\w*)`, "i").exec(commentsBefore(name))?.[1];
 }
 
 /** Visits each node below one once. The visitor may return a replacement. */
@@ -48,33 +48,37 @@ function walk(
   }
 }
 
+function walkUserFiles(compiler: Compiler, sources: readonly Source[], visit: (node: Node) => void): void {
+  const files = sources.filter((source) => compiler.isUserFile(source));
+  walk(compiler, files, (node) => void visit(node));
+}
+
+/** The compiler ignores a decorator that it does not know, so a timer would become a command that nothing calls. */
+export function refuseDecoratorTags(compiler: Compiler, sources: readonly Source[]): void {
+  walkUserFiles(compiler, sources, (node) => {
+    const name = node instanceof compiler.frontend.DecoratorNode ? node.name.range.toString() : "";
+    if (/^@(query|due|maxBytes|constant)$/i.test(name))
+      throw errorAt(node, `${name} belongs in a comment, as in /** @query */ and /** @due close */`);
+  });
+}
+
 /** The names that follow `previous.` in the user's files. */
 export function previousNames(compiler: Compiler, sources: readonly Source[]): Set<string> {
   const names = new Set<string>();
-  walk(
-    compiler,
-    sources.filter((source) => compiler.isUserFile(source)),
-    (node) => {
-      if (node instanceof compiler.frontend.PropertyAccessExpression && node.expression.range.toString() === "previous")
-        names.add(node.property.text);
-      return undefined;
-    },
-  );
+  walkUserFiles(compiler, sources, (node) => {
+    if (node instanceof compiler.frontend.PropertyAccessExpression && node.expression.range.toString() === "previous")
+      names.add(node.property.text);
+  });
   return names;
 }
 
 /** Whether a name stands left of an operator anywhere in the user's files, as it does in an assignment. */
 export function mayBeAssigned(compiler: Compiler, sources: readonly Source[], name: string): boolean {
   let isFound = false;
-  walk(
-    compiler,
-    sources.filter((source) => compiler.isUserFile(source)),
-    (node) => {
-      isFound ||=
-        node instanceof compiler.frontend.BinaryExpression && node.left.range.toString().split(".").at(-1) === name;
-      return undefined;
-    },
-  );
+  walkUserFiles(compiler, sources, (node) => {
+    isFound ||=
+      node instanceof compiler.frontend.BinaryExpression && node.left.range.toString().split(".").at(-1) === name;
+  });
   return isFound;
 }
 
@@ -108,6 +112,11 @@ export function explainAssertions(compiler: Compiler, parser: Parser): Set<strin
   const refusal = (text: string, at: Node) => nodes.createExpressionStatement(callWith("__refuse", text, at));
   const isExplained = (source: Source) =>
     compiler.isUserFile(source) || ["runtime", "wrapper"].some((name) => source.internalPath === LIBRARY_PATH + name);
+  const withOwnAssert = new Set<Source>();
+  walkUserFiles(compiler, parser.sources, (node) => {
+    if (node instanceof frontend.DeclarationStatement && node.name.text === "assert")
+      withOwnAssert.add(node.range.source);
+  });
   walk(compiler, parser.sources.filter(isExplained), (node) => {
     if (node instanceof frontend.ThrowStatement) {
       const [message = node.value] = node.value instanceof frontend.NewExpression ? node.value.args : [];
@@ -116,7 +125,7 @@ export function explainAssertions(compiler: Compiler, parser: Parser): Set<strin
     const call = node instanceof frontend.ExpressionStatement ? node.expression : node;
     if (!(call instanceof frontend.CallExpression) || call.expression.range.toString() !== "assert") return undefined;
     const [condition, message] = call.args;
-    if (condition === undefined) return undefined;
+    if (condition === undefined || withOwnAssert.has(node.range.source)) return undefined;
     const text = message ? textOf(compiler, message) : `assertion failed: ${condition.range.toString()}`;
     if (call !== node)
       return nodes.createIfStatement(

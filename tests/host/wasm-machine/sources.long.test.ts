@@ -81,6 +81,7 @@ describe("a typed source", () => {
     ["make its arrays smaller", "const big = new StaticArray<f64>(4000);"],
     ["its top level fails: broken", 'assert(false, "broken");'],
     ["no clock but now()", "let started = Date.now();"],
+    ["@due belongs in a comment", '@due("run") export function next(): i64 { return 1; }'],
     ["has to name an exported command", "/** @due nothing */ export function next(): i64 { return 1; }"],
     [
       "next is marked as a timer or a query: export it (my machine.ts:2)",
@@ -96,7 +97,7 @@ describe("a typed source", () => {
       export function fail(): void { assert(false, "stuck"); }
       export function beat(): void { assert(now() == next, "late"); next += 60000; }
       /** @due idle */ export function a(): i64 { return now(); }
-      /** @due fail */ export function b(): i64 { return 1; }
+      /** @Due fail */ export function b(): i64 { return 0; }
       /** @due beat */ export function c(): i64 { return next; }`);
     const board = new BoardMachine(machine.program, () => undefined);
     const counts: Record<string, number> = {};
@@ -220,5 +221,21 @@ describe("an upgrade", () => {
       file,
     );
     await expect(simulate(machine, { seed: 1, runs: 3 })).rejects.toThrow("not empty");
+  });
+});
+
+describe("a source that release 0.2.0 builds", () => {
+  it("may have its own assert, and any comment", async () => {
+    const { machine, warnings } = await build(`function assert(holds: bool): void { if (!holds) output.text("no"); }
+      export function apply(): void { assert(input.take("a")); }
+      /** @query */ export function query(): void {}`);
+    expect([instanceOf(machine).call("apply", "b"), warnings]).toEqual(["no", []]);
+  });
+
+  it("keeps format 1 if it is too large for format 2", async () => {
+    const checks = Array.from({ length: 600 }, (_, at) => `assert(n != ${at}, "${`${at}`.padEnd(120, "!")}");`);
+    const { file, warnings } = await build(`export function query(): void {}
+      export function apply(): void { const n = input.decimal(0, 0); ${checks.join("\n")} }`);
+    expect([file.format, warnings]).toEqual([1, [expect.stringContaining("a machine at most 65536")]]);
   });
 });

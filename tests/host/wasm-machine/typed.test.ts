@@ -28,8 +28,8 @@ describe("a typed machine", () => {
   it("builds to the same file in every release", () => {
     expect([kinds, first, second].map(({ program }) => program.sha256.slice(0, 16))).toEqual([
       "e8488fb51d220d29",
-      "afa1c164a8c9a556",
-      "2e422436e829c0ae",
+      "93d53c7fcf962be9",
+      "2468c09e0993e713",
     ]);
   });
 
