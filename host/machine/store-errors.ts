@@ -35,7 +35,8 @@ export function isMalformed(error: unknown): boolean {
   return ["CORRUPT", "NOTADB"].includes(sqliteFailureOf(error) ?? "");
 }
 
-function sqliteFailureOf(error: unknown): string | undefined {
+/** A name from {@link SQLITE_FAILURES}. */
+export function sqliteFailureOf(error: unknown): string | undefined {
   const { code, errcode = 0, message } = Object(error) as CodedError;
   if (code === "SQLITE_CORRUPT_VTAB" || errcode === CORRUPT_VTAB) return undefined;
   // This BUSY comes from the command's own statements, and not from another connection.

@@ -1,12 +1,14 @@
 /**
- * A connection that the application's code gets. Its `exec` and `prepare` are wrapped, so that this code can neither leave the replica's
- * transaction nor keep an iterator open beyond it.
+ * A connection that the application's code gets. Its methods and statements are wrapped, so that this code cannot leave the replica's
+ * transaction, keep an iterator open beyond it, or hide a failure of the disk.
  */
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
-import { hasTable, type SqliteDatabase, type Statement, selectNumber } from "./driver.js";
-import { nest, VACUUM_TABLE } from "./nesting.js";
-import { savePragmas } from "./pragmas.js";
+import { hasTable, type SqliteDatabase, type Statement } from "./driver.js";
+import { isFatalIfCaught } from "./failures.js";
+import { checkDrops, checkForeignKeys, hasForeignKeys, KEYS_OFF } from "./foreign-keys.js";
+import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
+import { saveSettings } from "./pragmas.js";
 
 export const INDEX_TABLE = "metalraft_applied";
 const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
@@ -24,12 +26,26 @@ export class Connection<Database extends SqliteDatabase> {
   #isReadOnly = false;
   /** Stays set, because a prepared statement may run again. */
   #hasSeenVacuum = false;
+  /** Whether the application has run BEGIN, and has tried to turn foreign keys off, in this transaction. */
+  #hasBegun = false;
+  #wantsKeysOff = false;
+  /** A failure of this member that the application has got in this transaction, and may have caught. */
+  #failure: unknown;
 
   constructor(readonly db: Database) {
     this.#prepare = db.prepare.bind(db);
     this.#exec = db.exec.bind(db);
-    db.exec = (sql, ...rest) => this.#exec(this.#admit(sql), ...rest);
-    db.prepare = (sql, ...rest) => this.#track(this.#prepare(this.#admit(sql), ...rest));
+    db.exec = (sql, ...rest) => this.#guard(() => this.#exec(this.#admitScript(sql), ...rest));
+    db.prepare = (sql, ...rest) => {
+      // Also in a query: a command may take the statement from a cache.
+      const nested = this.#admit(sql);
+      const statement = this.#track(this.#guard(() => this.#prepare(nested, ...rest)));
+      return nested === sql ? statement : this.#trackSavepoint(statement, nested);
+    };
+    // The `pragma` of better-sqlite3 uses neither.
+    const pragma: unknown = Reflect.get(db, "pragma");
+    if (typeof pragma === "function")
+      Reflect.set(db, "pragma", (sql: string, ...rest: unknown[]) => pragma.call(db, this.#admit(sql), ...rest));
   }
 
   get hasIterators(): boolean {
@@ -70,23 +86,28 @@ export class Connection<Database extends SqliteDatabase> {
 
   async transaction(index: number, apply: () => MaybePromise<void>): Promise<void> {
     this.setReadOnly(false);
-    const restorePragmas = this.#isMigrating ? savePragmas(this.db) : undefined;
-    // With foreign keys, DROP TABLE deletes the rows that refer to the table. The pragma has no effect inside a transaction.
-    const suspendsKeys = this.#isMigrating && selectNumber(this.db, "PRAGMA foreign_keys") === 1;
+    const restoreSettings = this.#isMigrating ? saveSettings(this.db) : undefined;
+    const suspendsKeys = this.#isMigrating && hasForeignKeys(this.db);
     if (suspendsKeys) this.#exec("PRAGMA foreign_keys = OFF");
     try {
       this.#begin(index);
       this.#index = index;
-      await apply();
+      const applying = apply();
+      if (applying !== undefined) await applying;
+      if (this.#failure !== undefined) throw this.#failure;
       this.closeIterators();
       this.#rejoin(index);
-      if (suspendsKeys) this.#checkForeignKeys();
+      if (this.#hasBegun && !this.#isMigrating) this.#undoUncommitted();
+      if (suspendsKeys) checkForeignKeys(this.db);
       if (this.kind !== "rehearsal") this.#run("COMMIT");
     } finally {
       this.#index = undefined;
+      this.#failure = undefined;
+      this.#hasBegun = false;
+      this.#wantsKeysOff = false;
       this.kind = "command";
       this.reset();
-      restorePragmas?.();
+      restoreSettings?.();
       if (suspendsKeys) this.#exec("PRAGMA foreign_keys = ON");
     }
     if (this.#hasSeenVacuum) this.vacuumIfDue();
@@ -148,27 +169,71 @@ export class Connection<Database extends SqliteDatabase> {
     }
   }
 
+  /** A command that has ended between BEGIN and COMMIT keeps nothing of that part. */
+  #undoUncommitted(): void {
+    try {
+      this.#exec(ROLLBACK);
+    } catch (error) {
+      if (!String(error).includes("no such savepoint")) throw error;
+    }
+  }
+
+  /** Runs a call of the application. */
+  #guard<Result>(call: () => Result): Result {
+    if (this.#index === undefined) return call();
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      this.#rejoin(this.#index);
+      return call();
+    } catch (error) {
+      if (isFatalIfCaught({ prepare: this.#prepare }, error)) this.#failure = error;
+      throw error;
+    }
+  }
+
   #admit(sql: string): string {
-    if (this.#index === undefined) return sql;
-    this.#rejoin(this.#index);
-    const nested = this.kind === "verbatim" ? sql : nest(sql);
+    if (this.kind === "verbatim") return sql;
+    this.#wantsKeysOff ||= this.#index !== undefined && KEYS_OFF.test(sql);
+    if (this.#wantsKeysOff) checkDrops(this.db, sql);
+    const nested = nest(sql);
     this.#hasSeenVacuum ||= nested !== sql && nested.includes(VACUUM_TABLE);
     return nested;
   }
 
+  #admitScript(sql: string): string {
+    const nested = this.#index === undefined ? sql : this.#admit(sql);
+    if (nested === sql) return sql;
+    this.#hasBegun ||= nested.includes(BEGIN);
+    return nested.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
+  }
+
   #track(statement: Statement): Statement {
-    const { iterate } = statement;
-    if (iterate === undefined) return statement;
-    statement.iterate = (...parameters) => {
-      const iterator = iterate.apply(statement, parameters);
-      this.#iterators.push(iterator);
-      return iterator;
-    };
+    const { all, get, iterate, run } = statement;
+    statement.get = (...parameters) => this.#guard(() => get.apply(statement, parameters));
+    if (all) statement.all = (...parameters) => this.#guard(() => all.apply(statement, parameters));
+    if (run) statement.run = (...parameters) => this.#guard(() => run.apply(statement, parameters));
+    if (iterate) statement.iterate = (...parameters) => this.#trackIterator(iterate.apply(statement, parameters));
     return statement;
   }
 
-  #checkForeignKeys(): void {
-    const row = this.db.prepare("PRAGMA foreign_key_check").get() as { table: string; parent: string } | undefined;
-    if (row) throw new Error(`FOREIGN KEY constraint failed: a row of ${row.table} refers to no row of ${row.parent}`);
+  #trackIterator(iterator: IterableIterator<unknown>): IterableIterator<unknown> {
+    const next = iterator.next.bind(iterator);
+    if (this.#index !== undefined) Reflect.set(iterator, "next", () => this.#guard(next));
+    this.#iterators.push(iterator);
+    return iterator;
+  }
+
+  /** Does for a prepared statement what {@link #admitScript} does for a script. */
+  #trackSavepoint(statement: Statement, sql: string): Statement {
+    for (const name of ["run", "get", "all"] as const) {
+      const call = statement[name];
+      statement[name] = () => {
+        const result = call?.();
+        this.#hasBegun ||= sql.startsWith(BEGIN);
+        if (sql.startsWith(ROLLBACK)) this.#exec(COMMIT);
+        return result;
+      };
+    }
+    return statement;
   }
 }

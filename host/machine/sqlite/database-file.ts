@@ -9,8 +9,8 @@ import { checkIntegrity } from "./integrity.js";
 
 /** A larger database is checked only with each snapshot, so that a restart stays quick. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
-/** A power failure may undo the last transactions. The log still has their commands. */
-const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA journal_size_limit = ${16 << 20}`;
+/** A power failure may undo the last transactions. The log still has their commands. On macOS, only a full sync orders a checkpoint. */
+const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA journal_size_limit = ${16 << 20}`;
 
 export class DatabaseFile<Database extends SqliteDatabase> {
   /** The snapshots and digests that share the reader's transaction. */
@@ -100,6 +100,8 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   #pin(): void {
     if (this.#pins === 0) {
       this.reader?.reset();
+      // Cached pages would hide damage of the file.
+      (this.reader ?? this.writer).db.exec("PRAGMA shrink_memory");
       this.reader?.db.exec(`BEGIN; SELECT * FROM ${INDEX_TABLE}`);
     }
     this.#pins++;

@@ -9,22 +9,25 @@ export interface SqliteDatabase {
   readonly isTransaction?: boolean;
 }
 
+export type Queryable = Pick<SqliteDatabase, "prepare">;
+
 /** A statement, with the methods that are used if the driver has them. */
 export interface Statement<Row = unknown> {
   get(): unknown;
   run?(...parameters: unknown[]): unknown;
+  all?(...parameters: unknown[]): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
 }
 
 /** The first column of the first row; undefined without a row. */
-export function selectValue(db: SqliteDatabase, sql: string): unknown {
+export function selectValue(db: Queryable, sql: string): unknown {
   return Object.values(db.prepare(sql).get() ?? {})[0];
 }
 
-export function selectNumber(db: SqliteDatabase, sql: string): number {
+export function selectNumber(db: Queryable, sql: string): number {
   return Number(selectValue(db, sql));
 }
 
-export function hasTable(db: SqliteDatabase, name: string): boolean {
+export function hasTable(db: Queryable, name: string): boolean {
   return selectNumber(db, `SELECT count(*) FROM sqlite_master WHERE name = '${name}'`) > 0;
 }

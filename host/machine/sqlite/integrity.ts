@@ -13,8 +13,6 @@ const DAMAGE = /^\*\*\* in database|missing from index|entries in index/;
 
 /** @throws an error of the kind that SQLite throws for a malformed database */
 export async function checkIntegrity(db: SqliteDatabase): Promise<void> {
-  // Cached pages would hide damage of the file.
-  db.exec("PRAGMA shrink_memory");
   const [pages, pageBytes] = [selectNumber(db, "PRAGMA page_count"), selectNumber(db, "PRAGMA page_size")];
   const isLarge = pages * pageBytes > MAX_BLOCKING_BYTES;
   if (isLarge && (await countTreePages(db).catch(() => 0)) + countOtherPages(db, pages, pageBytes) === pages) return;

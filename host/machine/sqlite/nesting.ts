@@ -4,6 +4,10 @@
  */
 
 export const VACUUM_TABLE = "metalraft_vacuum";
+export const BEGIN = "SAVEPOINT metalraft";
+export const COMMIT = "RELEASE metalraft";
+/** {@link COMMIT} must follow, to end the savepoint. */
+export const ROLLBACK = "ROLLBACK TO metalraft";
 
 const KEYWORD = /\b(BEGIN|COMMIT|END|ROLLBACK|VACUUM)\b/i;
 const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
@@ -11,9 +15,9 @@ const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
 const TOKEN = new RegExp(`;|'[^']*'|"[^"]*"|\`[^\`]*\`|\\[[^\\]]*\\]|${COMMENT.source}`, "g");
 const TRIGGER = /^CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 const REPLACEMENTS: readonly (readonly [RegExp, string])[] = [
-  [/^BEGIN(\s+(DEFERRED|IMMEDIATE|EXCLUSIVE))?(\s+TRANSACTION(\s+\w+)?)?$/i, "SAVEPOINT metalraft"],
-  [/^(COMMIT|END)(\s+TRANSACTION(\s+\w+)?)?$/i, "RELEASE metalraft"],
-  [/^ROLLBACK(\s+TRANSACTION(\s+\w+)?)?$/i, "ROLLBACK TO metalraft"],
+  [/^BEGIN(\s+(DEFERRED|IMMEDIATE|EXCLUSIVE))?(\s+TRANSACTION(\s+\w+)?)?$/i, BEGIN],
+  [/^(COMMIT|END)(\s+TRANSACTION(\s+\w+)?)?$/i, COMMIT],
+  [/^ROLLBACK(\s+TRANSACTION(\s+\w+)?)?$/i, ROLLBACK],
   [/^VACUUM(\s+main)?$/i, `CREATE TABLE IF NOT EXISTS ${VACUUM_TABLE} (id)`],
 ];
 

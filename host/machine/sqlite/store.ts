@@ -8,21 +8,23 @@
  */
 
 import { existsSync } from "node:fs";
-import { mkdtemp, open, rename, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, open, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
-import { isMalformed, isStoreFailure } from "../store-errors.js";
+import { isMalformed } from "../store-errors.js";
 import { INDEX_TABLE } from "./connection.js";
 import { DatabaseFile } from "./database-file.js";
 import { type SqliteDatabase, selectNumber } from "./driver.js";
+import { isFatal } from "./failures.js";
 
 export type { SqliteDatabase };
 
 const FILE = "state.db";
+const fileSystem = new NodeFileSystem();
 
 export type SqliteStore<Database> = Pick<
   DurableDefinition<Database, unknown, unknown>,
@@ -70,7 +72,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
     appliedIndex: (db) => selectNumber(db, `SELECT coalesce(max(entry), 0) FROM ${INDEX_TABLE}`),
     transaction: (db, index, apply) => fileOf(db).writer.transaction(index, apply),
     snapshot: (db, resume) => fileOf(db).snapshot(resume),
-    isFatal: isStoreFailure,
+    isFatal: (error, db) => isFatal(db, error),
 
     async restore(db, snapshot) {
       const { environment, file } = opened.get(db) as Opened;
@@ -81,8 +83,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
       // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
       else if (existsSync(`${path}-wal`)) await removeDatabase(path);
-      await rename(`${path}.new`, path);
-      await new NodeFileSystem().syncFolder(dirname(path));
+      fileSystem.rename(`${path}.new`, path);
+      await fileSystem.syncFolder(dirname(path));
       return openFile(path, environment, false);
     },
 
@@ -109,7 +111,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
 async function setAside(path: string, { notice }: DurableEnvironment, reason: string): Promise<void> {
   const kept = `${path}.replaced`;
   if (existsSync(path)) await removeDatabase(kept);
-  for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) await rename(path + suffix, kept + suffix);
+  for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) fileSystem.rename(path + suffix, kept + suffix);
   await removeDatabase(path);
   notice?.({
     kind: "store-replaced",

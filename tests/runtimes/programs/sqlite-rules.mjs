@@ -139,19 +139,55 @@ test("an iterator of a statement from connect is closed", async () => {
 });
 
 test("no pragma outlasts a rehearsal or a migration", async () => {
-  const pragmas = ["ignore_check_constraints", "legacy_alter_table", "recursive_triggers"];
+  const pragmas = ["ignore_check_constraints", "legacy_alter_table", "recursive_triggers", "analysis_limit"];
   const data = newDirectory();
   await (await start(shop, data)).stop();
   for (const [ending, version] of [
     ["typo", 1],
     ["SELECT 1", 2],
   ]) {
-    const migrate = (db) => db.exec(pragmas.map((name) => `PRAGMA ${name} = ON;`).join("") + ending);
+    const script = [...pragmas, "case_sensitive_like"].map((name) => `PRAGMA ${name} = 1;`).join("");
+    const migrate = (db) => db.exec(`${script} ATTACH ':memory:' AS scratch; ${ending}`);
     const replica = await start(define({ version: 2, previous: shop, migrate }), data);
     assert.equal(replica.version, version);
     for (const name of pragmas) assert.equal(await replica.commands.value(`PRAGMA ${name}`), 0, name);
+    assert.equal(await replica.commands.value("SELECT 'a' LIKE 'A'"), 1);
     await replica.stop();
   }
+});
+
+test("a rebuild in a command is refused before it deletes rows", async () => {
+  const { commands, queries } = await start(shop);
+  await assert.rejects(commands.exec('PRAGMA foreign_keys=OFF; DROP TABLE "Users"'), /rows of orders.*migrate/);
+  assert.equal(await queries.count("orders"), 2);
+  await commands.exec("PRAGMA foreign_keys=OFF; DROP TABLE orders");
+});
+
+test("a command keeps nothing of a transaction that it has not committed", async () => {
+  const { commands, queries } = await start(shop);
+  await assert.rejects(commands.exec("INSERT INTO orders VALUES (1); BEGIN; DELETE FROM orders; typo; COMMIT"));
+  assert.equal(await queries.count("orders"), 3);
+});
+
+test("cached statements work in a command, although a query has prepared them", async () => {
+  const script = ["BEGIN", "DELETE FROM orders", "ROLLBACK", "INSERT INTO orders VALUES (1)"];
+  const prepare = (db) => {
+    db.cached ??= script.map((sql) => db.prepare(sql));
+  };
+  const run = (db) => void db.cached.map((statement) => statement.run());
+  const { commands, queries } = await start(define({ commands: { run }, queries: { prepare, value } }));
+  await queries.prepare();
+  await commands.run();
+  assert.equal(await queries.value("SELECT count(*) FROM orders"), 3);
+});
+
+test("a table that has run out of ids stops no member", async () => {
+  const { commands, queries } = await start(shop);
+  await commands.exec(
+    `CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES (${2n ** 63n - 1n})`,
+  );
+  await assert.rejects(commands.exec("INSERT INTO t VALUES (NULL)"), /full/);
+  assert.equal(await queries.count("t"), 1);
 });
 
 test("a command can VACUUM", async () => {
@@ -202,6 +238,29 @@ for (const rows of [100, 3000]) {
   });
 }
 
+test("a failure of the disk stops the member, although the command catches it", async () => {
+  let isBroken = true;
+  const write = () => {
+    if (isBroken) throw Object.assign(new Error("disk I/O error"), { code: "SQLITE_IOERR_WRITE" });
+    return 1;
+  };
+  const order = (db) => {
+    db.function("write", write);
+    try {
+      return db.prepare("INSERT INTO orders VALUES (write())").run().changes;
+    } catch {
+      return 0;
+    }
+  };
+  const [machine, data] = [define({ commands: { order } }), newDirectory()];
+  const replica = await start(machine, data);
+  const failure = new Promise((resolve) => replica.on("error", resolve));
+  await assert.rejects(replica.commands.order(), /stopped/);
+  assert.match((await failure).message, /I\/O error/);
+  isBroken = false;
+  assert.equal(await (await start(machine, data)).queries.count("orders"), 3);
+});
+
 test("a database that turns out malformed in a command is rebuilt from a peer", async () => {
   const directories = [1, 2, 3].map(newDirectory);
   const replicas = await startAll(shop, directories);
@@ -213,11 +272,12 @@ test("a database that turns out malformed in a command is rebuilt from a peer", 
   assert.match(noticeOf("state-needed"), /malformed/);
 });
 
-test("commands continue while a digest reads an earlier moment", async () => {
+test("commands and snapshots continue while a digest reads an earlier moment", async () => {
   const seen = [];
   let hasBegun = false;
   let isWritten = false;
   async function* digest(db) {
+    leak(db);
     yield "first";
     hasBegun = true;
     while (!isWritten) await sleep(10);
@@ -227,7 +287,9 @@ test("commands continue while a digest reads an earlier moment", async () => {
   await replica.node.addMember({ id: 2, address: "b" });
   while (!hasBegun) await sleep(10);
   await replica.commands.exec("DELETE FROM orders");
-  isWritten = true;
+  await replica.node.snapshot().finally(() => {
+    isWritten = true;
+  });
   while (seen.length === 0) await sleep(10);
   assert.deepEqual(seen, [2]);
 });

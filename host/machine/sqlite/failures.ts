@@ -1,0 +1,27 @@
+/** Tells the failures of this member from errors with the same code that all members share. */
+
+import { isStoreFailure, sqliteFailureOf } from "../store-errors.js";
+import { hasTable, type Queryable, selectNumber } from "./driver.js";
+
+const MAX_ROWID = 2n ** 63n - 1n;
+/** SQLite's lowest default of `max_page_count`. */
+const UNLIMITED_PAGES = 2 ** 30 - 1;
+
+export function isFatal(db: Queryable, error: unknown): boolean {
+  return isStoreFailure(error) && !(sqliteFailureOf(error) === "FULL" && hasRunOutOfRowids(db));
+}
+
+/** Whether an error stops the member even if the command catches it. A command may expect to reach `max_page_count`. */
+export function isFatalIfCaught(db: Queryable, error: unknown): boolean {
+  const failure = sqliteFailureOf(error) ?? "";
+  if (failure === "FULL") return isFatal(db, error) && selectNumber(db, "PRAGMA max_page_count") >= UNLIMITED_PAGES;
+  return ["NOMEM", "IOERR", "CORRUPT", "NOTADB"].includes(failure);
+}
+
+/** After a row with the highest id, SQLite reports a table with AUTOINCREMENT like a full disk. */
+function hasRunOutOfRowids(db: Queryable): boolean {
+  return (
+    hasTable(db, "sqlite_sequence") &&
+    selectNumber(db, `SELECT count(*) FROM sqlite_sequence WHERE seq = ${MAX_ROWID}`) > 0
+  );
+}

@@ -1,0 +1,32 @@
+/** With foreign keys, DROP TABLE deletes the rows that refer to the table. The pragma that turns them off has no effect inside a transaction. */
+
+import { type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
+
+export const KEYS_OFF = /\bforeign_keys\s*[=(]\s*['"]?(OFF|FALSE|NO|0)\b/i;
+const DROP_TABLE = /\bDROP\s+TABLE\s+(?:IF\s+EXISTS\s+)?["'`[]?(\w+)/gi;
+
+export function hasForeignKeys(db: SqliteDatabase): boolean {
+  return selectNumber(db, "PRAGMA foreign_keys") === 1;
+}
+
+export function checkForeignKeys(db: SqliteDatabase): void {
+  const row = db.prepare("PRAGMA foreign_key_check").get() as { table: string; parent: string } | undefined;
+  if (row) throw new Error(`FOREIGN KEY constraint failed: a row of ${row.table} refers to no row of ${row.parent}`);
+}
+
+/** For SQL that relies on {@link KEYS_OFF}: refuses it if it drops a table with rows, whose deletion would change another table. */
+export function checkDrops(db: SqliteDatabase, sql: string): void {
+  for (const [, table] of sql.matchAll(DROP_TABLE)) {
+    const child = selectValue(
+      db,
+      `SELECT child.name FROM sqlite_master parent, sqlite_master child, pragma_foreign_key_list(child.name) link
+       WHERE parent.name = '${table}' COLLATE NOCASE AND link."table" = parent.name COLLATE NOCASE
+         AND link.on_delete NOT IN ('NO ACTION', 'RESTRICT') ORDER BY 1`,
+    );
+    if (child === undefined || !hasForeignKeys(db) || selectValue(db, `SELECT 1 FROM "${table}"`) === undefined)
+      continue;
+    throw new Error(
+      `DROP TABLE ${table} would change the rows of ${child}, because only a migration can turn foreign keys off: rebuild the table in migrate()`,
+    );
+  }
+}
