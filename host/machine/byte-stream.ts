@@ -118,3 +118,7 @@ export class BytePipe implements AsyncIterable<Uint8Array> {
     return pieces;
   }
 }
+
+export async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* pieces;
+}

@@ -1,6 +1,7 @@
 /** Makes a replica's store from the functions of a durable machine. */
 
 import { expectWhole, isBytes } from "../base/checks.js";
+import { streamOf } from "./byte-stream.js";
 import { checkData, encodeData } from "./codec.js";
 import type { DurableDefinition } from "./durable-definition.js";
 import {
@@ -10,6 +11,7 @@ import {
   type MaybePromise,
   type StateStore,
   type TransactionKind,
+  type Undo,
 } from "./machine.js";
 import { isStoreFailure } from "./store-errors.js";
 
@@ -67,8 +69,10 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store): St
     rehearse: async (migrate) => {
       const index = (await durability.appliedIndex()) + 1;
       if (hooks === undefined)
-        await rehearseAndRestore(store, (apply) => durability.transaction(index, apply), migrate);
-      else await durability.transaction(index, async () => void (await migrate(store.state)), "rehearsal");
+        return rehearseAndRestore(store, (apply) => durability.transaction(index, apply), migrate);
+      await durability.transaction(index, async () => void (await migrate(store.state)), "rehearsal");
+      // A transaction that fails has undone itself.
+      return async () => undefined;
     },
     close: async () => void (await definition.close?.(store.state)),
   };
@@ -104,10 +108,11 @@ async function rehearseAndRestore<Store>(
   store: StateStore<Store>,
   transaction: (apply: () => MaybePromise<void>) => unknown,
   migrate: (state: Store) => unknown,
-): Promise<void> {
+): Promise<Undo | undefined> {
   const copy = await copyOf(store);
   // Nothing could undo the rehearsal of a store that takes no snapshots.
-  if (copy?.length === 0) return;
+  if (copy?.length === 0) return undefined;
+  const undo = async () => copy && store.restore(streamOf(copy));
   let hasMigrated = false;
   const abort = () => {
     hasMigrated = true;
@@ -121,11 +126,11 @@ async function rehearseAndRestore<Store>(
   } catch (error) {
     if (!hasMigrated) throw error;
   } finally {
-    const restoring = copy && store.restore(streamOf(copy));
-    await restoring?.catch((cause) =>
+    await undo().catch((cause) =>
       Promise.reject(new RollbackError("restore() has failed after a rehearsal", { cause })),
     );
   }
+  return undo;
 }
 
 async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[] | undefined> {
@@ -137,10 +142,6 @@ async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[]
     pieces.push(new Uint8Array(piece));
   }
   return pieces;
-}
-
-async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  yield* pieces;
 }
 
 /** A snapshot cannot replace the digest: equal databases differ in their bytes. */

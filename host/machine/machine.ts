@@ -113,12 +113,18 @@ export interface StateStore<State = unknown> {
   formerComparedState?(resume: () => void): AsyncIterable<Uint8Array>;
   /** About the bytes that the last comparison has read, if it gave only their hash. */
   readonly hashedBytes?: number;
-  /** Runs a migration, and keeps none of its changes. Without this method, a migration is activated untried. */
-  rehearse?(migrate: (state: unknown) => unknown): Promise<void>;
+  /**
+   * Runs a migration, and keeps none of its changes. Without this method, a migration is activated untried.
+   * @returns undefined if the store could not undo a migration that fails later
+   */
+  rehearse?(migrate: (state: unknown) => unknown): Promise<Undo | undefined>;
   /** Replaces the state. If the stream throws, the state must stay as it was. */
   restore(snapshot: AsyncIterable<Uint8Array>): Promise<void>;
   close?(): MaybePromise<void>;
 }
+
+/** Brings back the state of a rehearsal, after the real migration has failed on it. */
+export type Undo = () => Promise<void>;
 
 export interface Durability {
   /** The index of the last transaction; 0 before the first. */

@@ -2,7 +2,7 @@
 
 import { FieldWriter } from "../base/bytes.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
-import { ByteReader, concat } from "./byte-stream.js";
+import { ByteReader, concat, streamOf } from "./byte-stream.js";
 import { hashInSteps } from "./equality.js";
 import {
   type BaseDefinition,
@@ -13,6 +13,7 @@ import {
   type Queries,
   type QueriesFor,
   type StateStore,
+  type Undo,
 } from "./machine.js";
 import type { Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
@@ -139,10 +140,13 @@ class PlainStore<State> implements StateStore<State> {
     for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
   }
 
-  async rehearse(migrate: (state: unknown) => unknown): Promise<void> {
+  async rehearse(migrate: (state: unknown) => unknown): Promise<Undo> {
+    const pieces: Uint8Array[] = [];
+    for await (const piece of this.snapshot(() => undefined)) pieces.push(piece);
     const copy = new PlainStore(this.state, this.subject, this.slicer);
-    await copy.restore(this.snapshot(() => undefined));
+    await copy.restore(streamOf(pieces));
     await migrate(copy.state);
+    return () => this.restore(streamOf(pieces));
   }
 
   async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {

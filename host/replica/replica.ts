@@ -297,6 +297,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       storedIndex,
       id: this.id,
       journal: parts.outcomes?.journal,
+      failedActivations: parts.record.facts.failedActivations,
       onActivated: (before, index) => this.#guards.activated(before, index),
       observer: parts.stateObserver,
       onChange,
@@ -347,6 +348,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return new ProgramGuards(
       {
         ...this.#context,
+        record,
         machine,
         store,
         interpreter,

@@ -7,6 +7,9 @@ import { type MemberFacts, MemberRecord, NO_FACTS } from "./record.js";
 
 export const RECORD_FILE = "replica.json";
 
+/** See replica/program/failed-activations.ts. */
+export type ActivationFailure = "failed" | "cancelled";
+
 export interface Facts extends MemberFacts {
   /** Empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
@@ -18,6 +21,8 @@ export interface Facts extends MemberFacts {
   readonly address?: string | undefined;
   /** Copies of the entries that changed a version, in base64 by index. All later commands depend on them, so a recovery puts them back. */
   readonly versionEntries?: Readonly<Record<number, string>>;
+  /** By index, the activations whose migration has failed on this member. */
+  readonly failedActivations?: Readonly<Record<number, ActivationFailure>> | undefined;
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */
   readonly intactIndex?: number | undefined;
 }

@@ -19,6 +19,7 @@ export interface RecordSummary {
   readonly id: NodeId;
   /** The full name of a replica's machine. */
   readonly machine: string;
+  readonly failedActivations?: Facts["failedActivations"];
   readonly cluster: bigint;
   readonly identity: bigint;
   readonly hasLeft: boolean;
@@ -47,7 +48,8 @@ const READERS: Record<Exclude<MemberKind, "groups">, (directory: string) => Part
   replica(directory) {
     const facts = parseFacts<Facts>(new OwnerFile(directory, new NodeFileSystem(), RECORD_FILE).read());
     if (facts === undefined) return { damage: `${directory}/${RECORD_FILE} is damaged` };
-    return { id: facts.id, machine: facts.machine, identity: BigInt(facts.identity), hasLeft: facts.hasLeft };
+    const { failedActivations, hasLeft, id, machine } = facts;
+    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations };
   },
   server(directory) {
     const record = readNodeRecord(directory);

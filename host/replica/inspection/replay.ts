@@ -59,6 +59,7 @@ export class Replay {
       storedIndex: 0,
       observer,
       journal,
+      failedActivations: options.stored.record.failedActivations,
       onChange: () => undefined,
     });
     this.#batches = new Batches(this.#interpreter, store, PROCESS_RUNTIME.now);

@@ -2,6 +2,7 @@
 
 import type { Machine, StateStore } from "../../machine/machine.js";
 import type { ClusterContext } from "../../member/context.js";
+import type { ReplicaRecord } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { ReplicaNotice } from "../events.js";
 import type { Interpreter } from "../state/interpreter.js";
@@ -10,6 +11,7 @@ import type { QueuedMachine } from "../state/queued-machine.js";
 export interface ProgramContext extends ClusterContext {
   /** The newest machine of this program. */
   readonly machine: Machine;
+  readonly record: ReplicaRecord;
   readonly store: StateStore;
   readonly interpreter: Interpreter;
   readonly queue: QueuedMachine;

@@ -6,10 +6,11 @@ import { sleep } from "../../member/runtime.js";
 import type { ReplicaSettings } from "../parts.js";
 import { StateNeededError } from "../state/interpreter.js";
 import { ChangedOutcomeError } from "../state/outcome-journal.js";
-import { type Release, releaseOf } from "../state/versions.js";
+import { ActivationError, type Release, releaseOf } from "../state/versions.js";
 import { ClusterClock } from "./cluster-clock.js";
 import type { ProgramContext } from "./context.js";
 import { EditDetector } from "./edit-detector.js";
+import { FailedActivations } from "./failed-activations.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./peer-monitor.js";
 import { Rehearsals } from "./rehearsals.js";
 import { StateTransfer } from "./state-transfer.js";
@@ -24,6 +25,8 @@ export class ProgramGuards {
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #monitor: PeerMonitor;
+  readonly #rehearsals: Rehearsals;
+  readonly #failedActivations: FailedActivations;
   readonly #transfer: StateTransfer;
   /** The end of the log at the start. Activations up to here are no news. */
   #replayEnd = Number.POSITIVE_INFINITY;
@@ -38,6 +41,8 @@ export class ProgramGuards {
       release,
       code: edits.status(),
       resumedAt: interpreter.resumedAt,
+      stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
+      failedActivations: context.record.facts.failedActivations,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: rehearsals.isBackingOff,
     });
@@ -45,6 +50,8 @@ export class ProgramGuards {
     this.#clock = clock;
     if (context.record.facts.hasLog) context.queue.beforeEntries ??= () => this.#borrowOutcomes();
     this.#monitor = new PeerMonitor(context, { clock, edits, ownStatus, releaseOf: options.releaseOf });
+    this.#rehearsals = rehearsals;
+    this.#failedActivations = new FailedActivations(context, this.#monitor, rehearsals);
     this.#transfer = new StateTransfer(context);
     this.edits = edits;
     this.upgrades = new Upgrades(context, { monitor: this.#monitor, rehearsals, propose: options.propose });
@@ -54,6 +61,7 @@ export class ProgramGuards {
     this.#replayEnd = this.#context.node.status.lastIndex;
     void this.#monitor.run(() => {
       this.#clock.check();
+      this.#rehearsals.forgetStale();
       this.upgrades.reportWait();
     });
   }
@@ -118,10 +126,14 @@ export class ProgramGuards {
   }
 
   /**
-   * An entry could not be applied. Resolves if the state of a peer has made up for it.
+   * An entry could not be applied. Resolves if the state of a peer has made up for it, or all members skip the entry.
    * @throws the reason for stopping
    */
   async recover(cause: unknown): Promise<void> {
+    if (cause instanceof ActivationError) {
+      if (await this.#failedActivations.cancel(cause)) return void this.#snapshotSoon();
+      return this.recover(new StateNeededError(cause.message, "start a member on which it has passed"));
+    }
     const isBorrowed =
       cause instanceof ChangedOutcomeError && this.#context.interpreter.journal.isBorrowed(cause.index);
     const error = isBorrowed

@@ -5,6 +5,7 @@
 
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
+import type { Facts } from "../../member/directory/replica-record.js";
 import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
@@ -19,6 +20,9 @@ export interface ProgramStatus {
   readonly code?: CodeStatus;
   /** See `Interpreter.resumedAt`. */
   readonly resumedAt?: number;
+  /** Its state has at least the entries up to here. */
+  readonly stateIndex?: number;
+  readonly failedActivations?: Facts["failedActivations"];
   /** Its store was there before the cluster. */
   readonly hasFirstState?: boolean;
   /** Its last rehearsal has failed, and the next is not due yet. */

@@ -1,6 +1,7 @@
 /** Each member tries a migration on its own state, with its own program, before the leader activates the version. */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import type { Undo } from "../../machine/machine.js";
 import { ask, serve } from "../../member/context.js";
 import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -26,7 +27,7 @@ type Verdict = "passed" | "failed" | "behind";
 export class Rehearsals {
   readonly #context: ProgramContext;
   /** The last rehearsal that passed, and the state that it had. */
-  #passed: { readonly version: number; readonly changedAt: number } | undefined;
+  #passed: { readonly version: number; readonly changedAt: number; readonly undo: Undo | undefined } | undefined;
   #freshUntil = 0;
   #retryAt = Number.NEGATIVE_INFINITY;
   #lastProblem = "";
@@ -55,6 +56,24 @@ export class Rehearsals {
 
   expire(): void {
     this.#freshUntil = 0;
+  }
+
+  /** Frees the copy of a state that has changed since. */
+  forgetStale(): void {
+    if (this.#passed?.changedAt !== this.#context.interpreter.changedAt) this.#passed = undefined;
+  }
+
+  /**
+   * After a failure at the activation: brings back the state that the rehearsal had. This program then rehearses no more.
+   * @returns false if this process has not rehearsed on that state
+   */
+  async restoreState(): Promise<boolean> {
+    this.forgetStale();
+    const undo = this.#passed?.undo;
+    this.#passed = undefined;
+    this.#retryAt = Number.POSITIVE_INFINITY;
+    await undo?.();
+    return undo !== undefined;
   }
 
   /** Whether the migration works on all members. The log must not grow meanwhile. */
@@ -99,17 +118,17 @@ export class Rehearsals {
     if (this.#passed?.version === version && this.#passed.changedAt === changedAt) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
-    const problem = await versions.rehearse(version).then(() => undefined, problemOf);
+    const result = await versions.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
-    if (problem === undefined) {
-      this.#passed = { version, changedAt };
+    if (typeof result !== "string") {
+      this.#passed = { version, changedAt, undo: result };
       this.#freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
       return "passed";
     }
     this.#retryAt = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
-    const message = `on member ${id}, ${problem}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
-    if (problem !== this.#lastProblem) notice({ kind: "migration-failed", message });
-    this.#lastProblem = problem;
+    const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
+    if (result !== this.#lastProblem) notice({ kind: "migration-failed", message });
+    this.#lastProblem = result;
     return "failed";
   }
 }

@@ -1,7 +1,8 @@
 /** Applies entries in batches that are short enough for heartbeats to continue. */
 
 import { type Durability, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
-import { decodeEntry, isEntry } from "./entry.js";
+import { decodeEntry, EntryKind, isEntry } from "./entry.js";
+import { transact } from "./execution.js";
 import type { Interpreter } from "./interpreter.js";
 
 /** The time that the commands of a batch may take. */
@@ -62,36 +63,30 @@ export class Batches {
     const batch: NamedEntry[] = [];
     let expected = 0;
     for (const { bytes, index } of entries.slice(0, Math.max(FIRST_LENGTH, 2 * this.#lastLength))) {
-      const name = isEntry(bytes) ? decodeEntry(bytes).name : "";
+      const { kind, name } = isEntry(bytes) ? decodeEntry(bytes) : { kind: undefined, name: "" };
+      if (kind === EntryKind.ACTIVATE) break;
       batch.push({ bytes, index, name });
       expected += this.#costs.get(name) ?? UNKNOWN_MS;
       if (expected >= BATCH_MS) break;
     }
-    let calls = 0;
-    let isComplete = false;
-    await durability.transaction((batch.at(-1) as QueuedEntry).index, () => {
-      if (++calls > 1) throw new Error("transaction() of the machine must call apply() only once");
-      return this.#applyFrom(batch, 0, () => {
-        isComplete = true;
-      });
-    });
-    if (!isComplete || calls > 1)
-      throw new Error("transaction() of the machine must call apply() once, wait for it, and pass its errors on");
+    const last = batch.at(-1);
+    // An activation begins its own transaction, which may fail.
+    if (last === undefined) return this.#applyEach(entries.slice(0, 1));
+    await transact(durability, last.index, () => this.#applyFrom(batch, 0));
     this.#lastLength = batch.length;
     return batch.length;
   }
 
   /** Synchronous as long as the commands are. */
-  #applyFrom(batch: readonly NamedEntry[], start: number, done: () => void): MaybePromise<void> {
+  #applyFrom(batch: readonly NamedEntry[], start: number): MaybePromise<void> {
     for (let at = start; at < batch.length; at++) {
       const { bytes, index, name } = batch[at] as NamedEntry;
       const begun = this.now();
       const measure = () => this.#costs.set(name, Math.max(this.now() - begun, DECAY * (this.#costs.get(name) ?? 0)));
       const applying = this.interpreter.apply(bytes, index);
-      if (isPromise(applying)) return applying.then(measure).then(() => this.#applyFrom(batch, at + 1, done));
+      if (isPromise(applying)) return applying.then(measure).then(() => this.#applyFrom(batch, at + 1));
       measure();
     }
-    done();
   }
 }
 

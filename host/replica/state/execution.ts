@@ -63,6 +63,28 @@ export async function executeIsolated(
   return execution;
 }
 
+/** Runs a transaction of a durable store, and checks that the store has kept to its contract. */
+export async function transact(
+  durability: Durability,
+  index: number,
+  apply: () => MaybePromise<void>,
+  kind?: TransactionKind,
+): Promise<void> {
+  let calls = 0;
+  let isComplete = false;
+  const complete = () => {
+    isComplete = true;
+  };
+  const applyOnce = () => {
+    if (++calls > 1) throw new Error("transaction() of the machine must call apply() only once");
+    const applying = apply();
+    return isPromise(applying) ? applying.then(complete) : complete();
+  };
+  await durability.transaction(index, applyOnce, kind);
+  if (!isComplete || calls > 1)
+    throw new Error("transaction() of the machine must call apply() once, wait for it, and pass its errors on");
+}
+
 function returned(name: string, result: unknown): Execution {
   const outcome = { result };
   const response = encodeResult(name, result);

@@ -18,17 +18,25 @@ import {
   type StateStore,
   type TransactionKind,
 } from "../../machine/machine.js";
+import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
-import { type Execution, execute, executeIsolated } from "./execution.js";
+import { type Execution, execute, executeIsolated, transact } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal } from "./outcome-journal.js";
 import type { ResponseFiles } from "./response-files.js";
-import { type Activation, type Release, type SavedVersions, Versions } from "./versions.js";
+import {
+  type Activation,
+  ActivationError,
+  MigrationError,
+  type Release,
+  type SavedVersions,
+  Versions,
+} from "./versions.js";
 
 /** Commands of one replica that may be in the log without an outcome. */
 export const SESSION_WINDOW = 4096;
@@ -93,6 +101,8 @@ export interface InterpreterOptions {
   readonly id?: number;
   /** The outcomes of earlier runs. */
   readonly journal?: OutcomeJournal | undefined;
+  /** Those of earlier runs. */
+  readonly failedActivations?: Facts["failedActivations"];
   /** An activation has been applied. */
   onActivated?(before: Release, index: number): void;
   /** Gets each entry that changes the version of the machine or of the cluster. */
@@ -324,7 +334,16 @@ export class Interpreter {
     );
   }
 
+  /** Passes over an activation that has failed on all members. The log does not say so, and a new member must copy the state. */
+  skipActivation(index: number): MaybePromise<void> {
+    this.resumedAt = Math.max(this.resumedAt, index);
+    return this.#inTransaction(index, () => undefined, "command");
+  }
+
   #activate(activation: Activation, index: number): MaybePromise<void> {
+    const failure = this.#options.failedActivations?.[index];
+    if (failure === "cancelled") return this.skipActivation(index);
+    if (failure === "failed") throw this.#activationError(activation, index, "the error came before this start");
     const before = this.versions.active;
     const changesState = index > this.#storedIndex && activation.version > before.version;
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
@@ -334,10 +353,36 @@ export class Interpreter {
       if (changesState) this.#replaced(index);
     };
     const activate = () => this.versions.activate(activation, changesState && !keepsStore);
-    const kind = this.#transactionKind(this.versions.migratesTo(activation.version) ? "migration" : "command");
-    const durability = this.#isolating(index);
-    const activating = durability === undefined ? activate() : durability.transaction(index, activate, kind);
-    return isPromise(activating) ? activating.then(done) : done();
+    const migrates = changesState && this.versions.migratesTo(activation.version);
+    const revert = this.versions.savepoint();
+    const fail = (error: unknown) => {
+      // An activation that this program cannot begin is no failure of its migration.
+      if (!migrates || this.versions.version === before.version) throw error;
+      revert();
+      throw this.#activationError(activation, index, error);
+    };
+    let activating: MaybePromise<void>;
+    try {
+      activating = this.#inTransaction(index, activate, migrates ? "migration" : "command");
+    } catch (error) {
+      return fail(error);
+    }
+    return isPromise(activating) ? activating.then(done, fail) : done();
+  }
+
+  #activationError({ version }: Activation, index: number, cause: unknown): ActivationError {
+    const { name } = this.#options.machine;
+    return new ActivationError(
+      index,
+      cause instanceof MigrationError ? cause : new MigrationError(name, version, cause),
+    );
+  }
+
+  /** An activation has a transaction of its own in every durable store. */
+  #inTransaction(index: number, apply: () => MaybePromise<void>, kind: TransactionKind): MaybePromise<void> {
+    const { durability } = this.#options.store;
+    if (durability === undefined || index <= this.#storedIndex) return apply();
+    return transact(durability, index, apply, this.#transactionKind(kind));
   }
 
   /** At the founding: whether this member's store is the first state. */

@@ -5,7 +5,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
-import { isPromise, type Machine, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 
 /** A version of a machine, as members compare it. */
@@ -30,6 +30,17 @@ export class MigrationError extends Error {
   override readonly name = "MigrationError";
   constructor(machine: string, version: number, cause: unknown) {
     super(`migrate() to version ${version} of machine "${machine}" has failed: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+/** The migration of the activation at an index has failed, or the store has refused its result. */
+export class ActivationError extends Error {
+  override readonly name = "ActivationError";
+  constructor(
+    readonly index: number,
+    override readonly cause: MigrationError,
+  ) {
+    super(cause.message);
   }
 }
 
@@ -104,14 +115,14 @@ export class Versions {
   }
 
   /**
-   * Runs the migrations to a version, by default the newest, and keeps none of their changes.
+   * Runs the migrations to a version, and keeps none of their changes.
    * @throws {MigrationError}
    */
-  async rehearse(version = (this.#machines[0] as Machine).version): Promise<void> {
+  async rehearse(version: number): Promise<Undo | undefined> {
     const target = this.#machines.findLast((each) => each.version >= version)?.version ?? version;
-    if (!this.migratesTo(target)) return;
+    if (!this.migratesTo(target)) return undefined;
     try {
-      await this.#store.rehearse?.((state) => this.#migrated(state, this.#machine.version, target));
+      return await this.#store.rehearse?.((state) => this.#migrated(state, this.#machine.version, target));
     } catch (error) {
       if (error instanceof MigrationError || error instanceof RollbackError) throw error;
       throw new MigrationError(this.#machine.name, target, error);
@@ -148,6 +159,12 @@ export class Versions {
     if (!changesState) return;
     if (before === 0) return this.#change((state) => to.initial?.(state) ?? state);
     return this.#migrate(from.version);
+  }
+
+  /** @returns a function that makes the present version the active one again */
+  savepoint(): () => void {
+    const [version, commands, machine] = [this.#version, [...this.#commands], this.#machine];
+    return () => void this.#use(version, commands, machine.version);
   }
 
   save(): SavedVersions {

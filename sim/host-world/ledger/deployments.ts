@@ -49,14 +49,16 @@ export class Deployments {
     host.edit = undefined;
   }
 
-  /** A migration fails, a member goes back, and a corrected migration goes through. */
+  /** A migration fails in its rehearsal or at its index, and a corrected migration goes through. */
   async #migrate(host: LedgerHost): Promise<void> {
     const { world } = this;
     const next = { ...world.code, version: world.code.version + 1 };
     world.faults.count("deploy", () => `version ${next.version} is deployed, first with a migration that fails`);
-    await this.#roll(world.members, { ...next, isMigrationBroken: true });
+    const isMigrationFlaky = this.random.oneIn(2);
+    await this.#roll(world.members, { ...next, isMigrationFlaky, isMigrationBroken: !isMigrationFlaky });
     await world.sleep(TRIAL_MS);
-    await this.#roll([host], world.code);
+    // A flaky migration may have passed on a member that restarted.
+    if (!isMigrationFlaky) await this.#roll([host], world.code);
     await this.#finish(next);
     while (world.members.some(({ up }) => up?.version !== next.version)) await world.sleep(POLL_MS);
     world.probe("migrations corrected");

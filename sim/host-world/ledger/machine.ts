@@ -23,6 +23,8 @@ export interface LedgerCode {
   readonly version: number;
   /** Its migration destroys the state, and then throws. */
   readonly isMigrationBroken?: boolean;
+  /** The same in every second call of a process, so that it passes a rehearsal. */
+  readonly isMigrationFlaky?: boolean;
   readonly lacksPrevious?: boolean;
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
@@ -33,14 +35,16 @@ export interface LedgerCode {
 
 /** @param define makes the machine of an earlier version */
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
-  const { hasAdded, hasTimer, isEdited, isMigrationBroken, lacksPrevious, version } = code;
+  const { hasAdded, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } = code;
   const append = ({ items }: Ledger, item: number, { index }: CommandContext) =>
     items.push(item) * (isEdited?.(index) ? -1 : 1);
   const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
     append(ledger, -1 - ledger.items.length, context);
   const due = { mark: ({ items }: Ledger) => ((items.length + 1) % MARK_PERIOD === 0 ? items.length : undefined) };
+  let migrations = 0;
   const migrate = (old: unknown) => {
-    if (!isMigrationBroken) return old as Ledger;
+    const fails = isMigrationBroken || (isMigrationFlaky && ++migrations % 2 === 0);
+    if (!fails) return old as Ledger;
     (old as Ledger).items.length = 0;
     throw new Error("the migration is broken");
   };
@@ -49,7 +53,9 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
     version,
     ...(version > 1 && { migrate }),
     ...(version > 1 &&
-      !lacksPrevious && { previous: define({ ...code, version: version - 1, isMigrationBroken: false }) }),
+      !lacksPrevious && {
+        previous: define({ ...code, version: version - 1, isMigrationBroken: false, isMigrationFlaky: false }),
+      }),
     ...(hasTimer && { due }),
     commands: { append, ...(hasTimer && { mark }), ...(hasAdded && { added: append }) },
     queries: { items: ({ items }: Ledger) => items },

@@ -1,6 +1,6 @@
 /** A durable machine's store in a simulated process. Each call is real work, and none reaches the store after a crash. */
 
-import { type Durability, isPromise, type StateStore } from "../../../host/machine/machine.js";
+import { type Durability, isPromise, type StateStore, type Undo } from "../../../host/machine/machine.js";
 import type { RealWork } from "./real-work.js";
 
 export interface StoreContext {
@@ -62,8 +62,9 @@ export class SimulatedStore implements StateStore {
     return this.#read(this.inner.snapshot(resume));
   }
 
-  async rehearse(migrate: (state: unknown) => unknown): Promise<void> {
-    await this.#call(() => this.inner.rehearse?.(migrate));
+  async rehearse(migrate: (state: unknown) => unknown): Promise<Undo | undefined> {
+    const undo = await this.#call(() => this.inner.rehearse?.(migrate));
+    return undo && (() => this.#call(undo));
   }
 
   async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -111,6 +111,14 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-keeps-half-a-migration",
+    rule: "A migration that fails at its index leaves the state as it was.",
+    file: "host/replica/program/rehearsals.ts",
+    text: "await undo?.();",
+    instead: "",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
     name: "replica-rehearses-on-the-state-itself",
     rule: "A rehearsal leaves the state as it was.",
     file: "host/machine/plain.ts",

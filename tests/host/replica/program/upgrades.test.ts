@@ -1,6 +1,6 @@
 /** Migrations that fail, and programs that go back. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { defineDurableMachine, defineMachine } from "../../../../host/index.js";
 import { Deployment } from "./deployment.js";
 
@@ -64,7 +64,65 @@ it("a migration goes through once a command has repaired the data, and no comman
   expect([cluster.versions, cluster.failures]).toEqual([thrice(2), []]);
 });
 
-it("a rehearsal leaves no trace in a store that undoes nothing", async () => {
+/** For one process. Its migration passes the rehearsal, and fails at the activation. */
+function flaky(onFailure = () => {}) {
+  let calls = 0;
+  const migrate = (old: unknown) => {
+    if (++calls === 1) return mark(old);
+    onFailure();
+    return markOrFail(old);
+  };
+  return defineMachine({ ...base, commands, version: 2, previous: v1, migrate });
+}
+
+it("a migration that fails at its index has no effect, whichever program replays it", async () => {
+  const cluster = await withBadItem();
+  for (const id of cluster.ids) {
+    await cluster.roll(flaky(), id);
+    vi.spyOn(cluster.member(id).node, "snapshot").mockRejectedValue(new Error("the disk is full"));
+  }
+  expect(cluster.told.match(/migrate\(\) to version 2 .* a bad item.*stays at version 1/g)).toHaveLength(3);
+  await cluster.command(2, "push", "more");
+  await cluster.start(corrected, 4, { contact: 1 });
+  await cluster.roll(v1, 1);
+  await cluster.roll(corrected, 2, 3);
+  expect([cluster.versions, await cluster.queryAll("items")]).toEqual([[1, 1, 1, 1], Array(4).fill("bad,more")]);
+  await cluster.roll(corrected, 1);
+  expect([await cluster.queryAll("items"), cluster.failures]).toEqual([Array(4).fill("bad,more,migrated"), []]);
+});
+
+it.each([
+  { last: corrected, items: "bad,migrated" },
+  { last: flaky(), items: "bad" },
+])(
+  "a member whose migration has failed at its index follows its peers after a restart: $items",
+  async ({ items, last }) => {
+    const cluster = await withBadItem();
+    await cluster.roll(flaky(), 1);
+    await cluster.roll(
+      flaky(() => void setTimeout(() => cluster.isolated.add(2))),
+      2,
+    );
+    await cluster.roll(last, 3);
+    await cluster.until(() => cluster.told.includes("Commands wait for its result on member"));
+    await cluster.stop(2);
+    cluster.isolated.clear();
+    await cluster.start(corrected, 2);
+    expect([await cluster.queryAll("items"), cluster.failures]).toEqual([thrice(items), []]);
+  },
+);
+
+it("a migration that fails in a replay does not cancel its activation", async () => {
+  const cluster = new Deployment(1);
+  await cluster.start(v1, 1);
+  await cluster.command(1, "push", "bad");
+  await cluster.roll(corrected, 1);
+  await cluster.crash(1);
+  await expect(cluster.start(broken, 1)).rejects.toThrow("a bad item");
+  expect((await cluster.start(corrected, 1)).version).toBe(2);
+});
+
+it("neither a rehearsal nor a refused commit leaves a trace in a store that undoes nothing", async () => {
   const file = { index: 0, items: ["bad"] };
   const define = (more: object) =>
     defineDurableMachine({
@@ -73,6 +131,7 @@ it("a rehearsal leaves no trace in a store that undoes nothing", async () => {
       appliedIndex: ({ index }) => index,
       transaction: async (store, index, apply) => {
         await apply();
+        if (store.items.includes("unstorable")) throw new Error("the commit is refused");
         store.index = index;
       },
       snapshot: (store) => [Buffer.from(JSON.stringify(store))],
@@ -86,6 +145,9 @@ it("a rehearsal leaves no trace in a store that undoes nothing", async () => {
   await cluster.start(previous, 1);
   await cluster.roll(define({ version: 2, previous, migrate: markOrFail }), 1);
   expect([cluster.versions, file.items]).toEqual([[1], ["bad"]]);
+  await cluster.roll(define({ version: 2, previous, migrate: (store: List) => push(store, "unstorable") }), 1);
+  expect([cluster.versions, file.items]).toEqual([[1], ["bad"]]);
+  expect(cluster.told).toMatch(/migrate.*the commit is refused/);
   await cluster.roll(define({ version: 2, previous, migrate: mark }), 1);
   expect([cluster.versions, file.items]).toEqual([[2], ["bad", "migrated"]]);
 });

@@ -1,0 +1,77 @@
+/**
+ * A migration that has passed its rehearsal may still fail at its index. The log cannot tell whether it did, and a corrected program would succeed
+ * there. So the members agree on it, and keep the result in their records:
+ *
+ *   "failed"      this member has undone its migration, and never runs that entry again
+ *   "cancelled"   all members have failed, so the entry has no effect
+ *
+ * If any member has passed, the activation stands, and the others copy that member's state.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import type { ActivationFailure } from "../../member/directory/replica-record.js";
+import { sleep } from "../../member/runtime.js";
+import type { ActivationError } from "../state/versions.js";
+import { nameMembers, type ProgramContext } from "./context.js";
+import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
+import type { Rehearsals } from "./rehearsals.js";
+
+export class FailedActivations {
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly monitor: PeerMonitor,
+    private readonly rehearsals: Rehearsals,
+  ) {}
+
+  /**
+   * Call this from the machine's queue.
+   * @returns false if the activation stands, or the replica stops
+   * @throws the error, if it is this member's own
+   */
+  async cancel(error: ActivationError): Promise<boolean> {
+    const { interpreter, notice, record } = this.context;
+    const { index } = error;
+    if (record.facts.failedActivations?.[index] === undefined) {
+      if (!(await this.#undo(error))) throw error;
+      await this.#keep(index, "failed");
+    }
+    if (!(await this.#hasFailedEverywhere(error))) return false;
+    await this.#keep(index, "cancelled");
+    await interpreter.skipActivation(index);
+    const message =
+      `${reasonOf(error)}. It had passed its rehearsal. The cluster stays at version ${interpreter.versions.version}: ` +
+      "correct migrate, or go back to the earlier program";
+    notice({ kind: "migration-failed", message });
+    return true;
+  }
+
+  /** A replay has no rehearsal, and must not cancel an activation that later commands have relied on. */
+  async #undo({ cause, index }: ActivationError): Promise<boolean> {
+    const { durability } = this.context.store;
+    if (durability?.isFatal(cause.cause) === true) return false;
+    return (await this.rehearsals.restoreState()) && ((await durability?.appliedIndex()) ?? 0) < index;
+  }
+
+  async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
+    const { electionTimeout, heartbeat, notice, peers, runtime, signal } = this.context;
+    const failureOf = (status: ProgramStatus | undefined) => status?.failedActivations?.[error.index];
+    for (let noticeAt = runtime.now() + electionTimeout; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
+      const members = peers();
+      const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
+      if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
+      if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) return false;
+      const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
+      if (awaited.length === 0) return true;
+      if (runtime.now() < noticeAt) continue;
+      noticeAt = Number.POSITIVE_INFINITY;
+      const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: each member must be up, or be removed`;
+      notice({ kind: "upgrade-waits", message });
+    }
+    return false;
+  }
+
+  #keep(index: number, failure: ActivationFailure): Promise<void> {
+    const { record } = this.context;
+    return record.update({ failedActivations: { ...record.facts.failedActivations, [index]: failure } });
+  }
+}
