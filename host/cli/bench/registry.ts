@@ -65,7 +65,11 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
   },
   { name: "stalls", summary: "the longest wait of a replica's command, by the size of the state", flags: "[--mb n,n]" },
   { name: "simulate", summary: "solo commands a second, and the time of a whole simulation", flags: "" },
-  { name: "calls", summary: "connect beside the server, and the cost of live queries", flags: "[--rounds n]" },
+  {
+    name: "calls",
+    summary: "connect beside the server, and the cost of live queries",
+    flags: "[--rounds n] [--against checkout]",
+  },
 ];
 
 export const SHIPPED_BENCHMARKS = BENCHMARKS.filter((benchmark) => "run" in benchmark);

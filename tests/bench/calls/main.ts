@@ -1,7 +1,8 @@
 /** `npm run bench -- --calls`: `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is three durable processes. */
 
+import { existsSync } from "node:fs";
 import { get, type IncomingMessage } from "node:http";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { runDurable } from "../../../host/cli/bench/durable.js";
 import { connect } from "../../../host/client/replica/index.js";
@@ -55,7 +56,37 @@ async function loadWithRemoteWatchers(cluster: Cluster, url: string): Promise<Sa
   }
 }
 
-async function measure(cluster: Cluster, rounds: number): Promise<string> {
+function startCheckout(directory: string): Promise<Cluster> {
+  const library = pathToFileURL(`${directory}/dist/host/index.js`);
+  if (!existsSync(library))
+    throw new BenchError(`--against takes a built checkout, and there is no ${fileURLToPath(library)}`);
+  return Cluster.start([process.execPath, MEMBER, `bytes ${library}`]);
+}
+
+/** A machine without timers, keys, schemas or a port, on this library and on that of another checkout. */
+async function compare(cluster: Cluster, other: Cluster, rounds: number): Promise<string[]> {
+  const [ours, theirs]: [Sample[], Sample[]] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    theirs.push(await load(other));
+    ours.push(await load(cluster));
+  }
+  return [
+    row("a plain machine, other checkout", median(theirs), median(theirs)),
+    row("a plain machine, this checkout", median(ours), median(theirs)),
+  ];
+}
+
+function median(samples: readonly Sample[]): number {
+  return samples.map(({ rate }) => rate).sort((a, b) => a - b)[samples.length >> 1] ?? 0;
+}
+
+function row(name: string, rate: number, base: number): string {
+  return `| ${name} | ${Math.round(rate)} | ${(rate / base).toFixed(2)} |`;
+}
+
+async function measure(cluster: Cluster, rounds: number, against: string | undefined): Promise<string> {
+  const other = against === undefined ? undefined : await startCheckout(against);
+  const compared = other === undefined ? [] : await compare(cluster, other, rounds).finally(() => other.stop());
   const url = await cluster.ask("leader", "serve");
   await loadByClient(url, WRITES / 10);
   const client = await loadByClient(url, WRITES);
@@ -66,10 +97,6 @@ async function measure(cluster: Cluster, rounds: number): Promise<string> {
     local.push(await loadWithLocalWatchers(cluster));
     remote.push(await loadWithRemoteWatchers(cluster, url));
   }
-  const median = (samples: readonly Sample[]) =>
-    samples.map(({ rate }) => rate).sort((a, b) => a - b)[rounds >> 1] ?? 0;
-  const row = (name: string, rate: number, base: number) =>
-    `| ${name} | ${Math.round(rate)} | ${(rate / base).toFixed(2)} |`;
   return [
     `| ${IN_FLIGHT} in flight | commands a second | ratio |`,
     "|---|---|---|",
@@ -78,12 +105,14 @@ async function measure(cluster: Cluster, rounds: number): Promise<string> {
     row("at the leader, no watchers", median(none), median(none)),
     row(`with ${WATCHERS} watchers in its process`, median(local), median(none)),
     row(`with ${WATCHERS} watchers over HTTP`, median(remote), median(none)),
+    ...compared,
   ].join("\n");
 }
 
 await runBenchmark(async () => {
-  const rounds = Number(parseArgs({ options: { rounds: { type: "string", default: "5" } } }).values.rounds);
+  const { values } = parseArgs({ options: { rounds: { type: "string", default: "5" }, against: { type: "string" } } });
+  const rounds = Number(values.rounds);
   if (!Number.isInteger(rounds) || rounds < 1) throw new BenchError("--rounds takes a whole number from 1 on");
   const cluster = await Cluster.start([process.execPath, MEMBER, "bytes"]);
-  return measure(cluster, rounds).finally(() => cluster.stop());
+  return measure(cluster, rounds, values.against).finally(() => cluster.stop());
 });

@@ -1,6 +1,6 @@
 /**
  * One member of `npm run bench -- --replicas`. Arguments: "bytes", "object", "sqlite" or "node", the id, a directory, and the three
- * addresses. It answers each line of its input. The members in peers/ answer the first three.
+ * addresses. It answers each line of its input. The members in peers/ answer the first three. "bytes URL" takes the library from that URL.
  *
  *   role          "leader", "follower" or "none"
  *   cpu           the CPU time of the process so far, in microseconds
@@ -16,7 +16,6 @@ import { createInterface } from "node:readline";
 import {
   DiskSnapshotStore,
   defineDurableMachine,
-  defineMachine,
   parseAddress,
   RaftNode,
   RealTimers,
@@ -43,7 +42,8 @@ const SQLITE_ROWS = 1000;
 /** Each takes about 200 bytes in a snapshot. */
 const RECORDS_PER_MB = 5000;
 
-const [kind, idText, directory = "", ...addresses] = process.argv.slice(2);
+const [variant = "", idText, directory = "", ...addresses] = process.argv.slice(2);
+const [kind, library = "../../../host/index.js"] = variant.split(" ");
 const id = Number(idText);
 const members = Object.fromEntries(addresses.map((address, at) => [at + 1, address]));
 
@@ -56,6 +56,7 @@ interface Member {
 }
 
 async function startAsReplica(): Promise<Member> {
+  const { defineMachine, startReplica }: typeof import("../../../host/index.js") = await import(library);
   const counter = defineMachine({
     name: "counter",
     initial: () => ({ bytes: 0, records: new Map<number, { text: string }>() }),
