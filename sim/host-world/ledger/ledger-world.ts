@@ -34,7 +34,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     script?: Script,
   ) {
     super(
-      { ...settings, members: settings.nodes },
+      { ...settings, members: settings.nodes, keys: { maxBytes: settings.replicas.keyBytes } },
       (process) => (this.hosts[process.id - 1] as LedgerHost).program(process),
       script,
     );

@@ -2,6 +2,7 @@
 
 import { type Client, connectOn } from "../../../host/client/replica/connect.js";
 import { RaftError } from "../../../host/node/errors.js";
+import { KeyLimitError } from "../../../host/replica/errors.js";
 import { Incarnation } from "../kernel/incarnation.js";
 import type { Rng } from "../kernel/rng.js";
 import type { History } from "./history.js";
@@ -75,6 +76,10 @@ export class RemoteClient {
       if (repeated !== length) world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
+      if (error instanceof KeyLimitError) {
+        world.probe("keys refused at their limit");
+        if (history.promised.has(item)) world.violate("keys", `the key ${options.key} was taken, and then refused`);
+      }
       if (error.definite && !history.promised.has(item)) history.denied.add(item);
     }
   }

@@ -10,6 +10,8 @@ export interface ReplicaScenario {
   readonly isDurable: boolean;
   /** Whether it has a timer, and a client over HTTP. */
   readonly isApplication?: boolean;
+  /** The memory for that client's keys. */
+  readonly keyBytes?: number;
 }
 
 export interface LedgerSettings extends WorldSettings {
@@ -46,6 +48,6 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
     thinking: pick([30, 100, 300]),
     chaos: pick([300, 600, 1500]),
     snapshotEntries: pick([0, 0, 20, 100]),
-    replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2) },
+    replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2), keyBytes: pick([2000, 1 << 20, 1 << 20]) },
   };
 }

@@ -3,7 +3,7 @@
 import { MemoryBudget } from "../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import type { Fetch, FetchResponse } from "../../../host/client/replica/endpoints.js";
-import { EVENT_STREAM_TYPE, MAX_REQUEST_MS } from "../../../host/client/replica/protocol.js";
+import { EVENT_STREAM_TYPE, MAX_REQUEST_MS, Path } from "../../../host/client/replica/protocol.js";
 import { BytePipe } from "../../../host/machine/byte-stream.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import { DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../../../host/server/api/v1/dispatcher.js";
@@ -42,6 +42,7 @@ export function simulatedFetch(
             pipe.end();
             return respond(responseOf(outcome.response.status, String(outcome.response.headers["content-type"]), pipe));
           }
+          if (pathname === Path.BATCH && outcome.kind !== "unreachable") world.probe("batches without a response");
           const error = Object.assign(new Error(outcome.reason), {
             code: outcome.kind === "unreachable" ? "ECONNREFUSED" : "ECONNRESET",
           });

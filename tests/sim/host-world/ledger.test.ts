@@ -42,6 +42,18 @@ describe("a world of replicas", () => {
     expect([...missed]).toEqual([]);
   });
 
+  it("has a client that loses responses, and fills the memory for keys", async () => {
+    const missed = new Set(["batches without a response", "keys refused at their limit", "results of live queries"]);
+    for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
+      const replicas = { isDurable: seed % 2 === 1, isApplication: true, keyBytes: 1000 };
+      const faults = parseHostFaults("kill,drop,partition");
+      const result = await runHostWorld({ ...drawReplicaSwarm(seed), nodes: 3, steps: 3000, faults, replicas });
+      expect(result.detail, `seed ${seed}`).toBeNull();
+      for (const probe of Object.keys(result.probes)) missed.delete(probe);
+    }
+    expect([...missed]).toEqual([]);
+  });
+
   it("gives the same run for the settings of its trace", async () => {
     const { trace } = await recordHostRun({ ...drawReplicaSwarm(2), steps: 2000 });
     const { settings } = parseHostTrace(formatHostTrace(trace), "trace");
