@@ -14,7 +14,7 @@ const SWITCH_MS = 1000;
 
 export class AddressBook {
   readonly #given = new Map<NodeId, string>();
-  /** From a contact, or from the configuration of a peer. */
+  /** From a contact, from the configuration of a peer, or from settings that may be out of date. */
   readonly #suggested = new Map<NodeId, string>();
   readonly #stored = new Map<NodeId, string>();
   readonly #dialled = new Map<NodeId, string>();
@@ -36,6 +36,11 @@ export class AddressBook {
     this.#stored.set(peer, address);
     const given = this.#given.get(peer);
     this.#dial(peer, (before === undefined && given) || address || given || this.#suggested.get(peer) || "");
+  }
+
+  /** These addresses are tried only when the stored ones fail. */
+  addFallbacks(members: readonly MemberInfo[]): void {
+    for (const { address, id } of members) if (address) this.#suggested.set(id, address);
   }
 
   /** Tries an address that does not come from this member's configuration. */

@@ -1,6 +1,6 @@
 /** A member's transport. It passes no Raft messages until it is opened, in either direction. Peer requests always pass. */
 
-import { Header, MessageKind } from "../core/abi.js";
+import { Header, MessageKind, VoteRequest } from "../core/abi.js";
 import type { MemberInfo } from "../core/configuration.js";
 import type { Runtime } from "../node/runtime.js";
 import type { NodeId, Transport, TransportEvents } from "../traits/transport.js";
@@ -13,8 +13,8 @@ export interface GateListener {
   added(): void;
   /** The closed gate has dropped a Raft message of this peer. */
   dropped(peer: NodeId): void;
-  /** Whether the open gate passes this member's requests for votes. */
-  mayCampaign(): boolean;
+  /** The gate drops the requests for votes of a candidate whose log ends below this index, in either direction. */
+  minLeaderIndex(): number;
 }
 
 export class GatedTransport implements Transport {
@@ -44,6 +44,7 @@ export class GatedTransport implements Transport {
   start(events: TransportEvents): Promise<void> {
     return this.#inner.start({
       message: (bytes) => {
+        if (this.#isFromUnfitCandidate(bytes)) return;
         if (this.isOpen || isPacket(bytes)) events.message(bytes);
         else if (bytes.length >= Header.size)
           this.listener?.dropped(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
@@ -66,12 +67,22 @@ export class GatedTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
-    if (bytes[Header.kind] === MessageKind.VOTE_REQUEST && this.listener?.mayCampaign() === false) return;
+    if (this.#isFromUnfitCandidate(bytes)) return;
     if (this.isOpen || isPacket(bytes)) this.#inner.send(to, bytes, mayWait);
   }
 
   stop(): Promise<void> {
     this.addresses.stop();
     return this.#inner.stop();
+  }
+
+  #isFromUnfitCandidate(bytes: Uint8Array): boolean {
+    const isVoteRequest = bytes[Header.kind] === MessageKind.VOTE_REQUEST && !isPacket(bytes);
+    if (!isVoteRequest || bytes.length < Header.size + VoteRequest.size) return false;
+    const lastIndex = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(
+      Header.size + VoteRequest.lastIndex,
+      true,
+    );
+    return lastIndex < (this.listener?.minLeaderIndex() ?? 0);
   }
 }

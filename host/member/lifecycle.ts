@@ -7,22 +7,19 @@ import type { MemberInfo } from "../core/configuration.js";
 import type { NodeNotice } from "../node/options.js";
 import type { NodeId } from "../traits/transport.js";
 import type { ClusterContext } from "./context.js";
+import { ListCheck, type ListOptions } from "./list-check.js";
 import { removalNotice } from "./notices.js";
 import { RemovalMonitor } from "./removal-monitor.js";
 import { Roster, type RosterOptions } from "./roster.js";
 import { repeat, sleep } from "./runtime.js";
 import { Standing } from "./standing.js";
 
-export interface LifecycleOptions<Release> extends RosterOptions<Release> {
-  /** The initial members in the operator's present settings; none with `joins`. */
-  readonly listed: readonly MemberInfo[];
-  /** This member's address in those settings, if the cluster is to record it. */
+export interface LifecycleOptions<Release> extends RosterOptions<Release>, ListOptions {
+  /** This member's address in the present settings, if the cluster is to record it. */
   readonly address: string | undefined;
   /** Whether the member has a {@link RemovalMonitor} of its own. */
   readonly monitorsRemoval?: boolean;
   readonly onRemoved?: () => void;
-  /** The member must stop. */
-  onFailure(error: Error): void;
 }
 
 export class MemberLifecycle<Release = undefined> {
@@ -30,13 +27,16 @@ export class MemberLifecycle<Release = undefined> {
   readonly #context: ClusterContext;
   readonly #options: LifecycleOptions<Release>;
   readonly #standing: Standing;
+  readonly #list: ListCheck;
   #removal: RemovalMonitor | undefined;
   #advertising: Promise<void> | undefined;
 
   constructor(context: ClusterContext, options: LifecycleOptions<Release>) {
     this.#context = context;
     this.#options = options;
-    this.roster = new Roster(context, options);
+    this.#list = new ListCheck(context, options);
+    this.roster = new Roster(context, options, (peer, reason) => this.#list.unreachable(peer, reason));
+    if (options.mayBeOutdated === true) context.transport.addresses.addFallbacks(options.listed);
     this.#standing = new Standing(context);
     context.signal.addEventListener("abort", () => this.#removal?.stop());
   }
@@ -99,7 +99,7 @@ export class MemberLifecycle<Release = undefined> {
     const { node, notice, record } = this.#context;
     // An empty member may still change its list, unless bootstrapMembers has left it alone.
     if (initial !== undefined && (!isNew || initial.length === 1) && !this.#options.joins)
-      await this.#checkList(initial);
+      await this.#list.check(initial, this.roster);
     if (record.isDamaged) {
       notice({ kind: "record-damaged", message: `${record.name} is damaged, and is written anew` });
       node.countRepair();
@@ -154,35 +154,8 @@ export class MemberLifecycle<Release = undefined> {
 
   /** Resolves when the cluster has this member's present address. */
   advertise(): Promise<void> {
-    this.#advertising ??= this.#standing.advertise(this.#options.address ?? "");
+    this.#advertising ??= this.#standing.advertise(this.#options.address ?? "", this.#options.mayBeOutdated);
     return this.#advertising;
-  }
-
-  /** Members that are only listed would found a second cluster. The outcome must not depend on whether there is a snapshot. */
-  async #checkList(initial: readonly NodeId[]): Promise<void> {
-    const { id, node, notice, record, transport } = this.#context;
-    const { listed } = this.#options;
-    const { index, members } = node.configuration();
-    const actual = index === 0 ? initial : members.map((member) => member.id);
-    const known = [...actual, ...initial, ...(record.facts.formerMembers ?? [])];
-    const strangers = listed.filter((member) => !known.includes(member.id));
-    // Without a stored configuration, the core would count a majority of the shorter list.
-    if (strangers.length === 0 && (index > 0 || listed.length === initial.length)) return;
-    const message =
-      `member ${id} has the data of a cluster whose members are ${actual.join(", ")}, and is started with the members ` +
-      `${listed.map((member) => member.id).join(", ")}. The list changes no cluster: give the former one, and start each new member ` +
-      "with join and an empty directory. Among boards, start it without members, and add it on the leader";
-    const isUnchanged = actual.length === initial.length && actual.every((member) => initial.includes(member));
-    // The list may be newer than this member's log.
-    if (!isUnchanged && actual.length > 1) return notice({ kind: "members-ignored", message });
-    if (2 * strangers.length > listed.length) {
-      for (const stranger of strangers) transport.addresses.suggest(stranger.id, stranger.address ?? "");
-      await this.roster.announce(
-        actual,
-        strangers.map((member) => member.id),
-      );
-    }
-    throw new RangeError(message);
   }
 }
 

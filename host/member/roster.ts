@@ -6,7 +6,8 @@
  * asked every member that it can reach, none knows another id for it, and a majority has stored this one. It goes on asking the others. So the loss is
  * noticed at once if any member that knows is up, and otherwise when the first of them returns.
  *
- * An empty member that has met one with committed entries never campaigns: it could win only with the votes of other empty members.
+ * Raft elects a leader with all committed entries only if a majority has them. After an edit of the list of members, or after a recovery, a majority
+ * may be empty. So an empty member that meets the data notes how long a leader's log must be, and helps no candidate with a shorter one.
  */
 
 import { MemberRole } from "../core/abi.js";
@@ -14,6 +15,7 @@ import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
+import type { GateListener } from "./gate.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
 import { sleep } from "./runtime.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
@@ -30,6 +32,8 @@ interface Description<Release> {
   readonly release: Release;
   /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
   readonly members?: readonly NodeId[] | undefined;
+  /** With `members`, if they include the sender. */
+  readonly minLeaderIndex?: number | undefined;
   /** For transports that compare no identities. Release 0.2.0 leaves it out. */
   readonly identity?: bigint;
 }
@@ -83,13 +87,14 @@ export class Roster<Release> {
   #hasBegun = false;
   #hasReportedCluster = false;
 
-  constructor(context: ClusterContext, options: RosterOptions<Release>) {
-    const { node, record, signal, transport } = context;
+  constructor(context: ClusterContext, options: RosterOptions<Release>, onUnreachable: GateListener["unreachable"]) {
+    const { record, signal, transport } = context;
     this.#context = context;
     this.#options = options;
     this.#restore = new RestoreGuard(context, options.identity);
     transport.listener = {
       unreachable: (peer, reason) => {
+        onUnreachable(peer, reason);
         this.#restore.unreachable(peer, reason);
         this.#asking.get(peer)?.abort();
       },
@@ -101,7 +106,7 @@ export class Roster<Release> {
         if (peer !== this.#caller) this.#wake.abort();
         this.#caller = peer;
       },
-      mayCampaign: () => record.facts.hasMetCluster !== true || node.status.lastIndex > 0,
+      minLeaderIndex: () => record.facts.minLeaderIndex ?? 0,
     };
     signal.addEventListener("abort", () => {
       this.#wake.abort();
@@ -209,16 +214,18 @@ export class Roster<Release> {
   }
 
   async #describe(theirs: Storages, from: NodeId): Promise<Description<Release>> {
-    const { node } = this.#context;
+    const { node, record } = this.#context;
     const { hasIdentity, readmitsLearners, release } = this.#options;
     if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
-    if (this.#announced === undefined) await this.#merge(theirs, from);
+    // A mere question must not wait for the disk: meanwhile, the sender could found a second cluster.
+    if (this.#announced === undefined && Object.keys(theirs).length > 0) await this.#merge(theirs, from);
     this.#mute.delete(from);
     if (!this.#confirmed.has(from)) this.#wake.abort();
     const { commit, lastIndex, running } = node.status;
     const isFounded = running && lastIndex > 0 && (commit > 0 || hasIdentity() || node.roles(from) === 0);
     const members = this.#announced ?? (isFounded ? node.members().map(({ id }) => id) : undefined);
-    return { storages: this.#storages, release, members, identity: this.#restore.identity() };
+    const minLeaderIndex = members?.includes(from) === true ? record.facts.minLeaderIndex : undefined;
+    return { storages: this.#storages, release, members, minLeaderIndex, identity: this.#restore.identity() };
   }
 
   /** As the leader, accepts the new directory of a learner. So an id can be added again after its removal. */
@@ -245,6 +252,7 @@ export class Roster<Release> {
     if (response === undefined) return undefined;
     const known = response.storages[id];
     if (provesLoss(known, record.facts.storages[id], this.#isNew)) return known;
+    if (this.#isNew) await this.#requireIndex(response.minLeaderIndex ?? 0);
     const isStored = await this.#merge(response.storages, peer, true).then(
       () => true,
       () => false,
@@ -255,18 +263,25 @@ export class Roster<Release> {
 
   /** Notes that a cluster exists, if the peer has one. */
   async #isListedBy(peer: NodeId, { members }: Description<Release>): Promise<boolean> {
-    const { id, notice, record } = this.#context;
+    const { id, notice } = this.#context;
     if (members === undefined) return true;
-    if (record.facts.hasMetCluster !== true) await record.update({ hasMetCluster: true }).catch(() => undefined);
+    await this.#requireIndex(1);
     if (members.includes(id)) return true;
     if (!this.#hasReportedCluster) {
       const message =
         `member ${peer} has the data of a cluster whose members are ${members.join(", ")}. So member ${id}, which is empty, founds ` +
-        "no second one: start it with join in place of the list of members";
+        "no second one: empty its directory, and start it with join in place of the list of members";
       notice({ kind: "cluster-exists", message });
     }
     this.#hasReportedCluster = true;
     return false;
+  }
+
+  /** A write that fails is repeated before the peer counts as confirmed. */
+  async #requireIndex(minLeaderIndex: number): Promise<void> {
+    const { record } = this.#context;
+    if (minLeaderIndex > (record.facts.minLeaderIndex ?? 0))
+      await record.update({ minLeaderIndex }).catch(() => undefined);
   }
 
   /** @returns undefined without a response */

@@ -56,13 +56,17 @@ export class Standing {
     return node.roles() === 0 && leader !== peer ? undefined : { member: address !== undefined, index };
   }
 
-  /** Resolves when the leader has recorded this address, or never will. */
-  async advertise(address: string): Promise<void> {
+  /**
+   * Resolves when the leader has recorded this address, or never will.
+   * @param mayBeOutdated whether the address counts only if it has changed since an earlier start
+   */
+  async advertise(address: string, mayBeOutdated = false): Promise<void> {
     const { electionTimeout, heartbeat, id, node, notice, record, runtime, signal } = this.context;
     if (address === "" || WILDCARD.test(address)) return;
     const keep = () => record.update({ advertised: address }).catch(() => undefined);
     if (record.facts.advertised === undefined && !signal.aborted) await keep();
     const hasMoved = record.facts.advertised !== address;
+    if (mayBeOutdated && !hasMoved) return;
     let base: number | undefined;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
       const { leader } = node.status;

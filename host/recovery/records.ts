@@ -170,6 +170,7 @@ function renewedFacts(
   return {
     storages: storage === undefined ? {} : { [own.id]: storage },
     hasLog: true,
+    minLeaderIndex: before.lastIndex + 1,
     formerMembers: [...new Set([...formerMembers, ...initial, ...latest])],
   };
 }

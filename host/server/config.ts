@@ -30,6 +30,8 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly moved?: readonly MemberSpec[] | undefined;
   /** Members whose addresses override the stored ones. The node has its own recorded (member/standing.ts). */
   readonly addresses?: readonly MemberSpec[] | undefined;
+  /** The members as the flags of `serve` list them. They may be out of date (member/list-check.ts). */
+  readonly listed?: readonly MemberSpec[] | undefined;
   /** HTTP addresses of members, for a node that is added later. */
   readonly join?: readonly SocketAddress[] | undefined;
   /** The headers with which a node without a certificate logs in when it asks those members. */

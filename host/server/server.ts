@@ -250,7 +250,7 @@ export class Server {
   }
 
   #createLifecycle(transport: GatedTransport): MemberLifecycle {
-    const { addresses, id, members, origin } = this.#config;
+    const { addresses, id, listed, members, origin } = this.#config;
     const context: ClusterContext = {
       id,
       node: this.node,
@@ -265,8 +265,9 @@ export class Server {
     return new MemberLifecycle(context, {
       release: undefined,
       joins: origin === "joined",
-      listed: members.map(memberInfo),
-      address: addresses?.map(memberInfo).find((member) => member.id === id)?.address,
+      listed: (listed ?? members).map(memberInfo),
+      mayBeOutdated: listed !== undefined,
+      address: (addresses ?? listed)?.map(memberInfo).find((member) => member.id === id)?.address,
       hasIdentity: () => this.identity !== NO_IDENTITY,
       monitorsRemoval: true,
       readmitsLearners: true,

@@ -186,7 +186,7 @@ function warning(
       ? []
       : [
           `${nodes(others)} must start with an empty directory (${record.kind === "replica" ? "and these members" : "metalraft serve --join"}), because older data contradicts this log. ` +
-            `The cluster serves nothing until a majority of ${nodes(wanted)} is up`,
+            `Start node ${own} first. The cluster serves nothing until a majority of ${nodes(wanted)} is up`,
         ]),
     ...(leftOut.length === 0 ? [] : [leftOutWarning(nodes(leftOut), record.hasIdentity || cluster !== undefined)]),
   ];

@@ -80,6 +80,7 @@ export interface ServedOptions
       | "identity"
       | "origin"
       | "members"
+      | "listed"
       | "moved"
       | "http"
       | "hostName"
@@ -105,6 +106,7 @@ function configOf(options: ServedOptions, log: Logger): ServerConfig {
     data,
     origin,
     members,
+    listed: options.listed,
     moved,
     join,
     loginHeaders: userHeaders,

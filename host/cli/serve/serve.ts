@@ -146,11 +146,12 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
   await liveAsProcess(flags.logLevel, { node: flags.id, cluster: formatCluster(flags.cluster) }, async (context) => {
     if (isOverruled && plan.moved.length === 0) {
       context.log.warn(
-        "the flags name other first members than the first start did, and that changes nothing: use metalraft add and remove, or, " +
+        "the flags name other first members than the first start did, and that changes nothing: use --join, metalraft add and remove, or, " +
           "if this cluster never had a leader, start all nodes with empty directories",
       );
     }
-    const node = await serveUntilStopped(context, { ...flags, ...plan, boards });
+    const listed = flags.member ?? plan.members;
+    const node = await serveUntilStopped(context, { ...flags, ...plan, listed, boards });
     if (flags.json === true && node !== undefined) sayJson(node.status);
   });
 }

@@ -15,14 +15,16 @@ export interface MemberFacts {
   readonly storages: Readonly<Record<NodeId, number>>;
   /** The log has had a durable entry. */
   readonly hasLog: boolean;
-  /** While its log was empty, this member met one with committed entries. */
-  readonly hasMetCluster?: boolean;
+  /** A leader's log must reach this index (roster.ts): that of a recovery, or 1 if this member has met committed entries while it was empty. */
+  readonly minLeaderIndex?: number;
   /** The index of the backup that this member began with. Up to there, its log counts as empty. */
   readonly restoredIndex?: number;
   /** This member's address as the cluster last recorded it (standing.ts). */
   readonly advertised?: string;
   /** The cluster's identity, in decimal. A server has it here only if a recovery has found no node.json. */
   readonly identity?: string | undefined;
+  /** The strangers that the list of members named when this directory was upgraded (list-check.ts). */
+  readonly toleratedMembers?: readonly NodeId[];
   /** The members before a recovery. A program may still list them. */
   readonly formerMembers?: readonly NodeId[];
 }

@@ -42,9 +42,9 @@ export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
 /** The option may stay in a program. An operator who adds or changes it expects an effect, however. */
 async function skipRestore(parts: ReplicaParts, open: () => BackupContents): Promise<void> {
   const { events, id, record } = parts;
-  const { hasLog, hasMetCluster, restoredIndex } = record.facts;
+  const { hasLog, minLeaderIndex, restoredIndex } = record.facts;
   if (restoredIndex !== undefined && (indexOf(open) ?? restoredIndex) === restoredIndex) return;
-  const mayFound = restoredIndex === undefined && !hasLog && hasMetCluster !== true && !record.isDamaged;
+  const mayFound = restoredIndex === undefined && !hasLog && minLeaderIndex === undefined && !record.isDamaged;
   // The node reports a log that cannot be opened.
   if (mayFound && (await lastIndexOf(parts).catch(() => undefined)) === 0)
     throw new StorageError(

@@ -1,10 +1,11 @@
-/** `metalraft recover` on the damaged directory of a replica. */
+/** `metalraft recover` on the directory of a replica. */
 
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { defineMachine, startReplica } from "../../../host/index.js";
-import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { MAIN, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 
 const notes = defineMachine({
@@ -35,4 +36,28 @@ test("the replica goes on without the lost command, at its own address", async (
   onTestFinished(() => after.stop());
   expect(await after.queries.all()).toEqual(["first", "third"]);
   expect(after.members).toEqual([{ id: 1, address }]);
+});
+
+/** Root may read and write everything. */
+const USER = process.getuid?.() === 0 ? { uid: 4242, gid: 4242 } : undefined;
+
+test("it needs no root, on a volume with lost+found, below a parent that it cannot write", async ({ skip }) => {
+  const run = (...args: string[]) => spawnSync(process.execPath, [MAIN, ...args], { ...USER, encoding: "utf8" });
+  skip(run("--version").status !== 0, "another user cannot read this checkout");
+  const parent = temporaryDirectory();
+  const data = join(parent, "data");
+  const before = await startReplica(notes, { data });
+  await before.commands.add("kept");
+  await before.stop();
+  const files = readdirSync(data);
+  if (USER !== undefined) for (const name of ["", ...files]) chownSync(join(data, name), USER.uid, USER.gid);
+  mkdirSync(join(data, "lost+found"), 0);
+  chmodSync(parent, 0o555);
+  const { status, stderr, stdout } = run("recover", "--data", data, "--members", "1=127.0.0.1:7001", "--yes", "--json");
+  for (const directory of [parent, join(data, "lost+found")]) chmodSync(directory, 0o700);
+  expect(status, stderr).toBe(0);
+  expect(readdirSync(JSON.parse(stdout).backup)).toEqual(files);
+  const after = await startReplica(notes, { data });
+  onTestFinished(() => after.stop());
+  expect(await after.queries.all()).toEqual(["kept"]);
 });

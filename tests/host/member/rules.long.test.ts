@@ -193,6 +193,11 @@ for (const hasSnapshot of [false, true]) {
       await site.start(2);
       await expect(site.start(1)).rejects.toThrow("with join");
       await site.reported(2, /^cluster-exists$/);
+      // Member 3 has met no data, and asks member 2 for its vote.
+      await site.start(3);
+      await site.elections(2);
+      expect(site.leaders).toEqual([]);
+      await site.stop(3);
       await site.start(1, { ports });
       await site.start(3);
       await site.reported(3, /^cluster-exists$/);

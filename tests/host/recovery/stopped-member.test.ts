@@ -2,8 +2,16 @@
 
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { encodeEnvelope, StoppedNode, startReplica } from "../../../host/index.js";
+import {
+  encodeEnvelope,
+  MemoryNetwork,
+  MemoryTransport,
+  type Replica,
+  StoppedNode,
+  startReplica,
+} from "../../../host/index.js";
 import { ReplicaRecord } from "../../../host/member/directory/replica-record.js";
 import { TICKET } from "../../../host/replica/calls/commands.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
@@ -11,7 +19,7 @@ import { sessionStandIns } from "../../../host/session/stand-ins.js";
 import { NodeFileSystem } from "../../../host/storage/fs/node-file-system.js";
 import { OwnerFile } from "../../../host/storage/fs/owner-file.js";
 import { longTest } from "../../support/extent.js";
-import { temporaryDirectory } from "../../support/processes/harness.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { durableJournal, journal, ledgers } from "../replica/machines.js";
 
 const LINES = ["first", "second", "third"];
@@ -141,6 +149,47 @@ test("a leader whose store is ahead of its log stops, however often it is restar
       name: "StoreAheadError",
       message: expect.stringMatching(/copied while.*backup/),
     });
+});
+
+longTest("members that have got only a part of the recovered log elect no leader", async () => {
+  const data = temporaryDirectory();
+  const network = new MemoryNetwork();
+  const capacity = { electionTimeout: 150, electionJitter: 150, heartbeat: 30, maxMessage: 2048 };
+  const lines = LINES.map((line) => line.padEnd(1500));
+  const alone = await start(data);
+  for (const line of lines) await alone.commands.add(line);
+  await alone.stop();
+  removeSnapshots(data);
+  const stopped = new StoppedNode({ id: 1, directory: data });
+  await stopped.write([1, 2, 3].map((id) => ({ id, address: `${id}` }))).finally(() => stopped.release());
+
+  let isCut = true;
+  const open = async (id: number): Promise<Replica<Journal>> => {
+    const transport = new MemoryTransport(network, id);
+    const send = transport.send.bind(transport);
+    // Member 1 gets the first line through, and then falls silent.
+    transport.send = (to, bytes) => {
+      if (!isCut || id !== 1 || !(hasPart() || Buffer.from(bytes).includes("second"))) send(to, bytes);
+    };
+    const options = {
+      id,
+      members: { 1: "1", 2: "2", 3: "3" },
+      capacity,
+      transport: () => transport,
+      onNotice: () => undefined,
+    };
+    const replica = await startReplica(journal, { ...options, data: id === 1 ? data : undefined });
+    onTestFinished(() => replica.stop());
+    return replica;
+  };
+  const second = await open(2);
+  const hasPart = () => second.node.status.lastIndex > 0;
+  await open(1);
+  await eventually("a part of the log", () => hasPart() || undefined);
+  await open(3);
+  await setTimeout(8 * capacity.electionTimeout);
+  isCut = false;
+  expect(await second.queries.lines()).toEqual(lines);
 });
 
 test("the identity is new before the log changes", async () => {

@@ -1,0 +1,80 @@
+/**
+ * Checks the list of members in a member's settings against its data. The list only founds a cluster. If it is edited to name a majority of
+ * strangers, those found a second one.
+ */
+
+import type { MemberInfo } from "../core/configuration.js";
+import type { NodeId } from "../traits/transport.js";
+import { isIdentityMismatch } from "../transport/cluster-identity.js";
+import type { ClusterContext } from "./context.js";
+import type { Roster } from "./roster.js";
+
+export interface ListOptions {
+  /** The initial members in the operator's present settings; none for a member that joins. */
+  readonly listed: readonly MemberInfo[];
+  /** Whether the list may be out of date, as the flags of `serve` may. The node then has its initial members from its directory. */
+  readonly mayBeOutdated?: boolean;
+  /** The member must stop. */
+  onFailure(error: Error): void;
+}
+
+export class ListCheck {
+  constructor(
+    private readonly context: ClusterContext,
+    private readonly options: ListOptions,
+  ) {}
+
+  /**
+   * @param initial the members that the directory names as the initial ones
+   * @throws {RangeError} if the list was edited to change the cluster, whether or not there is a snapshot
+   */
+  async check(initial: readonly NodeId[], roster: Pick<Roster<unknown>, "announce">): Promise<void> {
+    const { node, notice, record, transport } = this.context;
+    const { listed, mayBeOutdated = false } = this.options;
+    const { index, members } = node.configuration();
+    const actual = index === 0 ? initial : idsOf(members);
+    const known = [...actual, ...initial, ...(record.facts.formerMembers ?? [])];
+    const strangers = listed.filter(({ id }) => !known.includes(id));
+    const couldFound = 2 * strangers.length > listed.length;
+    // Without a stored configuration, the core would count a majority of a shorter list.
+    const differs = strangers.length > 0 || (index === 0 && listed.length !== initial.length);
+    if (!(mayBeOutdated ? couldFound : differs)) return;
+    const message = this.#describe(actual);
+    const isUnchanged = actual.length === initial.length && actual.every((id) => initial.includes(id));
+    // The list may be newer than this member's log.
+    if (!isUnchanged && actual.length > 1) return notice({ kind: "members-ignored", message });
+    if (couldFound) for (const { address = "", id } of strangers) transport.addresses.suggest(id, address);
+    if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) return notice({ kind: "members-ignored", message });
+    if (couldFound) await roster.announce(actual, idsOf(strangers));
+    throw new RangeError(message);
+  }
+
+  /** Stops this member if a tolerated stranger has founded a cluster. */
+  unreachable(peer: NodeId, reason: string | undefined): void {
+    const { node, record } = this.context;
+    if (!isIdentityMismatch(reason) || node.roles(peer) !== 0 || !record.facts.toleratedMembers?.includes(peer)) return;
+    this.options.onFailure(
+      new RangeError(`member ${peer} runs a second cluster: ${this.#describe(idsOf(node.members()))}`),
+    );
+  }
+
+  /** Earlier releases, which kept no roster, only warned. So the list with which a directory is upgraded keeps working. */
+  async #tolerates(strangers: readonly NodeId[]): Promise<boolean> {
+    const { id, record } = this.context;
+    if (!record.facts.hasLog && record.facts.storages[id] === undefined)
+      await record.update({ toleratedMembers: strangers });
+    return strangers.every((stranger) => record.facts.toleratedMembers?.includes(stranger));
+  }
+
+  #describe(actual: readonly NodeId[]): string {
+    return (
+      `member ${this.context.id} has the data of a cluster whose members are ${actual.join(", ")}, and is started with the members ` +
+      `${idsOf(this.options.listed).join(", ")}. The list changes no cluster: give the former one, and start each new member ` +
+      "with join (serve --join) and an empty directory. Among boards, start it without members, and add it on the leader"
+    );
+  }
+}
+
+function idsOf(members: readonly MemberInfo[]): NodeId[] {
+  return members.map(({ id }) => id);
+}
