@@ -11,11 +11,11 @@ export function warn(code: string, message: string): void {
  */
 export function warnOfUnknownOptions(
   subject: string,
-  options: object,
+  options: object | undefined,
   known: readonly string[],
   hintFor?: (name: string) => string | undefined,
 ): void {
-  for (const [name, value] of Object.entries(options)) {
+  for (const [name, value] of Object.entries(options ?? {})) {
     if (value === undefined || known.includes(name)) continue;
     const hint = hintFor?.(name) ?? `there are ${known.join(", ")}`;
     warn("unknown-option", `${subject} has no option ${name}, and ignores it: ${hint}`);

@@ -221,6 +221,7 @@ export class GroupHost<Result> {
   async recover(group: number, options: RecoverOptions): Promise<GroupRecovery> {
     this.#expectVacant(group, ": close it first");
     expectObject("the options object of a recovery", options);
+    warnOfUnknownOptions("recover", options, ["members", "snapshots", "dryRun"]);
     const { id, wal } = this.#options;
     const log = wal.expectWritable();
     if (!log.has(group) && !log.isDamaged(group)) throw new RangeError(`this host has no log of group ${group}`);

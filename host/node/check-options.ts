@@ -114,6 +114,8 @@ function checkMembers({ joins, members }: Pick<RaftNodeOptions<unknown>, "joins"
     throw new TypeError(`members is ${kindOf(members)}: give an array of {id, address}, one for each member`);
   }
   encodeConfiguration(members);
+  for (const member of members)
+    warnOfUnknownOptions(`member ${member.id}`, member, ["id", "address", "roles", "priority"]);
   if (joins === true) return;
   if (members.length === 0) {
     throw new RangeError(

@@ -30,14 +30,14 @@ export async function foundDirectory(
   const log = new WalStorage({ ...disk, directory });
   await log.open({ durable: () => undefined, failed: () => undefined });
   await log.close();
+  const location = { directory, ...(disk.fileSystem && { fileSystem: disk.fileSystem }) };
   const node = new StoppedNode({
-    ...(disk.fileSystem && { fileSystem: disk.fileSystem }),
-    directory,
+    ...location,
     id,
     storage: (lock) => new WalStorage({ ...disk, directory, lock }),
   });
   try {
-    const store = new DiskSnapshotStore({ ...disk, directory });
+    const store = new DiskSnapshotStore(location);
     const writer = store.begin(snapshot.info);
     try {
       for (const piece of snapshot.pieces()) await writer.write(piece);

@@ -4,6 +4,7 @@
  */
 
 import { expectBytes, kindOf } from "../base/checks.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
 import { Role } from "../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../core/configuration.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
@@ -100,6 +101,7 @@ export class RaftNode<Result> {
    * BadChangeError | BadConfigurationError | TransferringError | LostError | OutcomeUnknownError | StoppedError}
    */
   reconfigure(target: readonly MemberInfo[], options: ReconfigureOptions = {}): Promise<void> {
+    warnOfUnknownOptions("reconfigure", options, ["timeout", "force", "joint", "catchUp", "base"]);
     return this.#membership.reconfigure(target, options);
   }
 
@@ -108,6 +110,7 @@ export class RaftNode<Result> {
    * @throws as {@link reconfigure}
    */
   addMember(member: NewMember, options: ChangeOptions & { readonly promote?: boolean } = {}): Promise<void> {
+    warnOfUnknownOptions("addMember", options, ["timeout", "promote"]);
     return this.#membership.add(member, options);
   }
 
@@ -116,6 +119,7 @@ export class RaftNode<Result> {
    * @throws UnknownNodeError, and as {@link reconfigure}
    */
   removeMember(id: NodeId, options: RemovalOptions = {}): Promise<void> {
+    warnOfUnknownOptions("removeMember", options, ["timeout", "force"]);
     return this.#membership.remove(id, options);
   }
 
@@ -129,6 +133,7 @@ export class RaftNode<Result> {
     by: NewMember,
     options: ChangeOptions & { readonly catchUp?: number } = {},
   ): Promise<void> {
+    warnOfUnknownOptions("replaceMember", options, ["timeout", "catchUp"]);
     return this.#membership.replace(dead, by, options);
   }
 
@@ -137,6 +142,7 @@ export class RaftNode<Result> {
    * @throws UnknownNodeError, and as {@link reconfigure}
    */
   promoteMember(id: NodeId, options: ChangeOptions & { readonly wait?: boolean } = {}): Promise<void> {
+    warnOfUnknownOptions("promoteMember", options, ["timeout", "wait"]);
     return this.#membership.promote(id, options);
   }
 
@@ -149,6 +155,8 @@ export class RaftNode<Result> {
     change: { readonly address?: string; readonly priority?: number },
     options: ChangeOptions = {},
   ): Promise<void> {
+    warnOfUnknownOptions("the change of a member", change, ["address", "priority"]);
+    warnOfUnknownOptions("updateMember", options, ["timeout"]);
     return this.#membership.update(id, change, options);
   }
 
@@ -267,8 +275,9 @@ export class RaftNode<Result> {
 
   /** Stops like {@link stop}. With `handOver`, a leader first transfers leadership, if another member can take over in
    * time. */
-  async close({ handOver = false }: { readonly handOver?: boolean } = {}): Promise<void> {
-    if (handOver && this.isLeader) await this.handOver();
+  async close(options: { readonly handOver?: boolean } = {}): Promise<void> {
+    warnOfUnknownOptions("close", options, ["handOver"]);
+    if (options.handOver && this.isLeader) await this.handOver();
     await this.stop();
   }
 

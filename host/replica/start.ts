@@ -1,6 +1,7 @@
 /** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../machine/machine.js";
 import { ReplicaRecord } from "../member/directory/replica-record.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
@@ -173,8 +174,10 @@ function checkOptions(options: ReplicaOptions): void {
     throw new TypeError("id is missing: a member of a cluster needs one");
   for (const name of ["data", "address", "listen", "restore"] as const)
     if (options[name] !== undefined) expectText(name, options[name]);
-  if (typeof join === "object" && join !== null) expectNodeId("join.id", join.id);
-  else if (join !== undefined) expectText("join", join);
+  if (typeof join === "object" && join !== null) {
+    expectNodeId("join.id", join.id);
+    warnOfUnknownOptions("join", join, ["id", "address"]);
+  } else if (join !== undefined) expectText("join", join);
   if (members !== undefined && join !== undefined) {
     throw new TypeError(
       "members founds a cluster, and join enters one: give only one of them. With join, address is this member's",

@@ -86,7 +86,14 @@ export class Server {
       traceOf: (change) => tracing?.traceOf(change),
     });
     this.#events = events;
-    this.credentials = tls && new Credentials({ ...tls, onNotice: (...notice) => events.credentials(...notice) });
+    this.credentials =
+      tls &&
+      new Credentials({
+        ca: tls.ca,
+        cert: tls.cert,
+        key: tls.key,
+        onNotice: (...notice) => events.credentials(...notice),
+      });
     this.#moved = new MovedMembers(config.moved ?? [], environment.runtime);
     this.#machine = new KvMachine(kind.sessions, SLABS);
     this.#persistence = openPersistence(config, kind, environment, {

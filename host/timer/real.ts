@@ -8,6 +8,7 @@
  * A timer never fires before its deadline by `now()`, even if the host's timeout wakes early.
  */
 
+import { warnOfUnknownOptions } from "../base/warning.js";
 import type { Timers } from "../traits/timer.js";
 
 export interface RealTimersOptions {
@@ -45,6 +46,7 @@ export class RealTimers implements Timers {
   #fired: ((kind: number) => void) | undefined;
 
   constructor(options: RealTimersOptions = {}) {
+    warnOfUnknownOptions("RealTimers", options, ["random", "unref"]);
     this.#random = options.random ?? Math.random;
     this.#unref = options.unref ?? false;
   }

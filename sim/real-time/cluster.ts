@@ -9,6 +9,7 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
+import { warnOfUnknownOptions } from "../../host/base/warning.js";
 import { PlanLimit } from "../../host/core/abi.js";
 import type { MemberInfo } from "../../host/core/configuration.js";
 import type { CoreModule } from "../../host/core/module.js";
@@ -119,6 +120,7 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
   /** @throws {TypeError | RangeError} for options from which no cluster can be made */
   constructor(options: RealTimeOptions<Result, Machine>) {
     checkOptions(options);
+    warnOfUnknownOptions("RealTimeCluster", options, OPTIONS);
     const { members, strangers = [], transport = "memory" } = options;
     this.#options = options;
     this.checker = new RealTimeChecker(options);
@@ -297,6 +299,22 @@ export class RealTimeCluster<Result, Machine extends StateMachine<Result>> {
     this.#openers.set(id, storageOpener(directory === undefined ? undefined : join(directory, `node-${id}`)));
   }
 }
+
+const OPTIONS = [
+  "members",
+  "strangers",
+  "transport",
+  "directory",
+  "folder",
+  "machine",
+  "capacity",
+  "node",
+  "core",
+  "random",
+  "timeout",
+  "patience",
+  "comparesSnapshots",
+] satisfies (keyof RealTimeOptions<unknown, StateMachine<unknown>>)[];
 
 type Checked = Pick<RealTimeOptions<unknown, StateMachine<unknown>>, "machine" | "members" | "transport">;
 

@@ -7,6 +7,7 @@
  * checks: about 1 KB per operation, at up to some 2,000 operations per second.
  */
 
+import { warnOfUnknownOptions } from "../../host/base/warning.js";
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
 import { KvMachine, type KvResult } from "../../host/kv/machine.js";
 import { NO_SESSIONS } from "../../host/session/limits.js";
@@ -129,6 +130,22 @@ type Settings = RealTimeRunOptions &
  * const { violation, linearizable } = await runRealTime({ nodes: 3, seconds: 5 });
  */
 export async function runRealTime(options: RealTimeRunOptions): Promise<RealTimeRunResult> {
+  warnOfUnknownOptions("runRealTime", options, [
+    "nodes",
+    "seconds",
+    "transport",
+    "seed",
+    "faults",
+    "clients",
+    "keepsSessions",
+    "directory",
+    "folder",
+    "core",
+    "sabotage",
+    "timeout",
+    "patience",
+    "onProgress",
+  ]);
   const { core = shippedCore(), seed = 1, transport = "memory" } = options;
   const { keepsSessions = transport !== "udp" } = options;
   const settings = { ...options, core, keepsSessions, seed, transport };

@@ -14,6 +14,7 @@
 
 import { directoryOf } from "../../base/directory-option.js";
 import { shortList } from "../../base/short-list.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TORN_TAIL } from "../../member/notices.js";
 import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
 import { withDescriptor } from "../../storage/fs/descriptors.js";
@@ -22,7 +23,7 @@ import type { DirectoryLock } from "../../storage/fs/file-system.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { withoutHint } from "../../storage/wal/errors.js";
 import { GROUPS_FORMAT_VERSION } from "../../storage/wal/format.js";
-import { type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
+import { WAL_OPTIONS, type WalOptions, type WalStats, WalStorage } from "../../storage/wal/wal.js";
 import { type Storage, StorageError, type StorageEvents } from "../../traits/storage.js";
 import { HeadTable } from "../heads/head-table.js";
 import { Tombstones } from "../heads/tombstones.js";
@@ -101,9 +102,10 @@ export class GroupWal implements GroupOwner {
   #scrubbing: Promise<unknown> | undefined;
 
   constructor(options: GroupWalOptions) {
-    const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES, ...rest } = options;
+    const { garbageBytes, schedule, segmentBytes = DEFAULT_GROUP_SEGMENT_BYTES } = options;
+    warnOfUnknownOptions("GroupWal", options, [...WAL_OPTIONS, "garbageBytes", "schedule"]);
     this.#options = {
-      ...rest,
+      ...Object.fromEntries(WAL_OPTIONS.map((name) => [name, options[name]])),
       directory: directoryOf(options),
       segmentBytes,
       // Each group has a note of its own.

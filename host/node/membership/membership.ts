@@ -2,6 +2,7 @@
  * changes. */
 
 import { expectNumber, expectObject, expectTime, kindOf } from "../../base/checks.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { MemberRole, ReadKind, Role, StatusCode } from "../../core/abi.js";
 import type { ConfigurationInfo, MemberInfo } from "../../core/configuration.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -215,6 +216,7 @@ export class Membership {
 function checkNew(member: NewMember): void {
   expectObject("the new member", member);
   expectNumber("the new member's id", member.id);
+  warnOfUnknownOptions("the new member", member, ["id", "address", "priority", "witness"]);
 }
 
 function witnessRole({ witness }: NewMember): number {

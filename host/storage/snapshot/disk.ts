@@ -6,6 +6,7 @@
 import { resolve } from "node:path";
 import { expectObject } from "../../base/checks.js";
 import { type DirectoryOption, directoryOf } from "../../base/directory-option.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { StorageError } from "../../traits/storage.js";
 import { CheckedFileSystem } from "../fs/checked-file-system.js";
@@ -45,6 +46,7 @@ export class DiskSnapshotStore implements SnapshotStore {
 
   constructor(options: DiskSnapshotStoreOptions) {
     expectObject("the options object of a snapshot store", options);
+    warnOfUnknownOptions("DiskSnapshotStore", options, ["directory", "folder", "fileSystem"]);
     this.directory = directoryOf(options);
     this.place = this.directory;
     this.path = options.fileSystem === undefined ? resolve(this.directory) : undefined;

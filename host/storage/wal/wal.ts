@@ -11,6 +11,7 @@ import { randomBytes } from "node:crypto";
 import { expectObject } from "../../base/checks.js";
 import { type DirectoryOption, directoryOf } from "../../base/directory-option.js";
 import { lacksDescriptor } from "../../base/fs-errors.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import type { LogRepair, Salvage } from "../../traits/repair.js";
 import type { HardState, OwnerNote, Recovered, Storage, StorageEvents } from "../../traits/storage.js";
 import { DamageError, READ_COMPACTED, READ_FAILED, READ_LATER, StorageError } from "../../traits/storage.js";
@@ -80,6 +81,20 @@ export interface WalOptions extends DirectoryOption {
   readonly bound?: BatchBound;
 }
 
+/** The public ones. */
+export const WAL_OPTIONS = [
+  "directory",
+  "folder",
+  "segmentBytes",
+  "fileSystem",
+  "lock",
+  "waiting",
+  "notesOwner",
+  "random",
+  "onNotice",
+  "onSync",
+] satisfies (keyof WalOptions)[];
+
 /** Control of records and segments, for a log whose entries carry the logs of many groups. */
 export interface LogLayout {
   /** The next batch begins a segment, so that a compaction can remove all present ones. */
@@ -133,10 +148,13 @@ export class WalStorage implements Storage {
 
   constructor(options: WalOptions) {
     expectObject("the options object of a log", options);
+    const { bound, describeLoss, formatVersion, ...given } = options;
+    warnOfUnknownOptions("WalStorage", given, WAL_OPTIONS);
+    warnOfUnknownOptions("waiting", options.waiting, ["timeout", "patience", "onWaiting", "signal"]);
     this.directory = directoryOf(options);
     this.segmentBytes = checkSegmentBytes(options.segmentBytes ?? DEFAULT_SEGMENT_BYTES);
-    this.version = options.formatVersion;
-    this.describeLoss = options.describeLoss;
+    this.version = formatVersion;
+    this.describeLoss = describeLoss;
     this.held = options.lock;
     this.random = options.random ?? (() => randomBytes(4).readUInt32LE());
     this.onNotice = options.onNotice ?? (() => undefined);
@@ -145,7 +163,7 @@ export class WalStorage implements Storage {
     const next = "start the node again";
     this.fs = new CheckedFileSystem(inner, options.onSync, next);
     // The figures count each batch once.
-    this.bound = options.bound ?? new LastBatchFile(new CheckedFileSystem(inner, undefined, next), this.directory);
+    this.bound = bound ?? new LastBatchFile(new CheckedFileSystem(inner, undefined, next), this.directory);
     this.prefetcher = new Prefetcher(inner);
     this.owner = options.notesOwner === false ? undefined : new OwnerFile(this.directory, inner);
   }

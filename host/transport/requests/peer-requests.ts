@@ -8,6 +8,7 @@
  * They need no running core: the transport must be started, know the peer, and pass its messages to {@link PeerRequests.receive}.
  */
 
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import type { NodeId } from "../../traits/transport.js";
 import { Channel, type ChannelOptions } from "./channel.js";
 import { decodePacket, type Endpoint, isPacket, PacketType } from "./format.js";
@@ -49,6 +50,7 @@ export class PeerRequests {
    * @throws {PeerRequestError}
    */
   request(peer: NodeId, kind: number, payload: Uint8Array, options: RequestOptions = {}): Promise<Uint8Array> {
+    warnOfUnknownOptions("request", options, ["timeout", "signal"]);
     return this.#requester.request(peer, kind, payload, options);
   }
 

@@ -9,6 +9,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { TextError } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TransportError } from "../../traits/transport.js";
 import { certificatesIn, keyIn, trustAnchors } from "./pem.js";
 import { testHandshake } from "./self-test.js";
@@ -69,6 +70,7 @@ export class Credentials implements CredentialSource {
 
   /** @throws {TransportError} that names the file and what is wrong with it */
   constructor(options: CredentialsOptions) {
+    warnOfUnknownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
     this.#options = options;
     this.#stamp = stampOf(options);
     this.#loaded = load(options);

@@ -5,6 +5,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { runAfter } from "../../base/next-tick.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
 import { Append, Header, MessageFormat, MessageKind } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 
@@ -107,7 +108,9 @@ export class BoardIdentity {
   #hold: { readonly promise: Promise<void>; readonly release: () => void } | undefined;
   #cancel: () => void = () => undefined;
 
-  constructor({ node, runtime = SYSTEM, store }: BoardIdentityOptions, peers: Peers) {
+  constructor(options: BoardIdentityOptions, peers: Peers) {
+    warnOfUnknownOptions("identity", options, ["node", "store", "runtime"]);
+    const { node, runtime = SYSTEM, store } = options;
     this.#node = node;
     this.#store = store;
     this.#runtime = runtime;

@@ -1,6 +1,7 @@
 /** A node's warnings. */
 
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
+import * as raft from "../../../host/index.js";
 import { MemoryCluster } from "../../support/memory-cluster.js";
 
 afterEach(() => void vi.restoreAllMocks());
@@ -29,4 +30,42 @@ it("a notice is a warning unless it has a handler", async () => {
     expect.stringMatching(/^node 1: apply\(\) .* returned a promise/),
   ]);
   expect(await warningsOf({ machine, onNotice: () => undefined })).toEqual([]);
+});
+
+const directory = "never-opened";
+const PARTS: Record<string, (typo: object, node: Omit<raft.RaftNode<unknown>, "propose">) => unknown> = {
+  WalStorage: (typo) => new raft.WalStorage({ directory, ...typo }),
+  waiting: (typo) => new raft.WalStorage({ directory, waiting: typo }),
+  GroupWal: (typo) => new raft.GroupWal({ directory, ...typo }),
+  DiskSnapshotStore: (typo) => new raft.DiskSnapshotStore({ directory, ...typo }),
+  RealTimers: (typo) => new raft.RealTimers(typo),
+  ManualTimers: (typo) => new raft.ManualTimers(typo),
+  MemoryNetwork: (typo) => new raft.MemoryNetwork(typo),
+  Credentials: (typo) => new raft.Credentials({ ca: directory, ...typo }),
+  limits: (typo) => new raft.KvMachine({ ...raft.SESSION_LIMITS, ...typo }),
+  request: (typo, node) => node.requests.request(2, 200, new Uint8Array(0), typo),
+  reconfigure: (typo, node) => node.reconfigure([], typo),
+  addMember: (typo, node) => node.addMember({ id: 2 }, typo),
+  "the new member": (typo, node) => node.addMember({ id: 2, ...typo }),
+  removeMember: (typo, node) => node.removeMember(2, typo),
+  replaceMember: (typo, node) => node.replaceMember(2, { id: 3 }, typo),
+  promoteMember: (typo, node) => node.promoteMember(2, typo),
+  updateMember: (typo, node) => node.updateMember(2, {}, typo),
+  "the change of a member": (typo, node) => node.updateMember(2, typo),
+  close: (typo, node) => node.close(typo),
+};
+
+it("each part warns once of a misspelt option, even if the call fails", async () => {
+  const { node } = await new MemoryCluster(1).start(1);
+  await node.stop();
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  await Promise.allSettled(Object.values(PARTS).map(async (use) => use({ tpyo: 1 }, node)));
+  const subjects = warn.mock.calls.map(([message]) => String(message).split(" has no option tpyo")[0]);
+  expect(subjects).toEqual(Object.keys(PARTS));
+});
+
+it("so does a listed member", async () => {
+  expect(await warningsOf({ members: [{ id: 1, witness: true }] })).toEqual([
+    expect.stringContaining("no option witness"),
+  ]);
 });
