@@ -7,6 +7,8 @@ import {
   recordHostRun,
   runHostWorld,
 } from "../../../sim/host-world/index.js";
+import { findInWorlds, replicaWorlds } from "../../../sim/mutants/worlds.js";
+import { longTest } from "../../support/extent.js";
 
 describe("a world of replicas", () => {
   it.each([
@@ -52,6 +54,10 @@ describe("a world of replicas", () => {
       for (const probe of Object.keys(result.probes)) missed.delete(probe);
     }
     expect([...missed]).toEqual([]);
+  });
+
+  longTest("keeps its rules in the first seeds of a campaign, which mix all faults", { timeout: 600_000 }, async () => {
+    expect(await findInWorlds(replicaWorlds(50))).toBeUndefined();
   });
 
   it("gives the same run for the settings of its trace", async () => {
