@@ -57,6 +57,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
   const machine: Machine<Store, C, Q> = {
     ...base,
     initial: (store) => after(definition.initial?.(store), store),
+    isDurable: true,
     openStore: async ({ directory, hasLog, id, notice }) =>
       storeOf(definition, await definition.open({ id, directory: await directory(), hasLog, notice })),
   };

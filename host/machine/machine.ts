@@ -65,6 +65,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly fingerprint?: string;
   /** Names the exact code of this version. Neither other code of the version nor a later version may then stand in for it. */
   readonly codeDigest?: string;
+  /** Whether its state is in a store of its own. */
+  readonly isDurable?: boolean;
   readonly version: number;
   readonly previous: Machine | undefined;
   readonly commands: C;

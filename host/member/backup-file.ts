@@ -11,11 +11,13 @@ import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { FileWriter } from "../storage/snapshot/writer.js";
 import type { EntryPosition } from "../traits/machine.js";
 import { StorageError } from "../traits/storage.js";
-import { decodeLabel } from "./backup-label.js";
+import { type BackupOwner, decodeLabel } from "./backup-label.js";
 
 /** @returns why a backup cannot be written under this name; undefined if it can */
 export function checkBackupName(file: string): string | undefined {
   if (file === "") return "the name of the file is empty: choose one";
+  if (!existsSync(dirname(file)))
+    return `cannot write ${file}: there is no directory ${dirname(file)}. Create it, or choose another name`;
   return existsSync(file) ? `${file} is there already: move it away, or choose another name` : undefined;
 }
 
@@ -37,10 +39,15 @@ export async function writeBackup(
   };
   expectNew();
   const names = { directory: dirname(file), partial, final: file };
-  const writer = new FileWriter(new CheckedFileSystem(new NodeFileSystem()), names, position, () => undefined);
+  const writer = new FileWriter(
+    new CheckedFileSystem(new NodeFileSystem()),
+    names,
+    position,
+    () => undefined,
+    expectNew,
+  );
   try {
     for await (const piece of pieces) await writer.write(piece);
-    expectNew();
     return await writer.commit();
   } catch (error) {
     await writer.abort();
@@ -50,15 +57,16 @@ export async function writeBackup(
 
 /**
  * Opens a backup. The caller checks the rest of it before use, and closes it.
- * @param machine the full name of the replicas' machine; undefined for the key-value server
+ * @param owner undefined for the key-value server
  * @throws {StorageError} if its start is damaged, or it is of another kind of member or another machine
  */
-export function openBackup(file: string, machine: string | undefined): SnapshotFile {
+export function openBackup(file: string, owner: BackupOwner | undefined): SnapshotFile {
   const backup = SnapshotFile.open(new CheckedFileSystem(new NodeFileSystem()), file);
   try {
     const start = new Uint8Array(BLOCK_BYTES);
-    const found = decodeLabel(start.subarray(0, backup.read(0, start)), file)?.machine;
-    if (found !== machine) throw new StorageError(`${file} ${describeMismatch(found, machine)}`, file);
+    const found = decodeLabel(start.subarray(0, backup.read(0, start)), file);
+    if (found?.machine !== owner?.machine || found?.isDurable !== owner?.isDurable)
+      throw new StorageError(`${file} ${describeMismatch(found, owner)}`, file);
     return backup;
   } catch (error) {
     backup.close();
@@ -66,9 +74,11 @@ export function openBackup(file: string, machine: string | undefined): SnapshotF
   }
 }
 
-function describeMismatch(found: string | undefined, wanted: string | undefined): string {
-  if (found === undefined) return `is no backup of machine "${wanted}", but a key-value server's backup or a snapshot`;
-  if (wanted === undefined)
-    return `is a replica's backup of machine "${found}", for the option restore of startReplica`;
-  return `is a backup of machine "${found}", and this is machine "${wanted}"`;
+function describeMismatch(found: BackupOwner | undefined, wanted: BackupOwner | undefined): string {
+  const [theirs, own] = [found, wanted].map(
+    (each) => each && `${each.isDurable ? "durable " : ""}machine "${each.machine}"`,
+  );
+  if (theirs === undefined) return `is no backup of ${own}, but a key-value server's backup or a snapshot`;
+  if (own === undefined) return `is a replica's backup of ${theirs}, for the option restore of startReplica`;
+  return `is a backup of ${theirs}, and this is ${own}`;
 }

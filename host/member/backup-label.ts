@@ -4,6 +4,7 @@
  *
  *   4 bytes   "MRBK". No configuration begins like that
  *   u8        format, 1
+ *   u8        1 for a durable machine, otherwise 0
  *   u32       length of the machine's name, then the name in UTF-8
  */
 
@@ -13,16 +14,22 @@ import { StorageError } from "../traits/storage.js";
 const MAGIC = 0x4b42524d;
 const FORMAT = 1;
 
-export interface BackupLabel {
+export interface BackupOwner {
+  /** The machine's full name. */
   readonly machine: string;
+  readonly isDurable: boolean;
+}
+
+export interface BackupLabel extends BackupOwner {
   /** The label's length, which is the offset of the image. */
   readonly bytes: number;
 }
 
-export function encodeLabel(machine: string): Uint8Array {
+export function encodeLabel({ isDurable, machine }: BackupOwner): Uint8Array {
   const writer = new FieldWriter();
   writer.u32(MAGIC);
   writer.u8(FORMAT);
+  writer.u8(Number(isDurable));
   writer.value(new TextEncoder().encode(machine));
   return writer.finish();
 }
@@ -37,6 +44,7 @@ export function decodeLabel(start: Uint8Array, file: string): BackupLabel | unde
   if (reader.u32() !== MAGIC) return undefined;
   const format = reader.u8();
   if (format !== FORMAT) throw new StorageError(`${file} is a backup of format ${format}: upgrade metalraft`, file);
+  const isDurable = reader.u8() === 1;
   const machine = new TextDecoder().decode(reader.part());
-  return { machine, bytes: start.length - reader.left };
+  return { machine, isDurable, bytes: start.length - reader.left };
 }

@@ -4,6 +4,7 @@ import { PlanLimit } from "../core/abi.js";
 import type { CoreModule } from "../core/module.js";
 import { type Capacity, SERVER_CAPACITY } from "../core/plan.js";
 import type { Machine } from "../machine/machine.js";
+import type { BackupOwner } from "../member/backup-label.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { NodeNotice, RaftNodeOptions, SnapshotThresholds } from "../node/options.js";
@@ -118,6 +119,10 @@ export function addressBytesFor(capacity: ReplicaSettings["capacity"]): number {
 /** The name by which members and data directories tell machines apart. */
 export function fullNameOf({ fingerprint, name }: Machine): string {
   return fingerprint === undefined ? name : `${name}@${fingerprint}`;
+}
+
+export function backupOwnerOf(machine: Machine): BackupOwner {
+  return { machine: fullNameOf(machine), isDurable: machine.isDurable === true };
 }
 
 /** The cluster id of a machine's replicas: FNV-1a of its name, with 64 bits. Transports and cores refuse any other. */

@@ -6,7 +6,7 @@ import { kindsIn } from "../storage/fs/directory-kind.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import type { Replica } from "./api.js";
 import { openDataDirectory } from "./data-directory.js";
-import { type BackupContents, fullNameOf } from "./parts.js";
+import { type BackupContents, backupOwnerOf } from "./parts.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
 
@@ -29,7 +29,7 @@ export function startReplica<State, C, Q>(
 }
 
 function prepareRestore(file: string, machine: Machine, directory: string | undefined): () => BackupContents {
-  const open = () => openBackup(file, fullNameOf(machine));
+  const open = () => openBackup(file, backupOwnerOf(machine));
   if (directory === undefined || kindsIn(directory, new NodeFileSystem()).length > 0) return open;
   const backup = open();
   try {

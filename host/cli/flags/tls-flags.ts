@@ -54,7 +54,7 @@ export function clientCredentials(
   flags: TlsFlags,
   nodes: readonly ServiceAddress[] = [],
 ): CredentialSource | undefined {
-  const files = credentialFiles(flags, CLIENT);
+  const files = credentialFiles(flags, CLIENT, "root");
   if (files !== undefined) return new Credentials(files);
   if (!nodes.some(({ isSecure }) => isSecure)) return undefined;
   return { current: { options: {}, context: createSecureContext() } };

@@ -134,7 +134,7 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
     yield `the migration from version ${upgrade.from} to ${upgrade.to} succeeds (${upgrade.ms} ms)`;
   if (difference !== undefined)
     yield `the first outcome that differs is at index ${difference.index}, now ${callText(difference)}`;
-  else
+  else if (found.failure === undefined)
     yield `${replayed} commands replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
   if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
 }
@@ -155,9 +155,11 @@ function callText(command: ListedCommand): string {
   return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }
 
-function toJson(_: string, value: unknown): unknown {
+function toJson(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  // A Buffer has a toJSON of its own.
+  const original = this[key];
   if (typeof value === "bigint") return `${value}`;
   if (value instanceof Map || value instanceof Set) return [...value];
-  if (value instanceof Uint8Array) return Buffer.from(value).toString("base64");
+  if (original instanceof Uint8Array) return Buffer.from(original).toString("base64");
   return value instanceof Error ? { ...value, name: value.name, message: value.message } : value;
 }

@@ -8,7 +8,7 @@ import { handlerOf, type Machine, type StateStore } from "../../machine/machine.
 import { encodeLabel } from "../../member/backup-label.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
-import { fullNameOf } from "../parts.js";
+import { backupOwnerOf } from "../parts.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
@@ -118,7 +118,7 @@ export class Replay {
   /** The contents of a backup of the present state. A restore replaces its members. */
   async *backup(): AsyncGenerator<Uint8Array> {
     const { machine, stored } = this.options;
-    yield* [encodeLabel(fullNameOf(machine)), encodeConfiguration([{ id: stored.record.id }])];
+    yield* [encodeLabel(backupOwnerOf(machine)), encodeConfiguration([{ id: stored.record.id }])];
     yield* this.#interpreter.snapshotHead();
     yield* this.store.snapshot(() => undefined);
   }

@@ -10,7 +10,7 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
-import { DEFAULT_TIMEOUT, fullNameOf, type ReplicaParts } from "../parts.js";
+import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { CallMonitor } from "./call-monitor.js";
 import type { PinnedSnapshots } from "./pinned-snapshots.js";
@@ -91,7 +91,7 @@ export class Operations {
 
   async *#pieces({ bytes, index }: SnapshotInfo, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
     const { snapshots } = this.#options;
-    yield encodeLabel(fullNameOf(this.machine));
+    yield encodeLabel(backupOwnerOf(this.machine));
     for (let at = 0; at < bytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
       await snapshots.prefetch(index, at, piece.length);

@@ -160,7 +160,12 @@ describe("a replica's backup", () => {
   });
 
   it("overwrites no file, and needs a leader", async () => {
-    await expect((await backUp()).backup(path("backup"))).rejects.toThrow("is there already");
+    const replica = await backUp();
+    await expect(replica.backup(path("backup"))).rejects.toThrow("is there already");
+    await expect(replica.backup(path("missing/backup"))).rejects.toThrow("there is no directory");
+    rmSync(path("backup"));
+    const both = await Promise.allSettled([1, 2].map(() => replica.backup(path("backup"))));
+    expect(both.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
     const alone = await start(journal, { id: 1, network: new MemoryNetwork(), members: { 1: "a", 2: "b" } });
     await expect(alone.backup(path("other"), { timeout: 30 })).rejects.toThrow("needs a majority");
     expect(alone.unreadyReason).toBe("no leader is known");
@@ -183,6 +188,8 @@ describe("a replica's backup", () => {
     await backUp();
     const other = defineMachine({ name: "other", initial: () => ({}), commands: {} });
     await expect(start(other, { data: path("new"), restore: path("backup") })).rejects.toThrow('of machine "journal"');
+    const namesake = { ...durableJournal(ledgers()), name: "journal" };
+    await expect(start(namesake, { data: path("new"), restore: path("backup") })).rejects.toThrow("this is durable");
     const flags = ["--data", path("new"), "--cluster", "c", "--members", "1=127.0.0.1:1,http=127.0.0.1:2"];
     const snapshot = path(`old/${readdirSync(path("old")).find((name) => name.endsWith(".snap"))}`);
     expect((await runCli(["restore", path("backup"), ...flags])).stderr).toContain("the option restore");

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -135,6 +135,8 @@ describe("serveReplica", () => {
     const root = ["--cert", join(tls, "root.pem"), "--key", join(tls, "root-key.pem")];
     expect(await json("status", "--certs", tls, ...root)).toMatchObject({ leader: 1 });
     expect((await cli("status", "--ca", join(tls, "ca.pem"))).stderr).toContain("needs a certificate");
+    rmSync(join(tls, "client.pem"));
+    expect(await json("status", "--certs", tls)).toMatchObject({ leader: 1 });
   });
 
   it.each([
