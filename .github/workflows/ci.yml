@@ -30,7 +30,7 @@ jobs:
         parts:
           - firmware spec vitest
           - firmware firmware-c guide upgrade
-          - campaign explorer runtimes reference
+          - campaign explorer runtimes reference windows
           - etcd kubernetes
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.

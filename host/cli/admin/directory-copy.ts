@@ -3,12 +3,9 @@
 import {
   accessSync,
   appendFileSync,
-  closeSync,
   constants,
   cpSync,
   existsSync,
-  fsyncSync,
-  openSync,
   readdirSync,
   realpathSync,
   rmSync,
@@ -19,7 +16,7 @@ import { dirname, join, resolve } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
 import { isIoError, readSectors } from "../../storage/fs/bad-sectors.js";
-import { makeDirectories, NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { makeDirectories, NodeFileSystem, syncPath } from "../../storage/fs/node-file-system.js";
 import { UsageError } from "../process/output.js";
 
 /** Locks, the system's directory at the root of a volume, and earlier copies. */
@@ -49,7 +46,7 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
       }
     }
     syncTree(target);
-    sync(dirname(target));
+    syncPath(dirname(target));
   } catch (error) {
     if (existsSync(target)) rmSync(target, { recursive: true, force: true });
     const reason = reasonOf(error);
@@ -89,16 +86,7 @@ function copyReadable(from: string, to: string): void {
 function syncTree(directory: string): void {
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     if (entry.isDirectory()) syncTree(join(directory, entry.name));
-    else if (entry.isFile()) sync(join(directory, entry.name));
+    else if (entry.isFile()) syncPath(join(directory, entry.name));
   }
-  sync(directory);
-}
-
-function sync(file: string): void {
-  const descriptor = openSync(file, "r");
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  syncPath(directory);
 }

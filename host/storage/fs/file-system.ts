@@ -6,7 +6,8 @@
  * directory durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each
  * sector of a write is kept, missing or zero. `rename` replaces the target in one step.
  *
- * Callers keep the rules of Windows: they sync no file that they opened for reading, and rename over no open file.
+ * Callers keep the rules of Windows: they sync no file that they opened for reading, and rename over no open file. They call
+ * `syncFolder` right after `rename`, in the same tick (windows.ts).
  */
 
 /** `read`: the file must exist, and is only read. `update`: it must exist. `create`: it is created, or emptied. */

@@ -13,7 +13,7 @@ import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/d
 import { prefetch } from "./prefetch.js";
 import { removeFile } from "./remove-file.js";
 import { readWhole, writeWhole } from "./whole.js";
-import { isWindows, renameOnWindows, syncDirectoryOnWindows } from "./windows.js";
+import { isRefusedFlush, isWindows, renameOnWindows, WindowsDirectorySync } from "./windows.js";
 
 const FLAGS: Readonly<Record<OpenMode, string>> = { read: "r", update: "r+", create: "w+" };
 /**
@@ -29,6 +29,8 @@ export const SHARED_DIRECTORY = 0o777;
 const LULL_MS = 50;
 
 export class NodeFileSystem implements FileSystem {
+  private readonly windowsSync = isWindows() ? new WindowsDirectorySync() : undefined;
+
   constructor(private readonly waiting: LockWaiting = {}) {}
 
   async makeFolder(directory: string): Promise<void> {
@@ -75,6 +77,7 @@ export class NodeFileSystem implements FileSystem {
   rename(from: string, to: string): void {
     if (isWindows()) renameOnWindows(from, to);
     else fs.renameSync(from, to);
+    this.windowsSync?.renamed(to);
   }
 
   remove(file: string): Promise<void> {
@@ -82,13 +85,27 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async syncFolder(directory: string): Promise<void> {
-    if (isWindows()) return syncDirectoryOnWindows(directory);
+    if (this.windowsSync !== undefined) return this.windowsSync.sync(directory);
     const handle = await fs.promises.open(directory, "r");
     try {
       await handle.sync();
     } finally {
       await handle.close();
     }
+  }
+}
+
+/** Makes a file or a directory durable, and blocks meanwhile. On Windows, it skips one that cannot be flushed. */
+export function syncPath(name: string): void {
+  try {
+    const descriptor = fs.openSync(name, isWindows() ? "r+" : "r");
+    try {
+      fs.fsyncSync(descriptor);
+    } finally {
+      fs.closeSync(descriptor);
+    }
+  } catch (error) {
+    if (!isWindows() || !isRefusedFlush(error)) throw error;
   }
 }
 

@@ -2,8 +2,9 @@
 
 import * as fs from "node:fs";
 import { codeOf } from "../../base/fs-errors.js";
+import { withDescriptor } from "./descriptors.js";
 
-/** The errors of a file system that cannot flush a directory, or of a directory that may not be written. */
+/** The errors of a file system that cannot flush a directory, or of a path that may not be written. */
 const NO_FLUSH = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
 /** The errors while another handle is open on a file. */
 const IN_USE = ["EPERM", "EACCES", "EBUSY"];
@@ -14,14 +15,43 @@ export function isWindows(): boolean {
   return process.platform === "win32";
 }
 
-/** Windows flushes only handles with write access. Where it refuses even that, names are as durable as the file system's journal makes them. */
-export async function syncDirectoryOnWindows(directory: string): Promise<void> {
-  try {
-    const handle = await fs.promises.open(directory, "r+");
-    await handle.sync().finally(() => handle.close());
-  } catch (error) {
-    if (!NO_FLUSH.includes(codeOf(error) ?? "")) throw error;
+/** Windows flushes only handles with write access. */
+async function flush(path: string): Promise<void> {
+  const handle = await fs.promises.open(path, "r+");
+  await handle.sync().finally(() => handle.close());
+}
+
+/**
+ * Syncs directories where the system may refuse to. The file that was just renamed is then flushed instead. That commits the file system's
+ * journal, and with it all earlier changes of names. Other changes become durable with the next sync of a file.
+ */
+export class WindowsDirectorySync {
+  #renamed: string | undefined;
+
+  constructor(
+    private readonly flushDirectory = flush,
+    private readonly flushFile = flush,
+  ) {}
+
+  renamed(file: string): void {
+    this.#renamed = file;
   }
+
+  async sync(directory: string): Promise<void> {
+    const renamed = this.#renamed;
+    this.#renamed = undefined;
+    // Both steps are repeated here, because a repeated call would no longer know the file.
+    try {
+      await withDescriptor(() => this.flushDirectory(directory));
+    } catch (error) {
+      if (!isRefusedFlush(error)) throw error;
+      if (renamed !== undefined) await withDescriptor(() => this.flushFile(renamed));
+    }
+  }
+}
+
+export function isRefusedFlush(error: unknown): boolean {
+  return NO_FLUSH.includes(codeOf(error) ?? "");
 }
 
 /** Windows replaces no open file, and virus scanners open new files for a moment. This blocks the thread while it waits for them. */

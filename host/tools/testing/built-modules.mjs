@@ -4,7 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { dirname, join, relative, resolve, sep } from "node:path";
 import { ROOT } from "../process.mjs";
 
 /** Set for a run that follows a build. Who starts vitest by hand tests the sources, and needs no build. */
@@ -19,7 +19,8 @@ export function builtModules() {
     resolveId(source, importer) {
       if (importer === undefined || !source.startsWith(".") || !source.endsWith(".js")) return null;
       const module = relative(ROOT, resolve(dirname(importer), source));
-      const built = join(ROOT, "dist", module);
+      // Vite's ids have forward slashes on Windows, too.
+      const built = join(ROOT, "dist", module).replaceAll(sep, "/");
       return SHIPPED.test(module) && existsSync(built) ? { id: built, external: true } : null;
     },
   };

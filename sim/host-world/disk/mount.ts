@@ -1,6 +1,8 @@
 /**
  * A simulated disk as one process sees it: the file system under the write-ahead log and the snapshot store. Once the
  * process is gone, calls that take time never return, the others fail, and none of them has an effect.
+ *
+ * Two rules of Windows hold on every disk: no sync of a read-only handle, and no rename over an open file. A path may have backslashes.
  */
 
 import type { DirectoryLock, FileSystem, OpenMode, WalFile } from "../../../host/storage/fs/file-system.js";
@@ -21,6 +23,10 @@ const OPENING_CALLS = new Set(["open", "list", "makeFolder", "syncFolder"]);
  * memory. */
 function never(): Promise<never> {
   return new Promise(() => undefined);
+}
+
+function withSlashes(path: string): string {
+  return path.replaceAll("\\", "/");
 }
 
 /** An error of the system. */
@@ -69,13 +75,14 @@ export class Mount implements FileSystem {
 
   list(directory: string): string[] {
     this.call("list");
-    const start = `${directory}/`;
+    const start = `${withSlashes(directory)}/`;
     return [...this.volume.names.keys()]
       .filter((name) => name.startsWith(start))
       .map((name) => name.slice(start.length));
   }
 
-  open(file: string, mode: OpenMode): WalFile {
+  open(path: string, mode: OpenMode): WalFile {
+    const file = withSlashes(path);
     const isSpared = this.failedToOpen === file;
     this.failedToOpen = file;
     this.call("open", file, isSpared);
@@ -90,17 +97,18 @@ export class Mount implements FileSystem {
     return new SimFile(this, this.volume, inode, mode !== "read");
   }
 
-  rename(from: string, to: string): void {
+  rename(source: string, target: string): void {
+    const [from, to] = [withSlashes(source), withSlashes(target)];
     this.call("rename");
     const inode = this.volume.names.get(from);
     if (inode === undefined) throw new DiskError("ENOENT");
     const replaced = this.volume.names.get(to);
-    if (this.volume.options.isWindows === true && [...this.handles].some((handle) => handle.inode === replaced))
-      throw new DiskError("EPERM");
+    if ([...this.handles].some((handle) => handle.inode === replaced)) throw new DiskError("EPERM");
     this.volume.changeName({ name: to, inode, from });
   }
 
-  async remove(file: string): Promise<void> {
+  async remove(path: string): Promise<void> {
+    const file = withSlashes(path);
     await this.later("remove", WRITE_TIME);
     if (!this.volume.names.has(file)) throw new DiskError("ENOENT");
     this.volume.changeName({ remove: file });
@@ -110,6 +118,7 @@ export class Mount implements FileSystem {
     const { volume } = this;
     const serial = volume.nameSerial;
     await this.later("syncFolder", SYNC_TIME);
+    if (volume.options.isWindows === true) throw new DiskError("EPERM");
     if (this.lies()) {
       volume.lieAboutNames(serial);
       volume.owe(() => volume.syncNames(serial));
@@ -219,11 +228,12 @@ class SimFile implements WalFile {
 
   async sync(): Promise<void> {
     if (!this.open) throw new DiskError("EBADF");
-    if (this.volume.options.isWindows === true && !this.writable) throw new DiskError("EPERM");
+    if (!this.writable) throw new DiskError("EPERM");
     const { inode, mount } = this;
     const { site, options } = this.volume;
     const { faults, random } = options;
     const { serial } = inode;
+    const { nameSerial } = this.volume;
     this.inFlight++;
     try {
       await mount.later("sync", SYNC_TIME);
@@ -243,6 +253,7 @@ class SimFile implements WalFile {
       this.volume.owe(() => inode.sync(serial));
     } else {
       inode.sync(serial);
+      if (options.isWindows === true) this.volume.syncNames(nameSerial);
     }
   }
 

@@ -32,7 +32,7 @@ export interface VolumeOptions {
   readonly faults: Faults;
   /** The unit in which writes tear. Default: 512. */
   readonly sectorBytes?: number;
-  /** Whether the rules of Windows hold: no sync of a read-only handle, and no rename over an open file. */
+  /** Whether it refuses to sync directories, as on Windows. Names then reach the disk in order, at the latest with the sync of a file. */
   readonly isWindows?: boolean;
   /** Whether durable data on this disk may be destroyed now, because the others do not need it. */
   readonly mayDamage: () => boolean;
@@ -184,7 +184,11 @@ export class Volume {
     const reached = random.below(changes.length + 1);
     for (const [i, change] of changes.entries()) {
       const kept = anyOrder ? random.oneIn(2) : i < reached;
-      if (!faults.befalls("names", !kept && faults.chance("names"), random, site)) {
+      const isLost =
+        this.options.isWindows === true
+          ? i >= reached
+          : faults.befalls("names", !kept && faults.chance("names"), random, site);
+      if (!isLost) {
         applyName(this.#durableNames, change);
       } else {
         faults.count("names", () => `${describeName(change)} is lost`);

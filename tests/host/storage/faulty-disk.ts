@@ -1,13 +1,14 @@
 /**
  * The simulator's disk (sim/host-world/disk/) under a test's control: the test makes calls fail, holds them back, and cuts the power. A crash
  * keeps any of the unsynced sectors and names, in any order. A failed sync leaves data that is read back and never reaches the disk.
- * It has the rules of Windows, which are the strictest.
+ * Under `vitest --mode windows`, it refuses to sync directories.
  */
 
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { Inode } from "../../../sim/host-world/disk/inode.js";
 import { DiskError, Mount } from "../../../sim/host-world/disk/mount.js";
 import { Volume } from "../../../sim/host-world/disk/volume.js";
+import { WindowsMount } from "../../../sim/host-world/disk/windows-mount.js";
 import { EventQueue } from "../../../sim/host-world/kernel/event-queue.js";
 import { Faults, parseHostFaults } from "../../../sim/host-world/kernel/faults.js";
 import { Rng } from "../../../sim/host-world/kernel/rng.js";
@@ -16,6 +17,7 @@ export { DiskError };
 
 /** Far smaller than a real one, so that even a small log has sectors in the middle of its records. */
 const SECTOR_BYTES = 16;
+const IS_WINDOWS_DISK = process.env["MODE"] === "windows";
 const CRASH_FAULTS = parseHostFaults("lost:2,torn-sector:2,reorder:2,names:2");
 
 /** Draws a number from [0, limit). */
@@ -36,7 +38,7 @@ export class FaultyDisk {
   #process = this.#start();
   #held: (() => void)[] | undefined;
 
-  constructor(sectorBytes = SECTOR_BYTES) {
+  constructor(sectorBytes = SECTOR_BYTES, isWindows = IS_WINDOWS_DISK) {
     const queue = this.#queue;
     const faults = new Faults(new Map(), new Rng(1), queue);
     this.volume = new Volume({
@@ -45,7 +47,7 @@ export class FaultyDisk {
       random: new Rng(1),
       faults,
       sectorBytes,
-      isWindows: true,
+      isWindows,
       mayDamage: () => false,
     });
   }
@@ -79,7 +81,7 @@ export class FaultyDisk {
   /** The file system of the present process. */
   mount(): FileSystem {
     const { openFiles } = this.volume;
-    const mounted = new Mount(this.volume, this.#process);
+    const mounted = new (this.volume.options.isWindows === true ? WindowsMount : Mount)(this.volume, this.#process);
     this.volume.openFiles = openFiles;
     return mounted;
   }

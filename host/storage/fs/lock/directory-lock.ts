@@ -75,9 +75,11 @@ export async function lockDirectoryWhenFree(directory: string, waiting: LockWait
  * For a reader, which takes no lock. It does not see an owner in another container or on another host.
  * @throws {StorageError} if an owner runs here
  */
-export function expectNoOwner(directory: string): void {
-  const self = identify(process.pid);
-  const rival = findLocks(directory).find(({ owner }) => livenessOf(owner, self) === "running");
+export function expectNoOwner(directory: string, self: ProcessIdentity = identify(process.pid)): void {
+  // Without /proc, and for a worker thread, only the heartbeat shows that a running process is the owner.
+  const rival = findLocks(directory).find(
+    ({ age, owner }) => (age < STILL_MS ? processLivenessOf : livenessOf)(owner, self) === "running",
+  );
   if (rival === undefined) return;
   throw new StorageError(
     `${describe(directory, rival, true)}: stop it, or give a copy without the file lock.*`,

@@ -21,6 +21,8 @@ export interface FoundLock {
   readonly owner: ProcessIdentity;
   /** Changes each time the owner shows activity. */
   readonly sign: string;
+  /** ms since the file was changed. */
+  readonly age: number;
   /** Its contents may be missing only because it is being written. */
   readonly isFresh: boolean;
 }
@@ -69,7 +71,7 @@ export function findLocks(directory: string): FoundLock[] {
     const process = { pid: Number(pid), startTime, bootId, thread: Number.parseInt(thread, 16) };
     const owner = { ...process, host: UNKNOWN, namespace: UNKNOWN, ...told };
     const age = Date.now() - changed;
-    return [{ file, owner, sign, isFresh: told === undefined && age >= 0 && age < WRITTEN_WITHIN_MS }];
+    return [{ file, owner, sign, age, isFresh: told === undefined && age >= 0 && age < WRITTEN_WITHIN_MS }];
   });
 }
 

@@ -9,7 +9,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { DirectoryLock } from "../../../../host/storage/fs/file-system.js";
-import { lockDirectory, lockDirectoryWhenFree, take } from "../../../../host/storage/fs/lock/directory-lock.js";
+import {
+  expectNoOwner,
+  lockDirectory,
+  lockDirectoryWhenFree,
+  take,
+} from "../../../../host/storage/fs/lock/directory-lock.js";
 import { Lease } from "../../../../host/storage/fs/lock/lease.js";
 import { lockFile, writeLock } from "../../../../host/storage/fs/lock/lock-file.js";
 import { identify, type ProcessIdentity } from "../../../../host/storage/fs/lock/process.js";
@@ -228,6 +233,16 @@ describe("without /proc", () => {
     const file = lockFile(directory, owner);
     writeLock(file, owner);
     expect(() => lockAtOnce((step) => utimesSync(file, step, step))).toThrow(`in use by process ${owner.pid}`);
+  });
+
+  test("a reader notices an owner by its heartbeat", () => {
+    const owner = blind(otherIdentity());
+    const file = lockFile(directory, owner);
+    const read = () => expectNoOwner(directory, blind(identify(process.pid)));
+    writeLock(file, owner);
+    expect(read).toThrow(`in use by process ${owner.pid}`);
+    utimesSync(file, 0, 0);
+    expect(read).not.toThrow();
   });
 
   test("a second instance in the same thread is refused", () => {

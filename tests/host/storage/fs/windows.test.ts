@@ -3,14 +3,17 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { defineMachine, startReplica } from "../../../../host/index.js";
+import { copyDirectory } from "../../../../host/cli/admin/directory-copy.js";
+import { defineMachine, type StoppedState, startReplica } from "../../../../host/index.js";
 import { NodeFileSystem } from "../../../../host/storage/fs/node-file-system.js";
+import { replaceFile } from "../../../../host/storage/fs/replace-file.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
-import { DiskError, FaultyDisk } from "../faulty-disk.js";
+import { DiskError, drawFrom, FaultyDisk } from "../faulty-disk.js";
 
-/** Every directory refuses its sync with this code, and every rename fails once. */
+/** Every directory and read-only handle refuses its sync with this code, and every rename fails once. */
 function imitateWindows(code: string): void {
-  const { renameSync } = fs;
+  const { openSync, renameSync } = fs;
+  const flagsOf = new Map<number, fs.OpenMode>();
   const { open } = fs.promises;
   let renames = 0;
   vi.spyOn(process, "platform", "get").mockReturnValue("win32");
@@ -21,6 +24,14 @@ function imitateWindows(code: string): void {
   vi.spyOn(fs.promises, "open").mockImplementation(async (path, flags = "r", mode) => {
     if (flags !== "r" && !fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return open(path, flags, mode);
     return Object.assign(await open(path, "r"), { sync: () => Promise.reject(new DiskError(code)) });
+  });
+  vi.spyOn(fs, "openSync").mockImplementation((path, flags, mode) => {
+    const descriptor = openSync(path, flags, mode);
+    flagsOf.set(descriptor, flags);
+    return descriptor;
+  });
+  vi.spyOn(fs, "fsyncSync").mockImplementation((descriptor) => {
+    if (flagsOf.get(descriptor) === "r") throw new DiskError(code);
   });
   syncBuiltinESMExports();
   onTestFinished(() => {
@@ -60,3 +71,22 @@ test("the disk of the storage tests syncs no read-only handle, and replaces no o
   disk.rename("d/b", "d/a");
   expect(disk.list("d")).toEqual(["a"]);
 });
+
+test("recover copies a directory, and syncs its files", () => {
+  const data = `${temporaryDirectory()}/data`;
+  fs.mkdirSync(data);
+  fs.writeFileSync(`${data}/log`, "entries");
+  imitateWindows("EPERM");
+  expect(fs.readdirSync(copyDirectory(data, { term: 1, lastIndex: 2 } as StoppedState))).toEqual(["log"]);
+  expect(fs.fsyncSync).toHaveReturned();
+});
+
+test.each([1, 2, 3, 4, 5, 6])(
+  "a replaced file is durable although its directory is not synced, seed %i",
+  async (seed) => {
+    const disk = new FaultyDisk(undefined, true);
+    await replaceFile("d\\node.json", "{}", disk.mount());
+    disk.crash(drawFrom(seed));
+    expect(disk.mount().list("d")).toEqual(["node.json"]);
+  },
+);

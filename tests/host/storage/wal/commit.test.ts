@@ -244,7 +244,8 @@ describe("segments", () => {
     storage.append(2, entry(1, 150, 2));
     storage.sync();
     await reports.settled(storage);
-    const create = ["open", "write", "sync", "close", "rename", "syncFolder", "open", "close"];
+    const flush = disk.volume.options.isWindows === true ? ["open", "sync", "close"] : [];
+    const create = ["open", "write", "sync", "close", "rename", "syncFolder", ...flush, "open", "close"];
     expect(disk.calls.slice(calls, calls + create.length + BATCH.length)).toEqual([...create, ...BATCH]);
     expect(segments(disk)).toEqual([2, 3]);
     await storage.close();

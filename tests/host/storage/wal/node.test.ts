@@ -138,22 +138,26 @@ test("the directory is made, with those above it, and holds nothing but the file
   expect(readdirSync(path)).toEqual(["checkpoint", "last-batch", "wal-0000000001.log"]);
 });
 
-test("what is new is for the user who runs the node alone; a directory that exists keeps its mode", async () => {
-  const modeOf = (path: string) => statSync(path).mode & 0o777;
-  const [own, given] = [join(directory, "above", "own"), join(directory, "given")];
-  mkdirSync(given);
-  chmodSync(given, 0o750);
-  for (const path of [own, given]) {
-    const log = new WalStorage({ directory: path });
-    await log.open(new Reports());
-    await log.close();
-    await replaceFile(join(path, "node.json"), "{}");
-    expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600, 0o600]);
-  }
-  expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
-  // The owner of a directory of the node may have to get there.
-  expect(modeOf(join(directory, "above"))).toBe(0o777 & ~process.umask());
-});
+// Windows has no file modes.
+test.skipIf(process.platform === "win32")(
+  "what is new is for the user who runs the node alone; a directory that exists keeps its mode",
+  async () => {
+    const modeOf = (path: string) => statSync(path).mode & 0o777;
+    const [own, given] = [join(directory, "above", "own"), join(directory, "given")];
+    mkdirSync(given);
+    chmodSync(given, 0o750);
+    for (const path of [own, given]) {
+      const log = new WalStorage({ directory: path });
+      await log.open(new Reports());
+      await log.close();
+      await replaceFile(join(path, "node.json"), "{}");
+      expect(readdirSync(path).map((name) => modeOf(join(path, name)))).toEqual([0o600, 0o600, 0o600, 0o600]);
+    }
+    expect([own, given].map(modeOf)).toEqual([0o700, 0o750]);
+    // The owner of a directory of the node may have to get there.
+    expect(modeOf(join(directory, "above"))).toBe(0o777 & ~process.umask());
+  },
+);
 
 test("other work continues while a long log is opened, and the log can be read from any entry on", async () => {
   const written = new WalStorage({ directory });
