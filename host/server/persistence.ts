@@ -3,9 +3,11 @@
 import { resolve } from "node:path";
 import {
   checkDirectory,
+  hasLegacyDefaults,
   hasNodeFile,
   initialMembersOf,
   isNodeRecordLost,
+  LEGACY_DEFAULTS_NAME,
   type NodeRecord,
   type NodeStart,
   readNodeRecord,
@@ -27,7 +29,6 @@ import { type ClusterRecord, MemoryClusterRecord } from "./cluster/cluster-recor
 import type { ServerConfig } from "./config.js";
 import type { ServerEnvironment } from "./environment/environment.js";
 import { formatMember } from "./lifecycle/cluster-spec.js";
-import { LegacyDefaults } from "./lifecycle/legacy-defaults.js";
 import { NodeFile } from "./lifecycle/node-file.js";
 import { NodeFileChanges } from "./lifecycle/node-file-changes.js";
 import { UsersFile } from "./lifecycle/users-file.js";
@@ -98,7 +99,7 @@ export function openPersistence(
   );
   const identity = identityOf(config, kind);
   const record = new NodeFile(data, fileSystem, identity);
-  const legacy = new LegacyDefaults(data, fileSystem);
+  const isLegacy = hasLegacyDefaults(data, fileSystem);
   const roster = new MemberRecord(new OwnerFile(data, fileSystem, ROSTER_FILE), NO_FACTS);
   let changes: NodeFileChanges | undefined;
   return {
@@ -107,7 +108,7 @@ export function openPersistence(
     storage,
     snapshots,
     usersMemory,
-    isLegacy: legacy.isInEffect,
+    isLegacy,
     stats: () => storage.stats,
     verify: async (onRepair) => {
       expectKind("server", data, fileSystem);
@@ -126,8 +127,7 @@ export function openPersistence(
           `a power failure left node.json in ${data} empty, or it is damaged: it is written again from the flags`,
         );
       }
-      if (legacy.isInEffect) log.warn({ event: "legacy-defaults" }, legacy.warning);
-      await legacy.mark();
+      if (isLegacy) log.warn({ event: "legacy-defaults" }, legacyWarning(data));
       const found = readNodeRecord(data, fileSystem);
       return found && initialMembersOf(found);
     },
@@ -205,4 +205,11 @@ function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, l
   if (datagrams !== undefined) start.maxDatagram = datagrams.maxMessageBytes + UDP_FRAME_HEADER_BYTES;
   if (storeBytes !== undefined) start.storeBytes = storeBytes;
   return start;
+}
+
+function legacyWarning(directory: string): string {
+  return (
+    "this directory keeps the defaults of 0.1.0: the node answers to every Host name without --allowed-hosts, and its default quota is 8 GiB. " +
+    `For the present defaults, delete ${resolve(directory, LEGACY_DEFAULTS_NAME)} and restart`
+  );
 }

@@ -27,7 +27,7 @@ import { ROSTER_FILE } from "./record.js";
 const FILE = "node.json";
 /** See users-file.ts. */
 export const USERS_NAME = "users";
-/** See legacy-defaults.ts. */
+/** Marks a directory of release 0.1.0, once its node.json has been rewritten. */
 export const LEGACY_DEFAULTS_NAME = "legacy-defaults";
 const MAX_ID = 0xffffffff;
 const SYSTEM_FILES: FileSystem = new NodeFileSystem();
@@ -140,8 +140,16 @@ export function hasNodeFile(directory: string, fileSystem = SYSTEM_FILES): boole
   return readCopies(join(directory, FILE), fileSystem).text !== undefined;
 }
 
+/** Whether the directory keeps the defaults of release 0.1.0, which are less strict. */
+export function hasLegacyDefaults(directory: string, fileSystem: FileSystem): boolean {
+  return (
+    readIfThere(join(directory, LEGACY_DEFAULTS_NAME), fileSystem) !== undefined ||
+    isOfFirstRelease(directory, fileSystem)
+  );
+}
+
 /** Whether release 0.1.0 wrote node.json. An edited file lacks its checksum too, but has a copy. */
-export function isOfFirstRelease(directory: string, fileSystem: FileSystem): boolean {
+function isOfFirstRelease(directory: string, fileSystem: FileSystem): boolean {
   const names = listIfThere(directory, fileSystem);
   if (mirroredNames(FILE).every((name) => names.includes(name))) return false;
   return lacksChecksum(join(directory, FILE), (file) => readTextIfThere(file, fileSystem));
@@ -185,6 +193,12 @@ export async function writeNodeRecord(
   const transport = identity.clusterVersion === undefined ? identity.transport : `${identity.transport}${BARRIER}`;
   const text = `${JSON.stringify({ ...identity, transport }, undefined, 2)}\n`;
   const found = readCopies(file, fileSystem);
+  if (!found.isIntact && found.text !== undefined && isOfFirstRelease(directory, fileSystem))
+    await replaceFile(
+      join(directory, LEGACY_DEFAULTS_NAME),
+      "While this file exists, the node keeps the defaults of release 0.1.0.\n",
+      fileSystem,
+    );
   if (!found.isIntact || found.text !== text) await writeMirrored(file, text, fileSystem);
 }
 

@@ -3,6 +3,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
+import { StoppedNode } from "../../../../host/index.js";
 import { expectKnownHost, type HostCheckOptions } from "../../../../host/server/auth/host-check.js";
 import { startServer } from "../../../../host/server/start-server.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
@@ -52,24 +53,31 @@ test("a server refuses reads under a foreign name, and answers under an allowed 
   await expect(startServer({ allowedHosts: ["http://a.example"] })).rejects.toThrow("is no host name");
 });
 
-test("a directory of 0.1.0 answers to every name and warns, until its marker is deleted", async () => {
-  const data = temporaryDirectory();
-  const run = async (allowedHosts: string[] = []) => {
-    const lines: string[] = [];
-    const server = await startServer({ data, allowedHosts, onLog: (line) => lines.push(line) });
-    const status = await new Promise((resolve) => {
-      const options = { headers: { host: "kv.example" }, agent: false };
-      get(`${server.url}/v1/status`, options, (response) => resolve(response.resume().statusCode));
-    });
-    await server.stop();
-    return { status, warns: lines.join().includes("legacy-defaults") };
-  };
-  expect(await run()).toEqual({ status: 403, warns: false });
-  rmSync(`${data}/node.json.copy`);
-  writeFileSync(`${data}/node.json`, JSON.stringify({ cluster: "0x1", id: 1, origin: "first" }));
-  expect(await run()).toEqual({ status: 200, warns: true });
-  expect(await run()).toEqual({ status: 200, warns: true });
-  expect(await run(["other.example"])).toEqual({ status: 403, warns: true });
-  rmSync(`${data}/legacy-defaults`);
-  expect(await run()).toEqual({ status: 403, warns: false });
-});
+test.each(["upgraded", "recovered"])(
+  "a directory of 0.1.0 that is %s answers to every name and warns, until its marker is deleted",
+  async (way) => {
+    const data = temporaryDirectory();
+    const run = async (allowedHosts: string[] = []) => {
+      const lines: string[] = [];
+      const server = await startServer({ data, allowedHosts, onLog: (line) => lines.push(line) });
+      const status = await new Promise((resolve) => {
+        const options = { headers: { host: "kv.example" }, agent: false };
+        get(`${server.url}/v1/status`, options, (response) => resolve(response.resume().statusCode));
+      });
+      await server.stop();
+      return { status, warns: lines.join().includes("legacy-defaults") };
+    };
+    expect(await run()).toEqual({ status: 403, warns: false });
+    rmSync(`${data}/node.json.copy`);
+    writeFileSync(`${data}/node.json`, JSON.stringify({ cluster: "0x1", id: 1, origin: "first" }));
+    if (way === "recovered") {
+      const stopped = new StoppedNode({ id: 1, directory: data });
+      await stopped.write([{ id: 1, address: "127.0.0.1:1,http=127.0.0.1:2" }]).finally(() => stopped.release());
+    }
+    expect(await run()).toEqual({ status: 200, warns: true });
+    expect(await run()).toEqual({ status: 200, warns: true });
+    expect(await run(["other.example"])).toEqual({ status: 403, warns: true });
+    rmSync(`${data}/legacy-defaults`);
+    expect(await run()).toEqual({ status: 403, warns: false });
+  },
+);
