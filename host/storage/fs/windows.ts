@@ -3,6 +3,7 @@
 import * as fs from "node:fs";
 import { codeOf } from "../../base/fs-errors.js";
 import { withDescriptor } from "./descriptors.js";
+import type { FileSystem } from "./file-system.js";
 
 /** The errors of a file system that cannot flush a directory, or of a path that may not be written. */
 const NO_FLUSH = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
@@ -31,6 +32,7 @@ export class WindowsDirectorySync {
   constructor(
     private readonly flushDirectory = flush,
     private readonly flushFile = flush,
+    private readonly timers: Pick<FileSystem, "after"> = {},
   ) {}
 
   renamed(file: string): void {
@@ -42,10 +44,10 @@ export class WindowsDirectorySync {
     this.#renamed = undefined;
     // Both steps are repeated here, because a repeated call would no longer know the file.
     try {
-      await withDescriptor(() => this.flushDirectory(directory));
+      await withDescriptor(this.timers, () => this.flushDirectory(directory));
     } catch (error) {
       if (!isRefusedFlush(error)) throw error;
-      if (renamed !== undefined) await withDescriptor(() => this.flushFile(renamed));
+      if (renamed !== undefined) await withDescriptor(this.timers, () => this.flushFile(renamed));
     }
   }
 }

@@ -233,13 +233,6 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** The tests of storage on the simulated disk. */
-const DISK_TESTS = [
-  ...["commit", "crash", "damage", "faults", "scan", "side-files"].map((name) => `storage/wal/${name}`),
-  ...["storage/fs/mirrored-file", "storage/fs/replace-file", "storage/snapshot/snapshot-store"],
-  ...["groups/groups-wal", "node/crash", "node/durability"],
-].map((name) => `tests/host/${name}.test.ts`);
-
 /** How many seeds the campaign runs. Those from 1 on reach every rare path together. A quick run takes the ones after them. */
 const CAMPAIGN_RUNS = { quick: 150, all: 6000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
@@ -356,7 +349,7 @@ export const PARTS = [
     title: "the storage tests on a disk with the rules of Windows",
     cores: 1,
     isLong: true,
-    run: () => runVitest("quick", "--mode", "windows", ...DISK_TESTS),
+    run: () => runVitest("quick", "--config", "tests/host/storage/vitest.config.ts"),
   },
   { name: "style", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", title: "white-box tests of the core", cores: 1, run: runAsPect },

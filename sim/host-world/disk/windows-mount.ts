@@ -7,6 +7,7 @@ export class WindowsMount extends Mount {
   readonly #directories = new WindowsDirectorySync(
     (directory) => super.syncFolder(directory),
     (name) => this.#flushFile(name),
+    this,
   );
 
   override rename(from: string, to: string): void {

@@ -1,7 +1,7 @@
 /**
  * The simulator's disk (sim/host-world/disk/) under a test's control: the test makes calls fail, holds them back, and cuts the power. A crash
  * keeps any of the unsynced sectors and names, in any order. A failed sync leaves data that is read back and never reaches the disk.
- * Under `vitest --mode windows`, it refuses to sync directories.
+ * Under the vitest.config.ts of this directory, it refuses to sync directories.
  */
 
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
@@ -17,7 +17,7 @@ export { DiskError };
 
 /** Far smaller than a real one, so that even a small log has sectors in the middle of its records. */
 const SECTOR_BYTES = 16;
-const IS_WINDOWS_DISK = process.env["MODE"] === "windows";
+const IS_WINDOWS_DISK = process.env["METALRAFT_TEST_DISK"] === "windows";
 const CRASH_FAULTS = parseHostFaults("lost:2,torn-sector:2,reorder:2,names:2");
 
 /** Draws a number from [0, limit). */
