@@ -11,7 +11,14 @@ export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
 export { LostDataError } from "./member/roster.js";
-export { NodeFailedError, OutcomeUnknownError, StoppedError } from "./node/errors.js";
+export {
+  CorruptError,
+  NodeFailedError,
+  OutcomeUnknownError,
+  RaftError,
+  StoppedError,
+  TooLargeError,
+} from "./node/errors.js";
 export type { Callers, Replica, ReplicaMembers, Watchers } from "./replica/api.js";
 export type { CommandOptions } from "./replica/calls/command-options.js";
 export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
