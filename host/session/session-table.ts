@@ -18,7 +18,9 @@ interface Session {
   lowest: number;
   /** Encoded responses from `lowest` on, by sequence number, in the order of application; null if a response was not
    * kept. */
-  readonly responses: Map<number, Uint8Array | null>;
+  responses: Map<number, Uint8Array | null>;
+  /** At most the value that `lowest` had when that map was made. */
+  renewedAt: number;
   /** Bytes of the stored responses; at most `maxSessionBytes`. */
   bytes: number;
 }
@@ -64,7 +66,7 @@ export class SessionTable {
       this.#sessions.delete(oldest);
     }
     this.#lastUsed = undefined;
-    this.#sessions.set(id, { id, used: now, lowest: 1, responses: new Map(), bytes: 0 });
+    this.#sessions.set(id, { id, used: now, lowest: 1, responses: new Map(), renewedAt: 1, bytes: 0 });
     return undefined;
   }
 
@@ -78,7 +80,7 @@ export class SessionTable {
     return this.#sessions.delete(id) ? undefined : unknownSession(id);
   }
 
-  /** The stored responses of a session, by sequence number; undefined if there is no such session. It does not count as a use. */
+  /** The stored responses of a session, by sequence number, valid until its next use; undefined if there is no such session. It does not count as a use. */
   responsesOf(id: number): ReadonlyMap<number, Uint8Array | null> | undefined {
     return this.#sessions.get(id)?.responses;
   }
@@ -129,6 +131,7 @@ export class SessionTable {
         used: reader.u64(),
         lowest: reader.u64(),
         responses: new Map(),
+        renewedAt: 1,
         bytes: 0,
       };
       if (session.lowest < 1) reader.fail(`session ${session.id} counts from 0`);
@@ -163,12 +166,22 @@ export class SessionTable {
   }
 }
 
+/**
+ * A map that only gains and loses keys links each of its outgrown tables to the next, and so keeps acknowledged responses alive until a
+ * full garbage collection. A new map takes its place whenever the sequence numbers have moved on by half of its size.
+ */
 function acknowledge(session: Session, lowest: number): void {
   const { responses } = session;
-  // The shorter of two walks: the acknowledged numbers, or the responses.
-  if (lowest - session.lowest <= responses.size) {
+  if (2 * (lowest - session.renewedAt) < responses.size) {
     for (let sequence = session.lowest; sequence < lowest; sequence++) discard(session, sequence);
-  } else for (const sequence of responses.keys()) if (sequence < lowest) discard(session, sequence);
+  } else {
+    session.responses = new Map();
+    session.renewedAt = lowest;
+    responses.forEach((response, sequence) => {
+      if (sequence >= lowest) session.responses.set(sequence, response);
+      else session.bytes -= response?.length ?? 0;
+    });
+  }
   session.lowest = lowest;
 }
 

@@ -14,6 +14,7 @@
  *         44        the command's name in UTF-8, then the body in CBOR
  */
 
+import { SlabAllocator } from "../../base/slab.js";
 import type { CommandContext } from "../../machine/machine.js";
 
 const MARK = 0xa7;
@@ -74,20 +75,10 @@ export interface Entry {
   readonly body: Uint8Array;
 }
 
-/** Small entries share slabs, because a buffer of its own costs more than the rest of an entry's way into the log. */
-const SLAB_BYTES = 8 << 10;
-let slab = new ArrayBuffer(0);
-let slabUsed = 0;
-
-function allocate(bytes: number): Uint8Array {
-  if (bytes > SLAB_BYTES / 4) return new Uint8Array(bytes);
-  if (slabUsed + bytes > slab.byteLength) [slab, slabUsed] = [new ArrayBuffer(SLAB_BYTES), 0];
-  slabUsed += bytes;
-  return new Uint8Array(slab, slabUsed - bytes, bytes);
-}
+const entries = new SlabAllocator();
 
 export function encodeEntry(kind: number, body: Uint8Array, name: Uint8Array = NO_NAME): Uint8Array {
-  const entry = allocate(HEADER_BYTES + name.length + body.length);
+  const entry = entries.allocate(HEADER_BYTES + name.length + body.length);
   entry[0] = MARK;
   entry[1] = FORMAT;
   entry[KIND] = kind;

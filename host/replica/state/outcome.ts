@@ -1,6 +1,7 @@
 /** The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`. */
 
-import { checkData, decodeData, encodeData } from "../../machine/codec.js";
+import { SlabAllocator } from "../../base/slab.js";
+import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
 import { OutcomeUnknownError } from "../../node/errors.js";
 import { KeyLimitError, KeyReusedError, SessionExpiredError } from "../errors.js";
 
@@ -18,20 +19,24 @@ const NUMBER_PREFIX = [0x82, RETURNED, 0xfb];
 const NUMBER = Uint8Array.of(...NUMBER_PREFIX, 0, 0, 0, 0, 0, 0, 0, 0);
 const NUMBER_VIEW = new DataView(NUMBER.buffer, NUMBER_PREFIX.length);
 
+/** Every member stores every result until its caller has it. */
+const results = new SlabAllocator();
 const handlerErrors = new WeakSet<Error>();
 
 export type Outcome = { readonly result: unknown } | { readonly error: unknown };
 
-/** @throws {DataError} if the result is not plain data */
+/**
+ * @returns a view of a shared buffer: copy it to keep it for long
+ * @throws {DataError} if the result is not plain data
+ */
 export function encodeResult(command: string, result: unknown): Uint8Array {
   if (result === undefined) return NO_RESULT;
-  // Every member stores every result, and the encoder takes a new buffer for each call.
   if (typeof result === "number") {
     NUMBER_VIEW.setFloat64(0, result);
-    return NUMBER.slice();
+    return results.copy(NUMBER);
   }
   checkData(result, `command "${command}" has taken effect, but cannot return its result`, "result");
-  return encodeData([RETURNED, result]);
+  return results.copy(encodeTransient([RETURNED, result]));
 }
 
 /** Of an Error, the name, the message and the fields that are plain data are kept. */

@@ -8,7 +8,7 @@ import type { TimeSlicer } from "../../base/time-slicer.js";
 import { BytePipe, ByteReader } from "../../machine/byte-stream.js";
 import type { MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
-import { BATCH_MS, Batches, type QueuedEntry } from "./batches.js";
+import { Batches, type QueuedEntry } from "./batches.js";
 import { ClusterVersion } from "./cluster-version.js";
 import type { Interpreter } from "./interpreter.js";
 
@@ -50,8 +50,6 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   beforeEntries: Task | undefined;
   readonly #options: QueuedMachineOptions;
   readonly #batches: Batches;
-  /** The ms that entries have taken outside the queue since the last pause. */
-  #busy = 0;
   #seal: "none" | "wanted" | "set" = "none";
   #snapshots = 0;
   /** Tasks, and batches of entries. */
@@ -104,10 +102,12 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     });
   }
 
-  /** @returns false if the entry has to be queued after all */
+  /**
+   * The node limits the time of its ticks, so this needs no clock.
+   * @returns false if the entry has to be queued after all
+   */
   #applyAtOnce(bytes: Uint8Array, index: number): boolean {
-    const { interpreter, now, recover, slicer } = this.#options;
-    const begun = now();
+    const { interpreter, recover } = this.#options;
     try {
       void interpreter.apply(bytes, index);
     } catch (error) {
@@ -115,11 +115,6 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       return false;
     }
     interpreter.notify();
-    this.#busy += now() - begun;
-    if (this.#busy >= BATCH_MS) {
-      this.#busy = 0;
-      this.#push(() => slicer.next());
-    }
     return true;
   }
 

@@ -100,7 +100,10 @@ it.each([
   ["hosts of groups", { groups: 3 }],
 ])("%s outlive shortages of file descriptors", async (_, world) => {
   const faults = parseHostFaults("emfile,partition");
-  const result = await run({ ...world, seed: 1, faults, chaos: 200, segmentBytes: 4096, snapshotEntries: 15 });
+  const result = await search(
+    { ...world, faults, chaos: 50, segmentBytes: 4096, snapshotEntries: 15 },
+    (ended) => (ended.faults["emfile"] ?? 0) > 0 || ended.rule !== null,
+  );
   expect([result.rule, result.detail]).toEqual([null, null]);
   expect(result.faults["emfile"]).toBeGreaterThan(0);
 });
