@@ -58,7 +58,14 @@ export class CallLimits {
    * @throws {OverloadedError | NotAppliedError}
    */
   admit(options: CallOptions | undefined, bytes: number, expire: Admission["expire"]): Admission {
-    const { signal, timeout = this.#timeout } = options ?? {};
+    const call: Admission = { bytes, signal: options?.signal, timer: undefined, slot: 0, expire };
+    this.enter(call, options?.timeout);
+    return call;
+  }
+
+  /** Like {@link admit}, for a caller that has an object for the call anyway. */
+  enter(call: Admission, timeout = this.#timeout): void {
+    const { bytes, signal } = call;
     if (signal?.aborted === true)
       throw new NotAppliedError("the signal was aborted before the call", { cause: signal.reason });
     if (this.#pending >= this.#maxPending || this.#pendingBytes + bytes > MAX_PENDING_BYTES) {
@@ -67,10 +74,8 @@ export class CallLimits {
     }
     this.#pending++;
     this.#pendingBytes += bytes;
-    const call: Admission = { bytes, signal, timer: undefined, slot: 0, expire };
     if (timeout !== Number.POSITIVE_INFINITY) this.#deadlines.add(call, timeout);
     if (signal !== undefined) this.#subscribe(signal).calls.add(call);
-    return call;
   }
 
   release(call: Admission): void {
@@ -91,7 +96,7 @@ export class CallLimits {
     if (known !== undefined) return known;
     const calls = new Set<Admission>();
     const abort = () => {
-      for (const { expire } of calls) expire("the signal was aborted", { cause: signal.reason });
+      for (const call of calls) call.expire("the signal was aborted", { cause: signal.reason });
     };
     signal.addEventListener("abort", abort);
     this.#signals.set(signal, { calls, abort });

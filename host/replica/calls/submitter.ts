@@ -28,16 +28,31 @@ const RETRY_MS = 10;
 /** Slots before the head are dropped when there are this many, and no more after it. */
 const MIN_DROPPED_SLOTS = 1024;
 
-interface Pending {
-  readonly name: string;
-  readonly entry: Uint8Array;
-  readonly admission: Admission;
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: unknown) => void;
-  readonly mayPark: boolean;
-  sequence: number;
+/** One object and no closure for each command: thousands are in flight, and each garbage collection copies them. */
+class Pending implements Admission {
+  timer: Admission["timer"];
+  slot = 0;
+  sequence = 0;
   /** Whether it may be in a log. */
-  isSent: boolean;
+  isSent = false;
+
+  constructor(
+    readonly name: string,
+    readonly entry: Uint8Array,
+    readonly signal: AbortSignal | undefined,
+    readonly mayPark: boolean,
+    readonly resolve: (result: unknown) => void,
+    readonly reject: (error: unknown) => void,
+    private readonly onExpiry: (pending: Pending, reason: string, options?: ErrorOptions) => void,
+  ) {}
+
+  get bytes(): number {
+    return this.entry.length;
+  }
+
+  expire(reason: string, options?: ErrorOptions): void {
+    this.onExpiry(this, reason, options);
+  }
 }
 
 export interface SubmitterOptions {
@@ -81,8 +96,8 @@ export class Submitter implements SessionClient {
       if (this.#isClosed) throw new StoppedError(this.#closeReason);
       const { limits, node } = this.#options;
       if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
-      const admission = limits.admit(options, entry.length, (reason, cause) => this.#expire(pending, reason, cause));
-      const pending: Pending = { name, entry, admission, resolve, reject, mayPark, sequence: 0, isSent: false };
+      const pending = new Pending(name, entry, options?.signal, mayPark, resolve, reject, this.#expire);
+      limits.enter(pending, options?.timeout);
       this.#enqueue(pending);
     });
   }
@@ -91,11 +106,13 @@ export class Submitter implements SessionClient {
   wake(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      this.#send();
-    });
+    queueMicrotask(this.#onWake);
   }
+
+  readonly #onWake = (): void => {
+    this.#isScheduled = false;
+    this.#send();
+  };
 
   /** Takes no further commands. */
   seal(): void {
@@ -292,7 +309,7 @@ export class Submitter implements SessionClient {
     });
   }
 
-  #expire(pending: Pending, reason: string, options: ErrorOptions | undefined): void {
+  readonly #expire = (pending: Pending, reason: string, options: ErrorOptions | undefined): void => {
     const command = `command "${pending.name}"`;
     const hint = this.#parked.has(pending) ? "not all members have it yet" : "no leader has taken it";
     const error = pending.isSent
@@ -300,11 +317,11 @@ export class Submitter implements SessionClient {
       : new NotAppliedError(`${reason}, and ${command} did not take effect: ${hint}`, options);
     this.#settle(pending, { error });
     this.wake();
-  }
+  };
 
   #settle(pending: Pending, outcome: Outcome): void {
     if (this.#parked.size === 0 || !this.#parked.delete(pending)) this.#vacate(pending);
-    this.#options.limits.release(pending.admission);
+    this.#options.limits.release(pending);
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);
   }

@@ -142,8 +142,16 @@ function nameOf(entry: Uint8Array, end: number): string {
 /** The generator is part of the format: a later release must draw the same numbers from the same entry. */
 export function contextOf({ seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
   let counter = 0;
-  const word = () => scramble(scramble(seedLow + Math.imul(++counter, 0x9e3779b9)) ^ scramble(seedHigh + counter));
-  return { now, index, random: () => ((word() >>> 5) * 2 ** 26 + (word() >>> 6)) / 2 ** 53 };
+  const random = () => {
+    const high = randomWord(seedLow, seedHigh, ++counter) >>> 5;
+    const low = randomWord(seedLow, seedHigh, ++counter) >>> 6;
+    return (high * 2 ** 26 + low) / 2 ** 53;
+  };
+  return { now, index, random };
+}
+
+function randomWord(seedLow: number, seedHigh: number, counter: number): number {
+  return scramble(scramble(seedLow + Math.imul(counter, 0x9e3779b9)) ^ scramble(seedHigh + counter));
 }
 
 /** A bijection on 32 bits in which each input bit affects every output bit. */

@@ -15,15 +15,25 @@ export interface Execution {
   readonly checksum: number;
 }
 
-/** @throws a failure of this member's store */
-export function execute(name: string, run: () => unknown, durability: Durability | undefined): MaybePromise<Execution> {
+export function executeInMemory(name: string, run: () => unknown): Execution {
   try {
     const result = run();
     if (!isPromise(result)) return returned(name, result);
-    const executing = Promise.resolve(result).then((value) => returned(name, value));
-    if (durability !== undefined) return executing.catch((error) => threw(error, durability));
-    executing.catch(() => undefined);
+    Promise.resolve(result).catch(() => undefined);
     throw asyncError(`command "${name}"`);
+  } catch (error) {
+    return threw(error, undefined);
+  }
+}
+
+/** @throws a failure of this member's store */
+export function execute(name: string, run: () => unknown, durability: Durability): MaybePromise<Execution> {
+  try {
+    const result = run();
+    if (!isPromise(result)) return returned(name, result);
+    return Promise.resolve(result)
+      .then((value) => returned(name, value))
+      .catch((error) => threw(error, durability));
   } catch (error) {
     return threw(error, durability);
   }

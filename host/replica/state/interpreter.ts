@@ -25,7 +25,7 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
-import { type Execution, execute, executeIsolated, transact } from "./execution.js";
+import { type Execution, execute, executeInMemory, executeIsolated, transact } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal } from "./outcome-journal.js";
 import type { ResponseFiles } from "./response-files.js";
@@ -114,6 +114,12 @@ export interface InterpreterOptions {
 /** Stores a response; null if it is not known. */
 type Keep = (response: Uint8Array | null) => void;
 
+/** A command of the local session has run. */
+interface Completion {
+  readonly sequence: number;
+  readonly execution: Execution;
+}
+
 interface SnapshotHead {
   /** The cluster version. */
   readonly format: number;
@@ -169,7 +175,7 @@ export class Interpreter {
   #time = 0;
   #sessions = new SessionTable(LIMITS);
   /** Calls that wait until the store has the changes. */
-  #notifications: (() => void)[] = [];
+  readonly #notifications: (Completion | (() => void))[] = [];
 
   constructor(options: InterpreterOptions) {
     this.#options = options;
@@ -229,7 +235,11 @@ export class Interpreter {
     // The stand-in of a recovery.
     if (entry.kind === EntryKind.CLIENT_SESSION && entry.session === 0)
       return this.deduplication.openSessions(entry, this.#time);
-    if (isCall(entry.kind)) return this.#command(entry, index);
+    return isCall(entry.kind) ? this.#command(entry, index) : this.#control(entry, bytes, index);
+  }
+
+  /** An entry of the replicas themselves. */
+  #control(entry: Entry, bytes: Uint8Array, index: number): MaybePromise<void> {
     if (entry.kind === EntryKind.ACTIVATE || entry.kind === EntryKind.CLUSTER_VERSION)
       this.#options.onVersionEntry?.(index, bytes);
     const body = decodeData(entry.body);
@@ -257,10 +267,10 @@ export class Interpreter {
     this.journal.flush();
     if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
     this.#notifiedAt = this.changedAt;
-    if (this.#notifications.length === 0) return;
-    const notifications = this.#notifications;
-    this.#notifications = [];
-    for (const notification of notifications) notification();
+    for (let next = this.#notifications.shift(); next !== undefined; next = this.#notifications.shift()) {
+      if (typeof next === "function") next();
+      else this.client?.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
+    }
   }
 
   /** Everything but the machine's state, as of this call. The pieces are made on demand. */
@@ -413,17 +423,19 @@ export class Interpreter {
 
   #command(entry: Entry, index: number): MaybePromise<void> {
     const admission = this.#sessions.admit(entry.session, entry.sequence, entry.lowest, this.#time);
-    if (admission.kind === "refused" && admission.code === "unknown session") {
-      this.#notifications.push(() => this.client?.evicted(entry.session));
-    }
+    if (admission.kind === "refused" && admission.code === "unknown session") this.#refuse(entry, "evicted");
     if (admission.kind !== "new") return;
     if (entry.kind !== EntryKind.CLIENT_SESSION && !this.versions.hasCommand(entry.name)) {
-      this.#notifications.push(() => this.client?.withdrawn(entry.session, entry.sequence));
+      this.#refuse(entry, "withdrawn");
       return admission.keep(null);
     }
     if (entry.kind !== EntryKind.COMMAND) return this.#runOnce(entry, index, admission.keep);
     if (index <= this.#storedIndex) return admission.keep(null);
     return this.#run(entry, index, admission.keep);
+  }
+
+  #refuse({ sequence, session }: Entry, reason: "evicted" | "withdrawn"): void {
+    this.#notifications.push(() => this.client?.[reason](session, sequence));
   }
 
   /** A command that may have come through another member before. */
@@ -447,42 +459,53 @@ export class Interpreter {
     const { machine } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
-    const complete = (execution: Execution) => {
-      beforeCommit?.(execution);
-      this.#complete(entry, index, keep, execution);
-    };
     const handler = handlerOf(machine.commands, name);
     if (handler === undefined) {
       const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
       throw new StateNeededError(reason, "add it");
     }
     const input = decodeData(entry.body);
-    const run = () => handler.call(machine.commands, state, input, contextOf(entry, index, this.#time));
+    const now = this.#time;
+    const run = () => handler.call(machine.commands, state, input, contextOf(entry, index, now));
     this.changedAt = index;
-    if (durability?.isolation !== undefined) {
+    if (durability !== undefined) return this.#runDurably(entry, index, keep, run, durability, beforeCommit);
+    this.#complete(entry, index, keep, executeInMemory(name, run));
+  }
+
+  #runDurably(
+    entry: Entry,
+    index: number,
+    keep: Keep,
+    run: () => unknown,
+    durability: Durability,
+    beforeCommit?: (execution: Execution) => void,
+  ): MaybePromise<void> {
+    if (durability.isolation !== undefined) {
       this.#isolatedIndex = index;
       const kind = this.#transactionKind("command");
       return executeIsolated({ entry, index, kind }, run, durability, this.journal, beforeCommit).then((execution) =>
         this.#complete(entry, index, keep, execution),
       );
     }
-    const executing = execute(name, run, durability);
+    const complete = (execution: Execution) => {
+      beforeCommit?.(execution);
+      this.#complete(entry, index, keep, execution);
+    };
+    const executing = execute(entry.name, run, durability);
     return isPromise(executing) ? executing.then(complete) : complete(executing);
   }
 
   #complete(entry: Entry, index: number, keep: Keep, execution: Execution): void {
     const { observer, onChange, store } = this.#options;
-    const { checksum, own, response } = execution;
+    const { checksum, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
-    if (entry.session === this.client?.session) {
-      this.#notifications.push(() => this.client?.completed(entry.sequence, own ?? decodeOutcome(response)));
-    }
+    if (entry.session === this.client?.session) this.#notifications.push({ sequence: entry.sequence, execution });
     observer?.applied?.(this.#describe(entry, index, response), store.state);
     const listener = onChange();
     if (listener === undefined) return;
     const command = this.#describe(entry, index, response);
-    this.#notifications.push(() => listener(index, command));
+    this.#notifications.push(() => listener(command.index, command));
   }
 
   #describe(entry: Entry, index: number, response: Uint8Array): AppliedCommand {

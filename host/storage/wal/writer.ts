@@ -64,7 +64,7 @@ export class Writer {
   private requested = 0;
   private running: Promise<void> | undefined;
   /** The mark after the last batch, which may still be in flight. */
-  private mark: Promise<void> = Promise.resolve();
+  private mark: Promise<void> | undefined;
   /** The wait before the next mark. */
   private lull: Promise<void> | undefined;
   /** A write to the active segment has failed, so the next batch begins a new one. */
@@ -231,7 +231,8 @@ export class Writer {
     if (this.isRollDue || (isFull && this.active.end > SEGMENT_HEADER_BYTES)) await this.roll(before);
 
     if (!this.isAbandoned) await this.write(batch, lastTerm, (error) => this.abandon(error));
-    await this.mark;
+    if (this.mark !== undefined) await this.mark;
+    this.mark = undefined;
     if (this.isAbandoned && this.failure === undefined) {
       await this.roll(before);
       await this.write(batch, lastTerm, (error) => this.fail(error));
@@ -268,7 +269,7 @@ export class Writer {
     const { active, file } = this;
     batch.seal(active.salt, active.end, active.durable);
     await file.write(batch.bytes.subarray(0, batch.end), active.end);
-    await this.mark;
+    if (this.mark !== undefined) await this.mark;
     // A failed mark has left a hole before this batch.
     if (this.failure !== undefined || this.isAbandoned) return;
     await file.sync();
