@@ -104,9 +104,19 @@ export function dataKindOf(value: object): DataKind | undefined {
 export function itemsOf(value: object, kind: DataKind): readonly unknown[] {
   if (kind === "Array") return value as unknown[];
   if (kind === "Set") return [...(value as Set<unknown>)];
+  if (kind === "Map") return itemsOfMap(value as Map<unknown, unknown>);
   const items: unknown[] = [];
-  if (kind === "Map") (value as Map<unknown, unknown>).forEach((item, key) => void items.push(key, item));
   if (kind === "Object") for (const key of Object.keys(value)) items.push(key, (value as Record<string, unknown>)[key]);
+  return items;
+}
+
+function itemsOfMap(map: Map<unknown, unknown>): unknown[] {
+  const items = new Array<unknown>(2 * map.size);
+  let at = 0;
+  map.forEach((item, key) => {
+    items[at++] = key;
+    items[at++] = item;
+  });
   return items;
 }
 
@@ -122,8 +132,15 @@ function visit(value: unknown, levels: Level[], options: WalkOptions): string | 
   const entered = options.enter(value, levels.length);
   if (entered !== true) return entered === false ? undefined : entered;
   const problem = checkKeys(value, kind) ?? (options.isState ? checkBehaviour(value, kind) : undefined);
-  if (problem === undefined) levels.push({ kind, items: itemsOf(value, kind), next: 0 });
-  return problem;
+  if (problem !== undefined) return problem;
+  // Most objects are rows, which need no level of their own.
+  if (kind !== "Object" || !Object.values(value).every(isScalar))
+    levels.push({ kind, items: itemsOf(value, kind), next: 0 });
+  return undefined;
+}
+
+function isScalar(value: unknown): boolean {
+  return value === null || (typeof value !== "object" && typeof value !== "function" && typeof value !== "symbol");
 }
 
 function checkBehaviour(value: object, kind: DataKind): string | undefined {

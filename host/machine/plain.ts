@@ -135,9 +135,13 @@ class PlainStore<State> implements StateStore<State> {
     const shared = await slicer.finish(checkState(state, subject));
     if (shared.size > 0 && !mayShare)
       throw new Error("its state holds an object twice, and a member still runs metalraft 0.2.0");
-    const pieces = await slicer.finish(joinFrames(encodeState(state, shared, !mayShare)));
+    const frames: Uint8Array[] = [];
+    for (const frame of encodeState(state, shared, !mayShare)) {
+      frames.push(frame);
+      if (!slicer.hasTime()) await slicer.next();
+    }
     resume();
-    for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) yield piece;
+    yield* joinFrames(frames);
   }
 
   async rehearse(migrate: (state: unknown) => unknown): Promise<Undo> {
@@ -157,19 +161,11 @@ class PlainStore<State> implements StateStore<State> {
   }
 }
 
-function* joinFrames(frames: Iterable<Uint8Array>): Generator<undefined, Uint8Array[]> {
-  const pieces: Uint8Array[] = [];
-  let open: Uint8Array[] = [];
-  let bytes = 0;
-  for (const frame of frames) {
-    open.push(frame);
-    bytes += frame.length;
-    if (bytes >= PIECE_BYTES) {
-      pieces.push(concat(open));
-      open = [];
-      bytes = 0;
-    }
-    yield;
+/** Empties the list, so that its memory is freed as the pieces are written. */
+function* joinFrames(frames: Uint8Array[]): Generator<Uint8Array> {
+  while (frames.length > 0) {
+    let count = 0;
+    for (let bytes = 0; bytes < PIECE_BYTES && count < frames.length; count++) bytes += frames[count]?.length ?? 0;
+    yield concat(frames.splice(0, count));
   }
-  return [...pieces, concat(open)];
 }

@@ -25,10 +25,21 @@ const float = new DataView(new ArrayBuffer(8));
 export const UNSUPPORTED = Symbol("unsupported");
 
 /** Its methods return false for a value that is not supported. */
-class Encoder {
-  readonly bytes = new Uint8Array(MAX_BYTES);
+export class SmallEncoder {
   /** May pass the end of the buffer, which ignores such writes. */
   end = 0;
+
+  /** @param excluded objects that count as not supported */
+  constructor(
+    readonly bytes = new Uint8Array(MAX_BYTES),
+    private readonly excluded?: ReadonlySet<object>,
+  ) {}
+
+  /** @returns bytes that are valid until the next call; undefined for a value that is not supported */
+  encode(value: unknown): Uint8Array | undefined {
+    this.end = 0;
+    return this.value(value, 0) ? this.bytes.subarray(0, this.end) : undefined;
+  }
 
   value(value: unknown, depth: number): boolean {
     if (typeof value === "string") return this.#text(value);
@@ -39,8 +50,9 @@ class Encoder {
   }
 
   #object(value: object, depth: number): boolean {
+    if (this.excluded?.has(value) === true) return false;
     if (value instanceof Uint8Array) {
-      if (!this.#head(BYTES, value.length) || this.end + value.length > MAX_BYTES) return false;
+      if (!this.#head(BYTES, value.length) || this.end + value.length > this.bytes.length) return false;
       this.bytes.set(value, this.end);
       this.end += value.length;
     } else if (Array.isArray(value)) {
@@ -64,11 +76,11 @@ class Encoder {
     float.setFloat64(0, value);
     this.#byte(FLOAT64);
     for (let at = 0; at < 8; at++) this.#byte(float.getUint8(at));
-    return this.end <= MAX_BYTES;
+    return this.end <= this.bytes.length;
   }
 
   #text(text: string): boolean {
-    if (!this.#head(TEXT, text.length) || this.end + text.length > MAX_BYTES) return false;
+    if (!this.#head(TEXT, text.length) || this.end + text.length > this.bytes.length) return false;
     const { bytes, end } = this;
     this.end += text.length;
     // Only ASCII fits into a byte for each character.
@@ -89,26 +101,25 @@ class Encoder {
     for (let at = (1 << width) - 1, rest = argument; at >= 0; at--, rest = Math.floor(rest / 256))
       this.bytes[this.end + at] = rest;
     this.end += 1 << width;
-    return this.end <= MAX_BYTES;
+    return this.end <= this.bytes.length;
   }
 
   #byte(byte: number): boolean {
     this.bytes[this.end++] = byte;
-    return this.end <= MAX_BYTES;
+    return this.end <= this.bytes.length;
   }
 }
 
 /** Undefined while it is in use: a getter of the value may encode another one. */
-let idleEncoder: Encoder | undefined;
+let idleEncoder: SmallEncoder | undefined;
 
-/** @returns bytes that are valid until the next call; undefined for a value that is not supported */
+/** See {@link SmallEncoder.encode}. */
 export function encodeSmall(value: unknown): Uint8Array | undefined {
-  const encoder = idleEncoder ?? new Encoder();
+  const encoder = idleEncoder ?? new SmallEncoder();
   idleEncoder = undefined;
-  encoder.end = 0;
-  const isEncoded = encoder.value(value, 0);
+  const bytes = encoder.encode(value);
   idleEncoder = encoder;
-  return isEncoded ? encoder.bytes.subarray(0, encoder.end) : undefined;
+  return bytes;
 }
 
 /** Recent keys by a hash. The engine looks a new string up before it can name a property. */

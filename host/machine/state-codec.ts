@@ -15,7 +15,7 @@ import type { ByteReader } from "./byte-stream.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
 import { sortedItemsOf } from "./equality.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
-import { encodeSmall } from "./small-cbor.js";
+import { SmallEncoder } from "./small-cbor.js";
 
 /** Private. */
 const TAG_REFERENCE = 0x4d52_0002;
@@ -29,8 +29,6 @@ const OBJECTS_PER_SET = 1 << 20;
 const KINDS = ["Array", "Object", "Map", "Set", "Date", "Uint8Array"] as const;
 /** The kind of an object without a prototype. */
 const DICTIONARY = KINDS.length;
-/** The first byte of a CBOR array whose length is in the next byte. */
-const SHORT_ARRAY = 0x98;
 const SMALL_FRAME_BYTES = 32 << 10;
 const PLAIN = encodeOptions(TYPE_ENCODERS);
 
@@ -42,15 +40,16 @@ const PLAIN = encodeOptions(TYPE_ENCODERS);
 export function* checkState(state: unknown, subject: string): Generator<undefined, Set<object>> {
   const shared = new Set<object>();
   let newest = new Set<object>();
-  const seen = [newest];
+  const full: Set<object>[] = [];
   const enter = (object: object) => {
-    if (seen.some((objects) => objects.has(object))) {
+    const { size } = newest;
+    if ((full.length > 0 && full.some((objects) => objects.has(object))) || newest.add(object).size === size) {
       shared.add(object);
       return false;
     }
-    if (newest.add(object).size === OBJECTS_PER_SET) {
+    if (newest.size === OBJECTS_PER_SET) {
+      full.push(newest);
       newest = new Set();
-      seen.push(newest);
     }
     return true;
   };
@@ -67,7 +66,7 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
   const sharedIds = new Map<object, number>();
   /** By id. */
   const containers: object[] = [[state]];
-  const scratch = new Uint8Array(SMALL_FRAME_BYTES);
+  const shortcut = new SmallEncoder(new Uint8Array(SMALL_FRAME_BYTES), shared.size > 0 ? shared : undefined);
   let room = 0;
   const encoders = { ...TYPE_ENCODERS };
   let frame: unknown[] = [];
@@ -97,27 +96,12 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
     for (let at = 0; at < items.length; at += ITEMS_PER_FRAME) {
       room = INLINE_ITEMS;
       frame = [id, ...items.slice(at, at + ITEMS_PER_FRAME)];
-      const bytes =
-        (shared.size === 0 && !sortsKeys && encodeSmallFrame(frame, scratch)) || cbor.encode(frame, options);
-      const length = new FieldWriter(4);
-      length.u32(bytes.length);
-      yield length.take();
-      yield bytes;
+      const bytes = (!sortsKeys && shortcut.encode(frame)) || cbor.encode(frame, options);
+      const framed = new FieldWriter(4 + bytes.length);
+      framed.value(bytes);
+      yield framed.take();
     }
   }
-}
-
-/** @returns undefined unless all items are small enough for the codec's shortcut */
-function encodeSmallFrame(frame: readonly unknown[], scratch: Uint8Array): Uint8Array | undefined {
-  scratch.set([SHORT_ARRAY, frame.length]);
-  let end = 2;
-  for (const item of frame) {
-    const bytes = encodeSmall(item);
-    if (bytes === undefined || end + bytes.length > scratch.length) return undefined;
-    scratch.set(bytes, end);
-    end += bytes.length;
-  }
-  return scratch.slice(0, end);
 }
 
 /**

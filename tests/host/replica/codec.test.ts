@@ -147,13 +147,13 @@ describe("a state", () => {
   it("is snapshotted over many election timeouts without a change of leader, and as of one index", async () => {
     const cluster = new VirtualCluster(3);
     const [leader] = await cluster.startAll(hoard);
-    await cluster.settle(leader.commands.grow(20_000));
+    await cluster.settle(leader.commands.grow(40_000));
     const [term, began] = [leader.node.term, Date.now()];
     await cluster.settle(Promise.all([leader.node.snapshot(), leader.commands.grow(1)]));
     expect(Date.now() - began).toBeGreaterThan(500);
     expect([leader.isLeader, leader.node.term]).toEqual([true, term]);
     await cluster.settle(leader.stop());
-    expect(await cluster.settle((await cluster.start(hoard, leader.id)).queries.length())).toBe(20_001);
+    expect(await cluster.settle((await cluster.start(hoard, leader.id)).queries.length())).toBe(40_001);
   });
 
   it("that is not plain data is reported with its path, and the replica continues", async () => {
