@@ -39,6 +39,8 @@ export function isMalformed(error: unknown): boolean {
 export function sqliteFailureOf(error: unknown): string | undefined {
   const { code, errcode = 0, message } = Object(error) as CodedError;
   if (code === "SQLITE_CORRUPT_VTAB" || errcode === CORRUPT_VTAB) return undefined;
+  // A damaged header has no code of its own.
+  if (message === "unsupported file format" && isSqliteError(error)) return "NOTADB";
   // This BUSY comes from the command's own statements, and not from another connection.
   if (String(message).includes("SQL statements in progress")) return undefined;
   if (code === "ERR_SQLITE_ERROR") return SQLITE_FAILURES[errcode & 0xff];

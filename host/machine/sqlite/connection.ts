@@ -23,7 +23,8 @@ export class Connection<Database extends SqliteDatabase> {
   readonly #iterators: Iterator<unknown>[] = [];
   /** The index of the transaction, while the application's code runs in it. */
   #index: number | undefined;
-  #isReadOnly = false;
+  /** Undefined if the application may have changed the pragma. */
+  #isReadOnly: boolean | undefined = false;
   /** Stays set, because a prepared statement may run again. */
   #hasSeenVacuum = false;
   /** Whether the application has run BEGIN, and has tried to turn foreign keys off, in this transaction. */
@@ -192,6 +193,7 @@ export class Connection<Database extends SqliteDatabase> {
   }
 
   #admit(sql: string): string {
+    if (/query_only/i.test(sql)) this.#isReadOnly = undefined;
     if (this.kind === "verbatim") return sql;
     this.#wantsKeysOff ||= this.#index !== undefined && KEYS_OFF.test(sql);
     if (this.#wantsKeysOff) checkDrops(this.db, sql);
@@ -201,8 +203,8 @@ export class Connection<Database extends SqliteDatabase> {
   }
 
   #admitScript(sql: string): string {
-    const nested = this.#index === undefined ? sql : this.#admit(sql);
-    if (nested === sql) return sql;
+    const nested = this.#admit(sql);
+    if (nested === sql || this.#index === undefined) return sql;
     this.#hasBegun ||= nested.includes(BEGIN);
     return nested.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
   }

@@ -20,6 +20,7 @@ const fill = (
   rows,
 ) => `CREATE TABLE big AS WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < ${rows})
   SELECT printf('%01000d', i) AS body FROM c`;
+const exec = (db, sql) => void db.exec(sql);
 const value = (db, sql) => Object.values(db.prepare(sql).get())[0];
 const leak = (db) => void db.prepare("SELECT * FROM orders").iterate().next();
 const define = (more) =>
@@ -27,8 +28,8 @@ const define = (more) =>
     name: "shop",
     ...sqliteStore((file) => new Database(file)),
     initial: (db) => db.exec(SCHEMA),
-    commands: { exec: (db, sql) => void db.exec(sql), value, leak },
-    queries: { value, leak, count: (db, table) => value(db, `SELECT count(*) FROM ${table}`) },
+    commands: { exec, value, leak },
+    queries: { exec, value, leak, count: (db, table) => value(db, `SELECT count(*) FROM ${table}`) },
     ...more,
   });
 const shop = define();
@@ -99,6 +100,7 @@ test("no outcome depends on the command before it", async () => {
 
 test("a query cannot write, and leaves nothing open", async () => {
   const { commands, queries } = await start(shop);
+  await queries.exec("PRAGMA query_only = OFF");
   await assert.rejects(queries.value("DELETE FROM orders RETURNING user"), /readonly/);
   await queries.leak();
   await commands.exec("BEGIN; DELETE FROM orders; ROLLBACK; INSERT INTO orders VALUES (1)");
@@ -237,6 +239,13 @@ for (const rows of [100, 3000]) {
     assert.equal(await (await start(shop, data)).queries.count("big"), rows);
   });
 }
+
+test("a database with a damaged header is rebuilt", async () => {
+  const data = newDirectory();
+  await (await start(shop, data)).stop();
+  writeFileSync(fileIn(data), readFileSync(fileIn(data)).fill(9, 44, 48));
+  assert.equal(await (await start(shop, data)).queries.count("orders"), 2);
+});
 
 test("a failure of the disk stops the member, although the command catches it", async () => {
   let isBroken = true;
