@@ -25,11 +25,15 @@ export interface ChangeEvent {
   readonly error?: unknown;
 }
 
-/** The change events of a machine with the commands `C`. A test of `command` narrows `input` and `result`. */
+/**
+ * The change events of a machine with the commands `C`. A test of `command` narrows `input` and `result`. Any other name may be a command
+ * of `previous`, whose input and result need a cast.
+ */
 export type ChangeEventOf<C> = string extends keyof C
   ? ChangeEvent
   :
       | (ChangeEvent & { readonly command?: never; readonly input?: never; readonly result?: never })
+      | (ChangeEvent & { readonly command: string & {}; readonly input: never; readonly result: never })
       | CommandChanges<C>[keyof C];
 
 type CommandChanges<C> = {
@@ -59,8 +63,14 @@ export type ReplicaNoticeKind =
   | "restore-ignored";
 
 export interface ReplicaNotice {
-  readonly kind: ReplicaNoticeKind;
+  /** Releases add kinds, so a program may name any. With `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
+  readonly kind: ReplicaNoticeKind | (string & {});
   readonly message: string;
+}
+
+/** A notice of this release. */
+export interface KnownNotice extends ReplicaNotice {
+  readonly kind: ReplicaNoticeKind;
 }
 
 export interface ReplicaEvents<Change = ChangeEvent> {
@@ -111,7 +121,7 @@ export class Events {
     for (const listener of this.#listeners[name]) this.#deliver(name, listener, event);
   }
 
-  notice(notice: ReplicaNotice): void {
+  notice(notice: KnownNotice): void {
     if (this.has("notice")) this.emit("notice", notice);
     else warnUnlessRoutine(notice);
   }

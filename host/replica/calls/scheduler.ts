@@ -14,7 +14,7 @@ import { isPromise, type StateStore } from "../../machine/machine.js";
 import { type MemberRuntime, sleep } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import type { ReplicaNotice } from "../events.js";
+import type { KnownNotice } from "../events.js";
 import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
@@ -42,7 +42,7 @@ export interface SchedulerOptions {
   readonly interpreter: Interpreter;
   readonly store: StateStore;
   readonly runtime: MemberRuntime;
-  notice(notice: ReplicaNotice): void;
+  notice(notice: KnownNotice): void;
 }
 
 interface Backoff {

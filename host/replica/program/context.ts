@@ -4,7 +4,7 @@ import type { Machine, StateStore } from "../../machine/machine.js";
 import type { ClusterContext } from "../../member/context.js";
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { ReplicaNotice } from "../events.js";
+import type { KnownNotice } from "../events.js";
 import type { Interpreter } from "../state/interpreter.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 
@@ -15,7 +15,7 @@ export interface ProgramContext extends ClusterContext {
   readonly store: StateStore;
   readonly interpreter: Interpreter;
   readonly queue: QueuedMachine;
-  notice(notice: ReplicaNotice): void;
+  notice(notice: KnownNotice): void;
   /** The other members. */
   peers(): NodeId[];
 }

@@ -1,7 +1,7 @@
 /** The types of migrations, changes and notices. The build checks them. */
 
 import { expect, expectTypeOf, it } from "vitest";
-import { defineMachine, type Replica } from "../../../../host/index.js";
+import { defineMachine, type Replica, type ReplicaNotice, type ReplicaNoticeKind } from "../../../../host/index.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
 it("migrate gets the state of previous, and a change has the input and the result of its command", async () => {
@@ -22,9 +22,14 @@ it("migrate gets the state of previous, and a change has the input and the resul
   const quotes: [number, string | undefined][] = [];
   replica.on("change", ({ command, input, result }) => command === "quote" && quotes.push([input, result]));
   // @ts-expect-error: there is no such command
-  replica.on("change", ({ command }) => command === "qoute");
+  replica.on("change", ({ command, input }) => command === "qoute" && input.toFixed());
+  replica.on("change", ({ command, input }) => command === "note" && expectTypeOf(input).toEqualTypeOf<string>());
+  replica.on("change", ({ command, input }) => command === "ofPrevious" && (input as number));
   // @ts-expect-error: there is no such kind
-  replica.on("notice", ({ kind }) => kind === "migration-faild");
+  replica.on("notice", ({ kind }) => (kind as ReplicaNoticeKind) === "migration-faild");
+  // Programs of 0.2.0 may name and make any kind.
+  replica.on("notice", ({ kind }) => kind === "of-the-program");
+  expectTypeOf<{ kind: string; message: string }>().toExtend<ReplicaNotice>();
   expectTypeOf(replica).toExtend<Replica<typeof v1>>();
   await cluster.settle(replica.commands.quote(5));
   expect(quotes).toEqual([[5, "5"]]);
