@@ -1,6 +1,6 @@
 /** Durable machines in SQLite, and the types of the examples. */
 
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
@@ -73,6 +73,25 @@ it.each([
     if (mib === 1024) expect(peakMib).toBeLessThan(mib / 2);
   },
 );
+
+it.each([true, false])("a directory of 0.2.0 opens whole, with its database: %s", async (keepsDatabase) => {
+  const directory = makeProject(installed("better-sqlite3"));
+  cpSync(join(ROOT, "tests/e2e/released/0.2.0/sqlite"), join(directory, "data"), { recursive: true });
+  if (!keepsDatabase) rmSync(join(directory, "data/machine"), { recursive: true });
+  const source = `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const commands = { exec: (db, sql) => void db.exec(sql) };
+    const queries = { all: (db) => db.prepare("SELECT guest FROM visits ORDER BY rowid").pluck().all().join() };
+    const visits = defineDurableMachine({ name: "visits", ...sqliteStore((file) => new Database(file)), commands, queries });
+    const replica = await startReplica(visits, { data: "data" });
+    await replica.commands.exec("BEGIN; INSERT INTO visits VALUES ('new'); COMMIT");
+    console.log(await replica.queries.all());
+    await replica.stop();`;
+  writeFileSync(join(directory, "visits.mjs"), source);
+  // The log also has a command with BEGIN, which 0.2.0 refused.
+  expect(await run(directory, process.execPath, ["visits.mjs"])).toBe("snapshot,before an error,log,new");
+});
 
 it("the examples of replicas are right by the types of the package", async () => {
   const directory = makeProject({
