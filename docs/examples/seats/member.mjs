@@ -11,7 +11,8 @@ const replica = await startReplica(seats, { id, members: MEMBERS, data: `data/se
 const allowedOrigins = WORKERS.map(urlOf);
 await serveReplica(replica, { listen: PUBLIC[id - 1], calls: ["hold", "map"], allowedOrigins, adminToken });
 await serveReplica(replica, { listen: PRIVATE[id - 1], calls: ["paid"], token, adminToken });
-for (const event of ["SIGINT", "disconnect"]) process.on(event, () => replica.stop().then(() => process.exit()));
+for (const event of ["SIGINT", "SIGTERM", "disconnect"])
+  process.on(event, () => replica.stop().then(() => process.exit()));
 
 // The outbox. After a crash the next leader may send a mail again, so the receiver gets its id.
 await replica.whileLeader(async (signal) => {
