@@ -69,7 +69,7 @@ export class SnapshotFile {
 
   /** All of the image, in pieces that are good until the next one. */
   *pieces(): Generator<Uint8Array> {
-    const piece = new Uint8Array(BLOCKS_PER_READ * BLOCK_BYTES);
+    const piece = new Uint8Array(Math.min(BLOCKS_PER_READ * BLOCK_BYTES, this.info.bytes));
     for (let at = 0; at < this.info.bytes; at += piece.length) yield piece.subarray(0, this.read(at, piece));
   }
 
@@ -80,7 +80,7 @@ export class SnapshotFile {
    */
   #readBlocks(offset: number, into: Uint8Array): number {
     const { file, info, name } = this;
-    this.#scratch ??= new Uint8Array(BLOCKS_PER_READ * BLOCK_STRIDE);
+    this.#scratch ??= new Uint8Array(Math.min(BLOCKS_PER_READ, Math.ceil(info.bytes / BLOCK_BYTES)) * BLOCK_STRIDE);
     const first = Math.floor(offset / BLOCK_BYTES);
     const last = Math.min(Math.floor((offset + into.length - 1) / BLOCK_BYTES), first + BLOCKS_PER_READ - 1);
     const end = Math.min(blockOffset(last + 1), blockOffset(last) + CHECKSUM_BYTES + info.bytes - last * BLOCK_BYTES);

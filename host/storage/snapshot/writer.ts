@@ -30,8 +30,8 @@ export class FileWriter implements SnapshotWriter {
   private file: WalFile | undefined;
   /** The calls so far, one after the other. */
   private tail: Promise<void> = Promise.resolve();
-  private readonly buffer = new Uint8Array(BLOCKS_PER_WRITE * BLOCK_STRIDE);
-  private readonly view = new DataView(this.buffer.buffer);
+  /** It grows when the first block is full. */
+  private buffer = new Uint8Array(BLOCK_STRIDE);
   /** Where the block that is being filled begins in `buffer`. */
   private blockStart = 0;
   /** Bytes of the image in that block. */
@@ -129,8 +129,15 @@ export class FileWriter implements SnapshotWriter {
       this.seal();
       this.block++;
       this.filled = 0;
+      if (this.block === 1) this.grow();
       if (this.blockStart === this.buffer.length) await this.writeBuffer();
     }
+  }
+
+  private grow(): void {
+    const first = this.buffer;
+    this.buffer = new Uint8Array(BLOCKS_PER_WRITE * BLOCK_STRIDE);
+    this.buffer.set(first);
   }
 
   /** Adds the checksum to the block that was being filled. */
@@ -138,7 +145,7 @@ export class FileWriter implements SnapshotWriter {
     const from = this.blockStart + CHECKSUM_BYTES;
     const end = from + this.filled;
     const checksum = blockChecksum(this.position, this.block, this.buffer.subarray(from, end));
-    this.view.setUint32(this.blockStart, checksum, true);
+    new DataView(this.buffer.buffer).setUint32(this.blockStart, checksum, true);
     this.blockStart = end;
   }
 
