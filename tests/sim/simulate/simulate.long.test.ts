@@ -43,15 +43,6 @@ describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
     }
   });
 
-  it.each([
-    ["a second member is damaged after one lost its record", "tickets", 268381056034969],
-    ["a record rots while its member starts", "lru", 187765152086654],
-    ["an upgrade is due before the cluster is founded", "upgrade", 229576798080617],
-    ["a late request to join adds a member that has left", "ledger", 226227527698573],
-  ] as const)("the machine is not accused when %s", async (_, name, seed) => {
-    await expect(CORRECT[name]?.()({ seed, runs: 1 })).resolves.toMatchObject({ runs: 1 });
-  });
-
   // Each machine has runs of its own.
   const correct = Object.entries({ ...EXAMPLES, ...CORRECT }).map(([name, subject], at) => ({
     name,

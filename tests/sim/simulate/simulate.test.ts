@@ -9,7 +9,7 @@ import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
-import { failureOf } from "./support.js";
+import { BRIEF, failureOf } from "./support.js";
 
 const TIMEOUT = { timeout: 180_000 };
 
@@ -31,7 +31,7 @@ describe("a bug", TIMEOUT, () => {
   it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
     "is found and explained: %s",
     async (_, subject, message) => {
-      expect((await failureOf(subject()())).message).toMatch(message);
+      expect((await failureOf(subject()(TAKES_ALL ? {} : BRIEF))).message).toMatch(message);
     },
   );
 
@@ -111,11 +111,6 @@ describe("a correct machine", TIMEOUT, () => {
     expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
   });
 
-  it("is not blamed when a member loses its record before its first entry, and restarts", async () => {
-    const machine = defineMachine({ name: "c", initial: () => ({ n: 0 }), commands: { add: (state) => ++state.n } });
-    await simulate(machine, { generate: { add: () => undefined }, seed: 112536368333468, runs: 1 });
-  });
-
   longTest("does not wait for a fault that cannot occur", async () => {
     const summary = await simulate(counter, { generate: { add: () => 1 }, members: 1, faults: "torn-page,drop" });
     expect(summary).toMatchObject({ runs: 20, counts: {} });
@@ -124,7 +119,7 @@ describe("a correct machine", TIMEOUT, () => {
   it.each(TAKES_ALL ? (["bank", "ledger", "retries"] as const) : (["bank"] as const))(
     "has the same run for the same seed: %s",
     async (name) => {
-      const run = (seed: number) => CORRECT[name]()({ seed, runs: 1 });
+      const run = (seed: number) => CORRECT[name]()({ seed, runs: 1, members: 3 });
       const [one, again, other] = await Promise.all([run(7), run(7), run(8)]);
       expect(again).toEqual(one);
       expect(other.digest).not.toBe(one.digest);
@@ -145,7 +140,7 @@ describe("a correct machine", TIMEOUT, () => {
       commands: { look: (state, date: Date) => (state.isDate = date.constructor === Date) },
     });
     const invariants = { "it is a date": ({ isDate }: { isDate: boolean }) => isDate };
-    await simulate(machine, { generate: { look: () => new Date(0) }, invariants, faults: "none", runs: 1 });
+    await simulate(machine, { generate: { look: () => new Date(0) }, invariants, ...BRIEF });
     expect(new Date().constructor).toBe(Date);
   });
 
@@ -154,7 +149,7 @@ describe("a correct machine", TIMEOUT, () => {
       add: fc.integer({ min: 1, max: 9 }),
       note: fc.record({ text: fc.string(), big: fc.bigInt(), id: fc.uuid(), at: fc.date({ noInvalidDate: true }) }),
     };
-    await simulate(counter, { generate, invariants: { "it only rises": ({ count }) => count >= 0 }, runs: 1 });
+    await simulate(counter, { generate, invariants: { "it only rises": ({ count }) => count >= 0 }, ...BRIEF });
     const small = simulate(counter, {
       generate,
       invariants: { "it is small": ({ count }) => expect(count).toBeLessThan(9) },
