@@ -31,6 +31,8 @@ export interface AimedFault {
   readonly skip: number;
   /** For a pause. */
   readonly ms: number;
+  /** The ms that pass for clocks and programs besides, so that a lease expires during the pause. */
+  readonly skippedMs: number;
   readonly needsLeader: boolean;
 }
 
@@ -157,6 +159,7 @@ function drawAimedFaults({ faults, program }: Simulation, random: Random, moment
     fault: random.pick(kinds),
     skip: random.below(6),
     ms: random.pick(PAUSES),
+    skippedMs: faults.has("clock") && random.oneIn(2) ? random.pick(CLOCK_JUMPS) : 0,
     needsLeader: !random.oneIn(4),
   }));
 }

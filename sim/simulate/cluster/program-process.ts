@@ -51,6 +51,14 @@ interface Parts {
   readonly random: Random;
 }
 
+interface Sleep {
+  readonly isLong: boolean;
+  /** In ms of the cluster's time. */
+  end: number;
+  readonly wake: () => void;
+  cancel: () => void;
+}
+
 type Listener = (event: unknown) => unknown;
 
 /** Faults cause these. If a program lets one through, its process ends and is started again, as a real one would be. */
@@ -59,16 +67,16 @@ const ERRORS_OF_FAULTS = ["OutcomeUnknownError", "NotAppliedError", "StoppedErro
 const SLOWDOWN = 0.02;
 /** A held program may make so many calls on its way to a sleep. */
 const MAX_HELD_CALLS = 20;
-const LONG_SLEEP = 1000;
+const LONG_SLEEP = 500;
 
 export class ProgramProcess implements Environment {
   readonly id: number;
-  /** The long sleeps that have ended. */
+  /** The long sleeps that have ended since the start, or since the last `resume`. */
   longSleeps = 0;
-  /** The long sleeps in progress. */
-  readonly #wakings = new Set<{ readonly at: number }>();
+  readonly #sleeps = new Set<Sleep>();
   readonly #held: (() => void)[] = [];
   readonly #listeners = new WeakMap<Listener, Listener>();
+  #skippedMs = 0;
   #heldCalls = 0;
   /** Calls without a response, and tasks that are about to run. */
   #pending = 0;
@@ -80,12 +88,32 @@ export class ProgramProcess implements Environment {
     this.id = parts.member.id;
   }
 
+  get isAlive(): boolean {
+    return this.parts.member.isAlive();
+  }
+
   get isBusy(): boolean {
-    return this.#pending > 0 && this.parts.member.isAlive();
+    return this.#pending > 0 && this.isAlive;
   }
 
   wakesBefore(ms: number): boolean {
-    return this.parts.member.isAlive() && [...this.#wakings].some(({ at }) => at < ms);
+    return this.isAlive && [...this.#sleeps].some(({ end, isLong }) => isLong && end < ms);
+  }
+
+  /** The time for which the program only sleeps: 0 during a call or a short sleep, and infinite if it has no timer. */
+  get idleMs(): number {
+    const now = this.programs.world.milliseconds;
+    return this.isBusy ? 0 : Math.min(...[...this.#sleeps].map(({ end, isLong }) => (isLong ? end - now : 0)));
+  }
+
+  /** Advances the program's monotonic clock and its timers. These keep their order. */
+  skip(ms: number): void {
+    this.#skippedMs += ms;
+    for (const sleep of [...this.#sleeps].sort((one, other) => one.end - other.end)) {
+      sleep.cancel();
+      sleep.end -= ms;
+      sleep.cancel = this.parts.runtime.after(Math.max(0, sleep.end - this.programs.world.milliseconds), sleep.wake);
+    }
   }
 
   run(program: NonNullable<SimulateOptions["program"]>): void {
@@ -99,6 +127,7 @@ export class ProgramProcess implements Environment {
 
   resume(): void {
     this.#heldCalls = 0;
+    this.longSleeps = 0;
     for (const task of this.#held.splice(0)) this.#soon(task);
   }
 
@@ -109,7 +138,7 @@ export class ProgramProcess implements Environment {
   }
 
   monotonicTime(): number {
-    return this.parts.runtime.now();
+    return this.parts.runtime.now() + this.#skippedMs;
   }
 
   random<Value>(_: string, convert: (fraction: number, more: Random) => Value): Value {
@@ -124,23 +153,30 @@ export class ProgramProcess implements Environment {
 
   after(ms: number, task: () => void): () => void {
     const { programs } = this;
-    const waking = { at: programs.world.milliseconds + ms };
+    const length = Math.max(1, ms || 0);
     let isOn = true;
-    const wake = () => {
+    const run = () => {
       if (isOn) this.#enter(task);
     };
-    if (ms >= LONG_SLEEP) this.#wakings.add(waking);
-    const cancel = this.parts.runtime.after(Math.max(1, ms || 0), () => {
-      if (this.#wakings.delete(waking)) this.longSleeps++;
+    const wake = () => {
+      if (!this.#sleeps.delete(sleep)) return;
+      if (sleep.isLong) this.longSleeps++;
       // After a pause here, the program goes on before its replica has heard any news.
       programs.strike(this.parts.replica, "sleep", false);
-      if (programs.isHeld) this.#held.push(wake);
-      else this.#soon(wake);
-    });
+      if (programs.isHeld) this.#held.push(run);
+      else this.#soon(run);
+    };
+    const sleep: Sleep = {
+      isLong: length >= LONG_SLEEP,
+      end: programs.world.milliseconds + length,
+      wake,
+      cancel: this.parts.runtime.after(length, wake),
+    };
+    this.#sleeps.add(sleep);
     return () => {
       isOn = false;
-      this.#wakings.delete(waking);
-      cancel();
+      this.#sleeps.delete(sleep);
+      sleep.cancel();
     };
   }
 
@@ -155,7 +191,7 @@ export class ProgramProcess implements Environment {
 
   /** Runs code of the program whose error nothing else would catch. */
   #enter(code: () => unknown): void {
-    if (!this.parts.member.isAlive()) return;
+    if (!this.isAlive) return;
     void settle(
       () => withinAsync(this, code),
       (outcome) => "error" in outcome && this.#fail(outcome.error),
@@ -164,7 +200,7 @@ export class ProgramProcess implements Environment {
 
   #fail(error: unknown): void {
     const { programs } = this;
-    if (!this.parts.member.isAlive()) return;
+    if (!this.isAlive) return;
     if (error instanceof RaftError && ERRORS_OF_FAULTS.includes(error.name)) programs.kill(this.id);
     else
       programs.world.violate(

@@ -5,6 +5,7 @@ import type { RunningReplica } from "../../../host/replica/replica.js";
 import { Random } from "../../base/random.js";
 import type { MemberProcess } from "../../host-world/replicas/context.js";
 import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
+import { formatDuration } from "../failure-file.js";
 import type { Simulation } from "../options.js";
 import type { Listed } from "../report.js";
 import type { AimedFault } from "./plan.js";
@@ -14,6 +15,10 @@ const MICROSECONDS = 1000;
 /** A run goes on for programs that sleep long, until they have woken so often or it has lasted so many ms. */
 const MAX_LONG_SLEEPS = 12;
 const MAX_DURATION = 130_000;
+/** The cluster gets so many ms between two skips of idle time. */
+const SKIP_INTERVAL = 100;
+/** A longer sleep is meant to last for ever. */
+const MAX_SKIP = 31 * 864e5;
 
 const TEXTS = {
   call: "before its program's call is sent",
@@ -26,10 +31,13 @@ export class Programs implements ProgramWorld {
   readonly calls: ProgramCall[] = [];
   /** The aimed faults that have struck. */
   readonly faults: Listed[] = [];
+  /** The idle times that were skipped. */
+  readonly skips: Listed[] = [];
   isHeld = false;
   readonly #processes: ProgramProcess[] = [];
   /** Each with the number of chances that it still lets pass. */
   readonly #armed = new Map<AimedFault, number>();
+  #pausedId = 0;
   #pausedUntil = -1;
 
   constructor(
@@ -42,12 +50,11 @@ export class Programs implements ProgramWorld {
   /** Whether the run should go on, because a program stands still or has hardly acted yet. */
   get needsTime(): boolean {
     if (this.#isPaused) return true;
-    const woken = this.#processes.reduce((sum, { longSleeps }) => sum + longSleeps, 0);
-    return woken < MAX_LONG_SLEEPS && this.#processes.some((process) => process.wakesBefore(MAX_DURATION));
+    return this.#waitsForSleeper(MAX_DURATION);
   }
 
   get hasSleepers(): boolean {
-    return this.#processes.some((process) => process.wakesBefore(this.world.milliseconds + MAX_DURATION));
+    return this.#waitsForSleeper(this.world.milliseconds + MAX_DURATION);
   }
 
   start(member: MemberProcess, replica: RunningReplica, runtime: MemberRuntime): void {
@@ -58,7 +65,8 @@ export class Programs implements ProgramWorld {
       new Random(this.world.settings.seed).fork().next() + (restarts * 256 + member.id) * 2 ** 32,
     );
     const process = new ProgramProcess(this, { member, replica, runtime, random });
-    this.#processes.push(process);
+    if (this.#processes.push(process) === 1 && this.simulation.faults.has("clock"))
+      this.world.spawn(this.#skipIdleTimes());
     process.run(program);
   }
 
@@ -83,13 +91,13 @@ export class Programs implements ProgramWorld {
 
   strike({ id, isLeader }: RunningReplica, point: AwaitPoint, isCommand: boolean): boolean {
     for (const [aimed, skip] of this.#armed) {
-      const { fault, ms, needsLeader } = aimed;
+      const { fault, ms, needsLeader, skippedMs } = aimed;
       if (fault === "pause" ? this.#isPaused || (needsLeader && !isLeader) : !isCommand) continue;
       this.#armed.set(aimed, skip - 1);
       if (skip > 0) continue;
       this.#armed.delete(aimed);
       const what = {
-        pause: `${isLeader ? "the leader " : ""}stands still for ${ms} ms`,
+        pause: `${isLeader ? "the leader " : ""}stands still for ${formatDuration(ms + skippedMs)}`,
         kill: "the process is killed",
         delay: "the time limit ends",
       }[fault];
@@ -100,7 +108,7 @@ export class Programs implements ProgramWorld {
         text: `${what} ${TEXTS[point]} [${fault}]`,
       });
       this.world.probe(`aimed ${fault}`);
-      if (fault === "pause") this.#pause(id, ms);
+      if (fault === "pause") this.#pause(id, aimed);
       if (fault === "kill") this.kill(id);
       return fault === "delay";
     }
@@ -111,14 +119,53 @@ export class Programs implements ProgramWorld {
     this.#host(id)?.end("kill");
   }
 
+  #waitsForSleeper(until: number): boolean {
+    const woken = this.#processes.reduce((sum, { longSleeps }) => sum + longSleeps, 0);
+    return woken < MAX_LONG_SLEEPS && this.#processes.some((process) => process.wakesBefore(until));
+  }
+
   /** One at a time, so that the others have a quorum. */
   get #isPaused(): boolean {
     return this.world.queue.now <= this.#pausedUntil;
   }
 
-  #pause(id: number, ms: number): void {
+  #pause(id: number, { ms, skippedMs }: AimedFault): void {
+    this.#pausedId = id;
     this.#pausedUntil = this.world.queue.now + ms * MICROSECONDS;
     this.#host(id)?.pause(this.#pausedUntil);
+    if (skippedMs > 0) this.#skip(skippedMs);
+  }
+
+  /**
+   * An hourly job would never meet a fault or another program. So time jumps while all programs sleep: to the first waking, or in every
+   * other run until all of them wake at once, and race.
+   */
+  async #skipIdleTimes(): Promise<void> {
+    const { world } = this;
+    const wakesAll = world.settings.seed % 2 === 0;
+    while (world.isRunning) {
+      await world.sleep(SKIP_INTERVAL);
+      if (this.isHeld || world.leader() === undefined) continue;
+      const running = this.#processes.filter(
+        ({ id, isAlive }) => isAlive && !(this.#isPaused && id === this.#pausedId),
+      );
+      const times = running.map(({ idleMs }) => idleMs).filter((ms) => ms <= MAX_SKIP);
+      if (times.length === 0 || Math.min(...times) < SKIP_INTERVAL) continue;
+      const ms = Math.floor(wakesAll && world.faults.on ? Math.max(...times) : Math.min(...times));
+      this.skips.push({
+        at: world.milliseconds,
+        kind: "fault",
+        member: null,
+        text: `the programs sleep for ${formatDuration(ms)}`,
+      });
+      this.#skip(ms);
+    }
+  }
+
+  /** Lets time pass for the programs and the time of day. Raft would only send heartbeats meanwhile, so its timers stay. */
+  #skip(ms: number): void {
+    for (const host of this.world.hosts) host.skew += ms;
+    for (const process of this.#processes) if (process.isAlive) process.skip(ms);
   }
 
   #host(id: number) {

@@ -22,6 +22,7 @@ export function describeCluster(result: RunResult): Description {
   const listed: Listed[] = [
     ...steps.flatMap((step) => listStep(step, result)),
     ...[...timers].map(([call, at]) => listCall(call, at, result)),
+    ...programs.skips,
     ...programs.calls.map(
       ({ at, member, ...call }): Listed => ({
         at,

@@ -34,7 +34,7 @@ export interface RunResult {
   readonly liveStates: readonly unknown[];
   readonly completions: readonly Completion[];
   readonly timers: CallTable["timers"];
-  readonly programs: Pick<Programs, "calls" | "faults">;
+  readonly programs: Pick<Programs, "calls" | "faults" | "skips">;
   /** When the members were upgraded that no step had reached, in ms. */
   readonly lastUpgradeAt: number | undefined;
   readonly events: number;

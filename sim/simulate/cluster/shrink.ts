@@ -32,6 +32,7 @@ const SPACING = 10;
 const SMALL_BATCHES = [2, 3, 4, 5];
 /** Numbers of overtimes that are tried before all of them. */
 const SHORT_OVERTIMES = [0, 3];
+const FIRST_PLACES = 4;
 /** The precision with which the end of a run is moved, in ms. */
 const MIN_CUT = 10;
 
@@ -120,6 +121,7 @@ class Shrinker extends InputShrinker<Candidate, Part> {
   *search(): Search<Candidate> {
     yield* this.leaveOut((part) => "kind" in part);
     yield* this.#withoutFaults();
+    yield* this.#withOneAimedFault();
     yield* this.#endEarlier();
     yield* this.#withFewerMembers();
     for (const kind of new Set(this.partsOf(this.trace).map(kindOf)))
@@ -183,6 +185,16 @@ class Shrinker extends InputShrinker<Candidate, Part> {
       const batched = spaced.map((step, at) => ({ ...step, at: FIRST_CALL + Math.floor(at / size) * SPACING }));
       if (yield* this.accepts(this.withParts(batched))) return;
     }
+  }
+
+  /** The place where an aimed fault strikes depends on all faults before it. So each kind is also tried alone, at the first places. */
+  *#withOneAimedFault(): Search<Candidate> {
+    const { steps } = this.trace.plan;
+    const others = steps.filter(({ kind }) => kind !== "aimed");
+    const byKind = new Map(steps.filter((step) => step.kind === "aimed").map((aimed) => [aimed.fault, aimed]));
+    for (const aimed of byKind.values())
+      for (let skip = 0; skip < FIRST_PLACES; skip++)
+        if (yield* this.accepts(this.withParts([{ ...aimed, at: 0, skip }, ...others]))) return;
   }
 
   *#withFewerMembers(): Search<Candidate> {

@@ -19,6 +19,24 @@ it("has virtual clocks and timers, and a run waits for a long sleep", async () =
   expect(waits).toEqual([7000]);
 });
 
+it("skips the time in which it sleeps, on all its clocks", async () => {
+  const hours = new Set<number>();
+  const { virtualSeconds } = await simulate(orders, {
+    ...BRIEF,
+    faults: "clock",
+    async program(_, { sleep }) {
+      for (;;) {
+        const [day, monotonic] = [Date.now(), performance.now()];
+        await sleep(5 * 36e5);
+        expect(performance.now() - monotonic).toBeCloseTo(5 * 36e5, -1);
+        hours.add(Math.round((Date.now() - day) / 36e5));
+      }
+    },
+  });
+  expect(hours).toContain(5);
+  expect(virtualSeconds).toBeLessThan(6);
+});
+
 it("sees the inputs of generated calls in its events", async () => {
   await simulate(orders, {
     ...BRIEF,

@@ -87,3 +87,53 @@ export function reports(bug?: "without fencing"): Subject {
       ...options,
     });
 }
+
+/** Each member claims the next number a few times a day. */
+export function sparseClaims(bug?: "reads, then writes"): Subject {
+  return (options) =>
+    simulate(orders, {
+      outside: () => ({ numbers: [] as number[] }),
+      async program({ commands, queries }, { outside, random, sleep }) {
+        for (;;) {
+          await sleep(random.between(36e5, 36e6));
+          outside.numbers.push(
+            await (bug === undefined ? commands.place() : commands.overwrite((await queries.all()).placed + 1)),
+          );
+        }
+      },
+      atEnd: { "no number is claimed twice": (_, { numbers }) => new Set(numbers).size === numbers.length },
+      ...options,
+    });
+}
+
+export function leases(bug?: "without fencing"): Subject {
+  const machine = defineMachine({
+    name: "lease",
+    initial: () => ({ until: 0, token: 0 }),
+    commands: {
+      acquire(state, _: undefined, { now }) {
+        if (now < state.until) return undefined;
+        state.until = now + 30_000;
+        return ++state.token;
+      },
+      release(state, token: number) {
+        if (token === state.token) state.until = 0;
+      },
+    },
+  });
+  return (options) =>
+    simulate(machine, {
+      outside: () => ({ token: 0, stale: 0 }),
+      async program({ commands }, { outside, sleep }) {
+        for (; ; await sleep(300)) {
+          const token = await commands.acquire();
+          if (token === undefined) continue;
+          if (token >= outside.token) outside.token = token;
+          else if (bug !== undefined) outside.stale++;
+          await commands.release(token);
+        }
+      },
+      atEnd: { "no former holder writes": (_, { stale }) => stale === 0 },
+      ...options,
+    });
+}
