@@ -64,10 +64,15 @@ export class LoneStore {
     return store.durability === undefined ? apply() : store.durability.transaction(index, apply, kind);
   }
 
-  /** Restores a snapshot of the store in a new directory. */
-  async moveBySnapshot(machine: Machine): Promise<StateStore> {
+  async snapshot(): Promise<Uint8Array[]> {
     const pieces: Uint8Array[] = [];
     for await (const piece of (this.#store as StateStore).snapshot(() => undefined)) pieces.push(new Uint8Array(piece));
+    return pieces;
+  }
+
+  /** Restores a snapshot of the store in a new directory. */
+  async moveBySnapshot(machine: Machine): Promise<StateStore> {
+    const pieces = await this.snapshot();
     await this.discard();
     const store = await this.open(machine);
     async function* stream() {

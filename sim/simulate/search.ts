@@ -9,7 +9,6 @@ import { type Failure, failureOf } from "./failure.js";
 import type { Simulation } from "./options.js";
 import type { FailedRun } from "./report.js";
 import { SoloSearch } from "./solo/search.js";
-import { audit, reportSolo } from "./solo/shrink.js";
 import { addSummary, emptySummary, type SimulationSummary } from "./summary.js";
 
 /** Each cluster run brings a share of solo runs. The first shares are all spent before the first cluster run. */
@@ -30,11 +29,9 @@ export class Search {
   async runExamples(seed: number): Promise<Failure | undefined> {
     const { simulation } = this;
     for (const [at, example] of simulation.examples.entries()) {
-      const run = await inTurn(async () => {
-        if (typeof example === "number") return this.#runCluster(example, emptySummary());
-        const result = await audit(simulation, example);
-        return result.finding && reportSolo(simulation, result);
-      });
+      const run = await inTurn(() =>
+        typeof example === "number" ? this.#runCluster(example, emptySummary()) : this.#solo.runExample(example),
+      );
       if (run !== undefined)
         return failureOf(simulation.machine.name, seed, { ...run, setting: `${run.setting}, in examples[${at}]` });
     }

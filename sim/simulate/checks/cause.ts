@@ -56,15 +56,36 @@ export async function findCause(
  * @param effects the call's state and outcome
  */
 export function checkCachedReads(reads: readonly Read[], effects: unknown): Finding | undefined {
+  const read = findValue(reads, effects);
+  return read && blameCachedRead(read, { text: "" });
+}
+
+export function blameCachedRead(read: Read, { text }: Pick<Finding, "text">): Finding {
+  const note =
+    "The module keeps the value, and the state or a result depends on it. Only a new process repeats this failure.";
+  return blame(read, { text: `${text}\n  ${note}` });
+}
+
+/** A durable store may have no view, or one that hides a part. Equal stores may differ in their bytes, but none may hold a value that was read. */
+export function checkStoredReads(reads: readonly Read[], contents: unknown): Finding | undefined {
+  const read = findValue(reads, contents);
+  return read && blame(read, { text: "\n  The store holds the value." });
+}
+
+/** The first read whose value occurs in the text of some data. */
+function findValue(reads: readonly Read[], data: unknown): Read | undefined {
   const distinct = reads.filter(({ value = "" }) => String(value).length >= MIN_DISTINCT_LENGTH);
   if (distinct.length === 0) return undefined;
-  const text = inspect(effects, { depth: null, maxArrayLength: null, maxStringLength: null });
+  const text =
+    typeof data === "string" ? data : inspect(data, { depth: null, maxArrayLength: null, maxStringLength: null });
+  // A number may also be a part of a longer one.
+  const holds = (form: string) =>
+    text.includes(form) && new RegExp(`(?<!\\d)${form.replace(/\W/g, "\\$&")}(?!\\d)`).test(text);
   const formsOf = ({ aspect, value }: Read) => {
     if (value instanceof Uint8Array) return [Buffer.from(value).toString("hex")];
     return aspect === "clock" ? [String(value), new Date(Number(value)).toISOString()] : [String(value)];
   };
-  const read = distinct.find((each) => formsOf(each).some((form) => text.includes(form)));
-  return read && blame(read, { text: "\n  The module keeps the value, and it reaches the state or the result." });
+  return distinct.find((each) => formsOf(each).some((form) => holds(form)));
 }
 
 function placeOf({ caller, source, trace }: Read): string {

@@ -18,10 +18,15 @@ export interface Read {
   readonly aspect: Aspect;
   /** Such as `command "push"`. */
   readonly caller: string;
-  readonly trace: Error | undefined;
+  /** The number of values that the call has read before. */
+  readonly position: number;
+  trace: Error | undefined;
   /** The value that a clock, a source of randomness or the process gave. */
   value?: unknown;
 }
+
+/** Runs before a read of a value, and may name another member whose value it gets. */
+export type ReadListener = (read: Read) => number | undefined;
 
 /** Each method takes the name of the source that is read. */
 export interface Environment {
@@ -49,6 +54,7 @@ export interface Occasion {
   readonly now: number;
   readonly seed: number;
   readonly isTraced?: boolean;
+  readonly onRead?: ReadListener | undefined;
 }
 
 interface Profile extends Record<Setting, string> {
@@ -135,7 +141,7 @@ export class CallEnvironment implements Environment {
   #read<Value>(source: string, aspect: Aspect, valueFor: (member: number) => Value): Value {
     const read = this.#note(source, aspect);
     this.#count++;
-    const value = valueFor(this.#memberFor(read));
+    const value = valueFor(within(undefined, () => this.occasion.onRead?.(read)) ?? this.#memberFor(read));
     read.value = value;
     return value;
   }
@@ -144,7 +150,7 @@ export class CallEnvironment implements Environment {
     const { caller, isTraced = false } = this.occasion;
     const isKept = this.reads.length < MAX_READS;
     const needsTrace = this.variation.varies !== undefined || (isTraced && isKept && !isSetting(aspect));
-    const read = { source, aspect, caller, trace: needsTrace ? captureTrace() : undefined };
+    const read = { source, aspect, caller, position: this.#count, trace: needsTrace ? captureTrace() : undefined };
     if (isKept) this.reads.push(read);
     return read;
   }

@@ -15,6 +15,10 @@ export function captureTrace(): Error {
   return trace;
 }
 
+export function isInLibrary(trace: Error): boolean {
+  return framesOf(trace).includes("node_modules");
+}
+
 /** The innermost frame of the simulated code, and if that is a library's, the frame that called the library. Each begins a new line. */
 export function framesOf(error: unknown): string {
   const frames: string[] = [];

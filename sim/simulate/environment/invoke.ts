@@ -1,6 +1,5 @@
 /** Runs a function of a machine in a member's environment. */
 
-import { types } from "node:util";
 import type { CommandContext, Machine, MaybePromise } from "../../../host/machine/machine.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import type { Call } from "../calls.js";
@@ -12,6 +11,10 @@ type Handler = (state: unknown, input: unknown, context?: CommandContext) => unk
 
 export function handlersOf(machine: Machine, kind: Call["kind"]): Readonly<Record<string, Handler>> {
   return (kind === "command" ? machine.commands : machine.queries) as Record<string, Handler>;
+}
+
+export function isAsync(code: object): boolean {
+  return Symbol.toStringTag in code && code[Symbol.toStringTag] === "AsyncFunction";
 }
 
 /** Runs a command or a query that the machine has. The outcome is no copy. */
@@ -27,7 +30,7 @@ export function invoke(
   const db = isConnection(state) ? state : undefined;
   if (db !== undefined) overrideFunctions(db);
   const resetRowOrder = db && setRowOrder(db, environment);
-  const enter = types.isAsyncFunction(handler) ? withinAsync : within;
+  const enter = isAsync(handler) ? withinAsync : within;
   return settle(
     () => enter(environment, () => handler.apply(handlers, args)),
     (outcome) => {

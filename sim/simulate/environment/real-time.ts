@@ -47,10 +47,13 @@ export function realTime(): number {
  */
 export function startStopwatch(): (ms: number) => boolean {
   const [start, usage] = [realTime(), process.cpuUsage()];
+  let idle = 0;
   return (ms) => {
     // The usage includes other threads, and takes a system call.
-    if (realTime() - start <= ms) return false;
+    if (realTime() - start - idle <= ms) return false;
     const { system, user } = process.cpuUsage(usage);
-    return (system + user) / 1000 > ms;
+    const used = (system + user) / 1000;
+    idle = Math.max(0, realTime() - start - used);
+    return used > ms;
   };
 }

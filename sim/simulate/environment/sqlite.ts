@@ -14,6 +14,7 @@ interface Statement {
 
 /** A connection of `better-sqlite3` or `node:sqlite`. */
 export interface Connection {
+  close(): unknown;
   exec(sql: string): unknown;
   prepare(sql: string): Statement;
   function(name: string, options: object, implementation: (...args: unknown[]) => unknown): unknown;
@@ -40,6 +41,11 @@ const evaluators = new WeakMap<object, Evaluate>();
 export function isConnection(store: unknown): store is Connection {
   const db = store as Partial<Connection> | undefined;
   return typeof db?.prepare === "function" && typeof db.exec === "function" && typeof db.function === "function";
+}
+
+/** Opens an empty database with the driver of a connection. */
+export function openInMemory(db: Connection): Connection {
+  return Reflect.construct(db.constructor, [":memory:"]) as Connection;
 }
 
 /** Overrides the built-in functions, unless the user has. */
@@ -128,11 +134,12 @@ function resolveTimes(environment: Environment, name: string, times: readonly nu
   });
 }
 
-function evaluatorOf({ constructor: driver }: Connection): Evaluate {
+function evaluatorOf(db: Connection): Evaluate {
+  const driver = db.constructor;
   let plain: Connection | undefined;
   const statements = new Map<string, Statement>();
   const evaluate: Evaluate = (name, args) => {
-    plain ??= Reflect.construct(driver, [":memory:"]) as Connection;
+    plain ??= openInMemory(db);
     // A driver would return a number to SQLite as a real, so integers become bigints.
     const sql = `SELECT typeof(v) AS type, iif(typeof(v) = 'integer', '' || v, v) AS value
                  FROM (SELECT "${name}"(${args.map(() => "?")}) AS v)`;

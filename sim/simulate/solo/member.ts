@@ -6,7 +6,7 @@ import { copyValue, lazyRandom, subjectOf } from "../calls.js";
 import type { Runner } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
-import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read } from "../environment/environment.js";
+import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, type ReadListener } from "../environment/environment.js";
 import { invoke, invokeSetup } from "../environment/invoke.js";
 import { dumpTables, isConnection } from "../environment/sqlite.js";
 import { LoneStore } from "../lone-store.js";
@@ -56,6 +56,7 @@ export class SoloMember {
     readonly id: number,
     public code: Machine,
     private readonly isTraced: boolean,
+    private readonly onRead?: ReadListener,
   ) {
     this.runner = { name: `member ${id}`, origin: undefined, ...ORIGINS[id] };
     this.store = new LoneStore(id);
@@ -115,6 +116,12 @@ export class SoloMember {
     return isConnection(state) ? dumpTables(state) : undefined;
   }
 
+  /** All that a durable store holds, whatever the view shows. */
+  async contents(): Promise<unknown> {
+    const { state } = this.store;
+    return isConnection(state) ? dumpTables(state) : Buffer.concat(await this.store.snapshot()).toString("latin1");
+  }
+
   #keep(call: SoloCall, outcome: Outcome, effect: Effect): void {
     if ("error" in outcome && call.kind === "command" && this.store.isFatal(outcome.error)) throw outcome.error;
     try {
@@ -129,7 +136,14 @@ export class SoloMember {
 
   #environment(caller: string, now: number, seed: number): CallEnvironment {
     const member = this.id > PROFILE_COUNT ? 1 : this.id;
-    return new CallEnvironment(this.simulation, { member, caller, now, seed, isTraced: this.isTraced });
+    return new CallEnvironment(this.simulation, {
+      member,
+      caller,
+      now,
+      seed,
+      isTraced: this.isTraced,
+      onRead: this.onRead,
+    });
   }
 }
 

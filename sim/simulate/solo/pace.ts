@@ -19,6 +19,12 @@ const END_OF_TIME = Date.UTC(2060, 0);
 const LEARNING_CALLS = 10;
 /** The ticks in such a duration. */
 const DIVISORS = [1, 2, 3, 4, 5, 10];
+/** A run that visits deadlines looks for one after so many calls. */
+const CALLS_PER_VISIT = [4, 8, 24];
+const MAX_VISITS = 40;
+/** The ms by which a visit misses its deadline. */
+const MISSES = [0, 0, 0, 0, -1, 1];
+const ISO_TIME = /^\d{4}-\d\d-\d\dT.*Z$/;
 const MAX_DURATION = 400 * DAY;
 const MAX_SCANNED_VALUES = 500;
 
@@ -29,6 +35,10 @@ export class Pace {
   /** Whether all ticks have the same number of calls between them. */
   readonly #isSteady: boolean;
   readonly #learns: boolean;
+  /** 0 unless the run moves from one deadline to the next. */
+  readonly #callsPerVisit: number;
+  /** The time at which the run stays until its next look. */
+  #visited: number | undefined;
   #ms: number;
 
   constructor(private readonly random: Random) {
@@ -38,34 +48,51 @@ export class Pace {
     this.#isRound = !random.oneIn(4);
     this.#isSteady = random.oneIn(2);
     this.#learns = random.oneIn(2);
+    this.#callsPerVisit = !this.#learns && random.oneIn(3) ? random.pick(CALLS_PER_VISIT) : 0;
   }
 
   /** The time of a call, given that of the call before. */
   timeOf(call: number, before: number): number {
     const { random } = this;
+    if (this.#visited !== undefined && call < MAX_VISITS * this.#callsPerVisit) return Math.max(before, this.#visited);
     const ticks = this.#isSteady ? call % this.#callsPerTick === 0 : random.oneIn(this.#callsPerTick);
     if (!ticks || (this.#learns && call < LEARNING_CALLS)) return before;
     const ms = random.oneIn(this.#ticksPerLeap) ? random.pick(PACES) : this.#ms;
     return Math.min(END_OF_TIME, before + (this.#isRound ? ms : random.below(2 * ms + 1)));
   }
 
-  learnsAt(call: number): boolean {
-    return this.#learns && call === LEARNING_CALLS;
+  /** Whether {@link look} is due before a call. */
+  looksAt(call: number): boolean {
+    if (this.#learns) return call === LEARNING_CALLS;
+    return call < MAX_VISITS * this.#callsPerVisit && call % this.#callsPerVisit === 0;
   }
 
-  /** Takes a fraction of the time until a deadline in the state, if it has one. Most other paces are far too slow or too fast for it. */
-  learn(state: unknown, now: number): void {
-    const values = [state];
-    const durations = new Set<number>();
-    for (const value of values) {
-      const kind = isObject(value) ? dataKindOf(value) : undefined;
-      const ms = typeof value === "number" || kind === "Date" ? Number(value) - now : 0;
-      if (ms > 0 && ms <= MAX_DURATION) durations.add(ms);
-      if (kind !== undefined)
-        values.push(...itemsOf(value as object, kind).slice(0, MAX_SCANNED_VALUES - values.length));
-    }
-    if (durations.size > 0) this.#ms = Math.ceil(this.random.pick([...durations]) / this.random.pick(DIVISORS));
+  /** Visits a deadline of the state, or takes a fraction of the time until one as the pace. Most other paces are far too slow or too fast for it. */
+  look(state: unknown, now: number): void {
+    const { random } = this;
+    const durations = timesUntilDeadlines(state, now);
+    this.#visited = undefined;
+    if (durations.length === 0) return;
+    if (this.#learns) this.#ms = Math.ceil(random.pick(durations) / random.pick(DIVISORS));
+    else this.#visited = Math.min(END_OF_TIME, now + Math.ceil(random.pick(durations)) + random.pick(MISSES));
   }
+}
+
+/** A deadline is a `Date`, its ISO text, or a number of ms or seconds. */
+function timesUntilDeadlines(state: unknown, now: number): number[] {
+  const values = [state];
+  const durations = new Set<number>();
+  const consider = (time: number) => time > now && time - now <= MAX_DURATION && durations.add(time - now);
+  for (const value of values) {
+    const kind = isObject(value) ? dataKindOf(value) : undefined;
+    if (typeof value === "number" || typeof value === "bigint" || kind === "Date") {
+      consider(Number(value));
+      consider(Number(value) * 1000);
+    } else if (typeof value === "string" && ISO_TIME.test(value)) consider(Date.parse(value));
+    else if (kind !== undefined && values.length < MAX_SCANNED_VALUES)
+      values.push(...itemsOf(value as object, kind).slice(values.length - MAX_SCANNED_VALUES));
+  }
+  return [...durations];
 }
 
 /** Any day of four years, but often the last of a month: calendars go wrong there. */

@@ -9,26 +9,27 @@ import { validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, lacksCommand } from "../checks/agreement.js";
-import { checkCachedReads } from "../checks/cause.js";
+import { checkCachedReads, checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
 import { checkOutcome } from "../checks/outcomes.js";
 import { checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
-import { CallEnvironment, EPOCH, PROFILE_COUNT, within } from "../environment/environment.js";
+import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, within } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import { handlersOf } from "../environment/invoke.js";
 import { GeneratorError, Inputs } from "../inputs.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
+import type { CachedReads } from "./cached-reads.js";
 import { type Effect, REPLAYING_MEMBER, RESTORING_MEMBER, SoloMember, versionsOf } from "./member.js";
 import type { StepSource } from "./sources.js";
 import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 /**
  *              members   states are copied and compared    conditions get
- *   fast       one       never                             the state itself
+ *   fast       one       at the end, and for some queries  the state itself
  *   compared   several   as often as their size allows     nothing
  *   audit      several   after every step                  a copy
  */
@@ -64,10 +65,20 @@ export interface SoloResult {
 /** Each step pays for copying so many words of state. A step that reads the environment may go into debt. */
 const WORDS_PER_STEP = 30;
 const MAX_DEBT = 5000;
+/** A fast run checks that one query in so many changes nothing. Its seed decides, which stays when the run is shrunk. */
+const QUERIES_PER_CHECK = 64;
+/** Its clock is so far ahead that no other time in a store equals one that it has read. */
+const FUTURE_MEMBER = 3;
 const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
 
-export function runSolo(simulation: Simulation, source: StepSource, mode: Mode): Promise<SoloResult> {
-  return new SoloRun(simulation, source, mode).execute();
+/** @param cachedReads if it interrupts a call, the run ends before that call */
+export function runSolo(
+  simulation: Simulation,
+  source: StepSource,
+  mode: Mode,
+  cachedReads?: CachedReads,
+): Promise<SoloResult> {
+  return new SoloRun(simulation, source, mode, cachedReads).execute();
 }
 
 /** Such as `command "push"`. */
@@ -97,9 +108,17 @@ class SoloRun {
     private readonly simulation: Simulation,
     private readonly source: StepSource,
     private readonly mode: Mode,
+    private readonly cachedReads: CachedReads | undefined,
   ) {
     const { machine, previous = machine } = simulation;
-    this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast");
+    const prefixOf = () => ({
+      code: this.#first.code,
+      store: this.#first.store.isDurable ? this.#first.store.state : undefined,
+      calls: this.#steps().filter((step) => step.kind !== "upgrade"),
+    });
+    const onRead = (read: Read) =>
+      this.#inFlight?.kind === "upgrade" ? undefined : cachedReads?.onRead(read, prefixOf);
+    this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
   }
 
@@ -121,12 +140,17 @@ class SoloRun {
     };
   }
 
+  get #isInterrupted(): boolean {
+    return this.cachedReads?.hasInterrupted === true;
+  }
+
   async #use(member: SoloMember, work: () => Promise<void>): Promise<void> {
     const { store } = member;
     try {
       await work();
     } catch (error) {
       if (error instanceof GeneratorError) throw error;
+      if (member === this.#first && this.#isInterrupted) return;
       const what = this.#inFlight?.kind === "upgrade" ? "the migration throws" : "the machine throws outside a command";
       this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
     } finally {
@@ -141,15 +165,18 @@ class SoloRun {
   async #lead(): Promise<void> {
     const member = this.#first;
     const started = await member.start();
+    if (this.#isInterrupted) return;
     if (this.mode !== "fast" && !member.store.isDurable) this.#finding = checkInitial(member.code);
     await this.#record(undefined, undefined, started);
     const take = (step: SoloStep | undefined) => this.#take(step);
     while (this.#finding === undefined && !this.source.isOver(member)) {
       const taking = andThen(this.source.next(member, this.#inputs), take);
       if (isPromise(taking)) await taking;
+      if (this.#isInterrupted) return;
     }
     const last = this.#taken.at(-1) as Taken;
-    if (this.mode !== "fast" && last.state === undefined) await this.#capture(last);
+    const isWanted = this.mode !== "fast" || (this.#finding === undefined && !member.store.isDurable);
+    if (isWanted && last.state === undefined) await this.#capture(last);
   }
 
   #take(step: SoloStep | undefined): unknown {
@@ -179,21 +206,33 @@ class SoloRun {
   #call(call: SoloCall, input: unknown): unknown {
     const { coverage, machine } = this.simulation;
     if (call.kind === "command") this.#lastCommandTime = call.now;
+    if (this.#isSampled(call)) this.#capture(this.#taken.at(-1) as Taken);
     return andThen(this.#first.call(call, input), (effect) => {
+      if (this.#isInterrupted) return this.#skip();
       this.#inputs.completed(call, effect.outcome);
       // The errors of the machine before an upgrade are history.
-      this.#finding =
+      this.#finding ??=
         effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
       return this.#record(call, input, effect);
     });
+  }
+
+  #isSampled(step: SoloStep | undefined): boolean {
+    return (
+      step?.kind === "query" &&
+      step.seed % QUERIES_PER_CHECK === 0 &&
+      this.mode === "fast" &&
+      !this.#first.store.isDurable
+    );
   }
 
   #record(step: SoloStep | undefined, input: unknown, effect: Effect): unknown {
     const taken: Taken = { step, input, effect, code: this.#first.code, state: undefined };
     this.#taken.push(taken);
     this.#inFlight = undefined;
+    if (this.mode === "audit" || this.#isSampled(step))
+      return andThen(this.#capture(taken), () => this.#checkConditions(taken));
     if (this.mode === "fast") return this.#checkConditions(taken);
-    if (this.mode === "audit") return andThen(this.#capture(taken), () => this.#checkConditions(taken));
     this.#credit += WORDS_PER_STEP;
     const isAffordable = this.#credit >= (effect.reads.length > 0 ? -MAX_DEBT : 0);
     return isAffordable || step?.kind === "upgrade" ? this.#capture(taken) : undefined;
@@ -237,7 +276,10 @@ class SoloRun {
   #others(code: Machine): SoloMember[] {
     const { simulation } = this;
     const count = this.#taken.some(({ effect }) => effect.reads.length > 0) ? PROFILE_COUNT - 1 : 1;
-    const others = Array.from({ length: count }, (_, at) => new SoloMember(simulation, 2 + at, code, false));
+    const others = Array.from(
+      { length: count },
+      (_, at) => new SoloMember(simulation, 2 + at, code, this.#first.store.isDurable),
+    );
     if (this.#first.store.isDurable) others.push(new SoloMember(simulation, RESTORING_MEMBER, code, false));
     const standIn = versionsOf(simulation.machine).find(({ version }) => version >= code.version) ?? code;
     // A replica refuses that itself, as a cluster run shows.
@@ -248,24 +290,31 @@ class SoloRun {
   }
 
   async #follow(member: SoloMember): Promise<void> {
+    const reads: Read[] = [];
     for (const [at, taken] of this.#taken.entries()) {
       // These two places keep their meaning when the run is shrunk.
       if (member.id === RESTORING_MEMBER && at > 0 && (at === 1 || at === this.#taken.length - 1)) {
         this.#cost += COSTS.durable.start;
         await member.store.moveBySnapshot(member.code);
       }
-      const repeating = this.#repeat(member, taken);
+      const repeating = this.#repeat(member, taken, reads);
       const finding = isPromise(repeating) ? await repeating : repeating;
       if (finding === undefined) continue;
       this.#finding = finding;
       this.#dissenter = { id: member.id, state: copyState(await member.view()) };
       this.#taken.length = at + 1;
     }
+    if (member.id === FUTURE_MEMBER && member.store.isDurable && reads.some(({ value }) => value !== undefined))
+      this.#finding ??= checkStoredReads(reads, await member.contents());
   }
 
-  #repeat(member: SoloMember, taken: Taken): MaybePromise<Finding | undefined> {
+  /** @param reads receives those of the step */
+  #repeat(member: SoloMember, taken: Taken, reads: Read[]): MaybePromise<Finding | undefined> {
     const { code, input, step } = taken;
-    const compare = (effect: Effect) => this.#compare(member, taken, effect);
+    const compare = (effect: Effect) => {
+      reads.push(...effect.reads);
+      return this.#compare(member, taken, effect);
+    };
     if (step === undefined) return member.start().then(compare);
     if (step.kind === "upgrade") return member.upgrade(step).then(compare);
     // Queries are not in the log, so new code may answer them differently.

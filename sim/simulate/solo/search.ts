@@ -4,9 +4,12 @@ import { Random } from "../../base/random.js";
 import { startStopwatch } from "../environment/real-time.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
+import { CachedReads } from "./cached-reads.js";
+import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
-import { explainSolo } from "./shrink.js";
-import { DrawnSteps, ListedSteps } from "./sources.js";
+import { audit, explainSolo, reportSolo } from "./shrink.js";
+import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
+import type { SoloStep } from "./steps.js";
 
 /** The first runs are all compared, up to this cost. Later, a variable of the module may have stopped changing. */
 const EARLY_COST = 20_000;
@@ -25,10 +28,18 @@ export class SoloSearch {
   readonly #knownReads = new Set<string>();
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
+  readonly #cachedReads: CachedReads;
   #cost = 0;
   #comparedCost = 0;
 
-  constructor(private readonly simulation: Simulation) {}
+  constructor(private readonly simulation: Simulation) {
+    this.#cachedReads = new CachedReads(simulation);
+  }
+
+  async runExample(steps: readonly SoloStep[]): Promise<FailedRun | undefined> {
+    const result = await this.#runWithTrials(() => new ListedSteps(steps), "audit");
+    return "timeline" in result ? result : result.finding && reportSolo(this.simulation, result);
+  }
 
   /**
    * @param seed also that of the first run
@@ -44,20 +55,23 @@ export class SoloSearch {
     const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
     for (let next = seed; ; next = seeds.next()) {
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
-      const run = await this.#try(new DrawnSteps(this.simulation, next, () => exceeds(limit)), totals);
+      const run = await this.#try(() => new DrawnSteps(this.simulation, next, () => exceeds(limit)), totals);
       if (run !== undefined) return { seed: next, run };
       if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) return undefined;
     }
   }
 
-  async #try(drawn: DrawnSteps, totals: SoloTotals): Promise<FailedRun | undefined> {
+  async #try(draw: () => DrawnSteps, totals: SoloTotals): Promise<FailedRun | undefined> {
     let mode: Mode = this.#needsAudits ? "audit" : this.#cost < EARLY_COST ? "compared" : "fast";
-    let result = await this.#run(drawn, mode);
+    let result = await this.#runWithTrials(draw, mode);
+    if ("timeline" in result) return result;
+    this.#charge(result, mode);
     totals.soloRuns++;
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
       mode = mode === "fast" ? "compared" : "fast";
-      result = await this.#run(new ListedSteps(result.steps), mode);
+      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
+      this.#charge(result, mode);
     }
     if (result.finding === undefined) return undefined;
     const failed = await explainSolo(this.simulation, result, mode);
@@ -65,11 +79,26 @@ export class SoloSearch {
     return failed;
   }
 
-  async #run(source: DrawnSteps | ListedSteps, mode: Mode): Promise<SoloResult> {
-    const result = await runSolo(this.simulation, source, mode);
-    this.#cost += result.cost;
-    if (mode === "compared") this.#comparedCost += result.cost;
-    return result;
+  /** Starts a run again until no trial interrupts it. The failure of a trial does not repeat, so it is not shrunk. */
+  async #runWithTrials(sourceOf: () => StepSource, mode: Mode): Promise<SoloResult | FailedRun> {
+    const { simulation } = this;
+    for (;;) {
+      const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
+      if (!this.#cachedReads.hasInterrupted) return result;
+      const verdict = this.#cachedReads.judge();
+      if (result.finding !== undefined) return result;
+      if (verdict === undefined) continue;
+      return {
+        ...describeSolo(simulation, await audit(simulation, verdict.calls)),
+        finding: verdict.finding,
+        isCutShort: false,
+      };
+    }
+  }
+
+  #charge({ cost }: SoloResult, mode: Mode): void {
+    this.#cost += cost;
+    if (mode === "compared") this.#comparedCost += cost;
   }
 
   /** Members can differ after a read or an upgrade. A read on a rare path is always worth it. */

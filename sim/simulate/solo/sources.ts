@@ -9,6 +9,7 @@ import { Random } from "../../base/random.js";
 import type { Inputs } from "../inputs.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
+import { SkewedRandom } from "./choices.js";
 import type { SoloMember } from "./member.js";
 import { drawStart, Pace } from "./pace.js";
 import { SETUP_INDEX, type SoloStep } from "./steps.js";
@@ -51,9 +52,6 @@ const PHASES = [1, 1, 2, 4];
 const MAX_DURABLE_LENGTH = 1200;
 /** A timer may stay due. */
 const MAX_TIMERS_IN_A_ROW = 8;
-/** A skewed run has favourites among up to so many values, and ignores them in one choice of so many. */
-const MAX_SKEWED_BOUND = 32;
-const CHOICES_PER_EXCEPTION = 8;
 /** Steps between two looks at the budget. */
 const STEPS_PER_LOOK = 64;
 
@@ -61,7 +59,7 @@ export class DrawnSteps implements StepSource {
   readonly hasUpgrade: boolean;
   readonly #random: Random;
   /** For the generators. */
-  readonly #choices: Random;
+  readonly #skewed: SkewedRandom | undefined;
   readonly #length: number;
   readonly #phaseLength: number;
   readonly #upgradeAt: number;
@@ -88,7 +86,7 @@ export class DrawnSteps implements StepSource {
     this.#hasLateTimers = random.oneIn(2);
     this.#now = drawStart(random);
     this.#pace = new Pace(random);
-    this.#choices = random.oneIn(3) ? new SkewedRandom(random.next()) : random;
+    this.#skewed = random.oneIn(3) ? new SkewedRandom(random.next()) : undefined;
   }
 
   isOver({ store }: SoloMember): boolean {
@@ -98,9 +96,9 @@ export class DrawnSteps implements StepSource {
   }
 
   next(member: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {
-    if (!this.#pace.learnsAt(this.#count)) return this.#draw(member, inputs);
+    if (!this.#pace.looksAt(this.#count)) return this.#draw(member, inputs);
     return andThen(member.view(), (state) => {
-      this.#pace.learn(state, this.#now);
+      this.#pace.look(state, this.#now);
       return this.#draw(member, inputs);
     });
   }
@@ -134,7 +132,8 @@ export class DrawnSteps implements StepSource {
     this.#now = now;
     if (this.#mix.length === 0) return undefined;
     const { kind, name } = random.pick(this.#mix);
-    const drawn = inputs.draw(name, this.#choices, now);
+    this.#skewed?.beginInput();
+    const drawn = inputs.draw(name, this.#skewed ?? random, now);
     if (drawn === undefined) return undefined;
     return { kind, id, name, input: drawn.input, seed: random.next(), recipe: drawn.recipe, now, index: this.#index };
   }
@@ -146,18 +145,5 @@ export class DrawnSteps implements StepSource {
       return Array<typeof call>(call.kind === "command" ? 2 * weight : Math.min(1, weight)).fill(call);
     });
     return mix.some(({ kind }) => kind === "command") ? mix : generated;
-  }
-}
-
-/** Mostly makes the same choice among a few values. So one user or key gets a long series of calls, as a hot one does. */
-class SkewedRandom extends Random {
-  /** By bound. Some have none. */
-  readonly #favourites = Array.from({ length: MAX_SKEWED_BOUND + 1 }, (_, bound) =>
-    super.below(4) === 0 ? undefined : super.below(bound),
-  );
-
-  override below(bound: number): number {
-    const favourite = this.#favourites[bound];
-    return favourite === undefined || super.below(CHOICES_PER_EXCEPTION) === 0 ? super.below(bound) : favourite;
   }
 }

@@ -27,6 +27,7 @@ const notes = (note, more) =>
   });
 const running = (sql) => notes((db) => void db.exec(sql));
 const storing = (expression) => running(`INSERT INTO notes (value) VALUES (${expression})`);
+let prefix;
 
 mock.timers.enable();
 
@@ -40,6 +41,8 @@ for (const [machine, message] of [
     /reads the clock in SQLite's CURRENT_TIMESTAMP.*state\.visits\[0\]\.at/s,
   ],
   [storing("missing"), /throws .*no such column: missing/],
+  [storing("1, 2"), /throws .*2 values for 1 columns/],
+  [notes(() => (prefix ??= Math.random().toString(36))), /reads Math\.random\(\).*The module keeps the value/s],
   [notes(async () => (await null) ?? Date.now()), /reads Date\.now\(\)/],
   [
     notes((db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike, {
@@ -50,6 +53,9 @@ for (const [machine, message] of [
 ]) {
   await assert.rejects(simulate(machine, options), { message });
 }
+
+const hidden = notes((db) => void db.prepare("INSERT INTO visits VALUES (?)").run(Date.now()));
+await assert.rejects(simulate(hidden, { ...options, view: () => "nothing" }), /reads Date\.now\(\).*The store holds/s);
 
 // Owner 3 fails at the commit. The migration rebuilds a table that others refer to.
 const note = (db, owner, { now }) => {

@@ -1,7 +1,7 @@
 /** The subjects of `simulate`'s tests: the correct machines, and the bugs with their explanations. */
 
 import { bank, ledger, locks, queue, type Subject, tally, upgrade } from "./machines.js";
-import { increments, outbox, reports, retries } from "./programs.js";
+import { increments, leases, outbox, reports, retries, sparseClaims } from "./programs.js";
 import { chat, lru, tickets } from "./subtle-machines.js";
 import { thermostat } from "./thermostat.js";
 
@@ -19,6 +19,8 @@ export const CORRECT = {
   increments,
   retries,
   outbox,
+  sparseClaims,
+  leases,
 };
 
 /** Each with what its error must say. */
@@ -128,6 +130,11 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     () => tickets("digest counts transactions"),
     /digest\(\) differs between members/,
   ],
+  [
+    "a store keeps a time that no query shows",
+    () => ledger("hidden time"),
+    /"deposit" reads Date\.now\(\).*The store holds/s,
+  ],
   ["a digest throws", () => tickets("digest throws"), /its digest failed: no such table/],
   [
     "a program reads, then writes",
@@ -144,5 +151,11 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     () => outbox("the receiver takes repeats"),
     /one parcel.*parcels: .*\b(\d+), .*\1\b/s,
   ],
+  [
+    "a program races a few times a day",
+    () => sparseClaims("reads, then writes"),
+    /claimed twice.*the programs sleep for/s,
+  ],
+  ["a program outlasts its lease", () => leases("without fencing"), /no former holder writes.*stands still/s],
   ["a program leads without fencing", () => reports("without fencing"), /no former leader writes.*stands still/s],
 ];

@@ -8,13 +8,14 @@ import type { CommandContext } from "../../../host/index.js";
 import { simulate } from "../../../sim/index.js";
 import { CallEnvironment, within } from "../../../sim/simulate/environment/environment.js";
 import { intercepted } from "../../../sim/simulate/environment/sources.js";
-import { BRIEF, failureOf, keeper, none } from "./support.js";
+import { BRIEF, exampleOf, failureOf, keeper, none } from "./support.js";
 
 type Compute = (context: CommandContext) => unknown;
 
 const generate = { keep: none };
 const logLine = () => `${Date.now()} ${process.pid} ${Math.random()} ${new Date(0).getHours()} ${process.hrtime()}`;
 const logged = (compute: Compute) => keeper((context) => [logLine(), compute(context), logLine()][1]);
+const passes = (machine: ReturnType<typeof keeper>) => simulate(machine, { ...BRIEF, generate });
 
 describe("a read", () => {
   it("without an effect passes", async () => {
@@ -64,6 +65,38 @@ describe("a read", () => {
       ),
     );
     expect(message).toMatch(/reads crypto\.randomUUID\(\).*The module keeps the value/s);
+  });
+
+  it.each<[string, () => number, (value: number, context: CommandContext) => unknown]>([
+    ["Date.now()", () => Date.now(), (start, { now }) => Math.floor((now - start) / 1000)],
+    ["Math.random()", () => Math.random(), (fraction) => fraction < 0.001],
+    ["process.pid", () => process.pid, (pid, { index }) => index % 20 === 0 && pid % 16],
+  ])("of %s that the module caches fails only by its effect", async (source, read, derive) => {
+    const caching = (use: typeof derive) => {
+      let value: number | undefined;
+      return keeper((context) => {
+        performance.now();
+        value ??= read();
+        return use(value, context);
+      });
+    };
+    const failure = await failureOf(simulate(caching(derive), { generate }));
+    expect(failure.message).toContain(`reads ${source}, which`);
+    expect(failure.message).toMatch(/environment\.test\.ts:\d+.*state\.value: .*The module keeps the value/s);
+    const again = await failureOf(simulate(caching(derive), { generate, examples: [exampleOf(failure)] }));
+    expect(again.message).toContain("in examples[0]");
+    await passes(caching(none));
+  });
+
+  it("passes in a command that is not reentrant", async () => {
+    const events: number[] = [];
+    await passes(keeper(({ index }) => [events.push(index), Date.now(), events.splice(0)][2]));
+  });
+
+  it("does not hide a variable of the module that changes once", async () => {
+    const seen = new Set<number>();
+    const machine = keeper(() => [Date.now(), seen.has(1), seen.add(1)][1]);
+    expect((await failureOf(simulate(machine, { generate }))).message).toContain("a variable of the module");
   });
 
   it("of a setting that all members share passes", async () => {

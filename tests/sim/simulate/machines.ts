@@ -158,11 +158,13 @@ export function tally(bug?: "cache is not rebuilt"): Subject {
 
 interface Ledger {
   readonly file: string;
-  data: { index: number; balance: number };
+  data: { index: number; balance: number; changed?: number };
 }
 
 /** A durable machine in a file. */
-export function ledger(bug?: "index is not stored" | "writes before its index" | "restore keeps old data"): Subject {
+export function ledger(
+  bug?: "index is not stored" | "writes before its index" | "restore keeps old data" | "hidden time",
+): Subject {
   const save = async ({ data, file }: Ledger) => {
     await writeFile(`${file}.new`, JSON.stringify(bug === "index is not stored" ? { ...data, index: 0 } : data));
     await rename(`${file}.new`, file);
@@ -188,6 +190,7 @@ export function ledger(bug?: "index is not stored" | "writes before its index" |
     commands: {
       deposit({ data, file }, amount: number) {
         data.balance += amount;
+        if (bug === "hidden time") data.changed = Date.now();
         if (bug === "writes before its index") writeFileSync(file, JSON.stringify(data));
       },
     },

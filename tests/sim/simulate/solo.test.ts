@@ -79,6 +79,55 @@ describe("solo runs", () => {
     expect((await failureOf(simulation)).message).toContain("It takes 20 commands");
   });
 
+  it("take the ends of a wide range", async () => {
+    const generate = { push: (random: Random) => random.between(1, 1e9) };
+    const simulation = simulate(list, { generate, invariants: { below: ({ items }) => items.at(-1) !== 1e9 } });
+    expect(exampleOf(await failureOf(simulation))).toEqual([{ name: "push", input: 1e9 }]);
+  });
+
+  it("keep random ids unique", async () => {
+    await simulate(list, {
+      ...BRIEF,
+      generate: { push: (random) => Number(Array.from({ length: 14 }, () => random.below(10)).join("")) },
+      invariants: { unique: ({ items }) => items.length < 2 || items.at(-1) !== items.at(-2) },
+    });
+  });
+
+  it("hit a deadline in seconds that is set late in a run", async () => {
+    const machine = defineMachine({
+      name: "auction",
+      initial: () => ({ round: 0, end: 0 }),
+      commands: {
+        bid(state, seconds: number, { now }) {
+          if (now > state.end * 1000)
+            Object.assign(state, { round: state.round + 1, end: Math.floor(now / 1000) + seconds });
+        },
+      },
+    });
+    const simulation = simulate(machine, {
+      generate: { bid: (random) => random.between(1e6, 1e7) },
+      invariants: { open: ({ end, round }, step) => round < 3 || step?.now !== end * 1000 },
+    });
+    expect((await failureOf(simulation)).message).toContain("It takes 4 commands");
+  });
+
+  it.each([
+    ["queries change nothing", "query"],
+    ["plain data", "command"],
+  ])("check the rule %s in rare states", async (rule, culprit) => {
+    const machine = defineMachine({
+      name: "rare",
+      initial: () => ({ mark: undefined as unknown }),
+      commands: {
+        draw(state, _: undefined, { random }) {
+          if (random() < 1e-4) state.mark = culprit === "command" ? /no data/ : [1, 2];
+        },
+      },
+      queries: { peek: ({ mark }) => Array.isArray(mark) && mark.reverse().length },
+    });
+    expect(await failureOf(simulate(machine, { generate: { draw: none, peek: none } }))).toMatchObject({ rule });
+  });
+
   it("meet a leap day", async () => {
     const machine = keeper(({ now }) => new Date(now).toISOString().slice(5, 10));
     const failure = failureOf(
