@@ -3,7 +3,7 @@
 import { Command, CommanderError, InvalidArgumentError } from "#included/commander";
 import { COMMANDS, calledCommand, loadCommand, unloadedCommand } from "./commands.js";
 import { completionCommand } from "./completion.js";
-import { configure, type Settings, withSources } from "./flags/configuration.js";
+import { configure, type Settings, variableSettings, withSources } from "./flags/configuration.js";
 import { acceptUnits } from "./flags/units.js";
 import { forgetEmptyVariables } from "./process/environment.js";
 import { packageVersion, sayFailure, sayJson } from "./process/output.js";
@@ -75,10 +75,11 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   const explain = (message: string) => withSources(message, settings);
   try {
     const root = await program(args);
+    settings = new Map(variableSettings(root, args));
     for (const command of root.commands) {
       const applied = await configure(command, args);
       if (applied.size === 0) continue;
-      settings = applied;
+      settings = new Map([...settings, ...applied]);
       command.configureOutput({ outputError: (text, write) => write(explain(text)) });
     }
     await root.parseAsync(withNestedHelp(args), { from: "user" });

@@ -64,12 +64,26 @@ export async function configure(command: Command, args: readonly string[]): Prom
   return applied;
 }
 
+/** The settings that a command, or one below it, has taken from variables without {@link configure}. */
+export function variableSettings(command: Command, args: readonly string[]): [string, Setting][] {
+  const own = command.options.flatMap((option): [string, Setting][] => {
+    const name = nameOf(option);
+    const source = option.envVar ?? ([CONFIG, PASSWORD_FILE].includes(name) ? variableOf(name) : undefined);
+    const value = source === undefined ? undefined : variable(source);
+    if (source === undefined || value === undefined || valueIn(args, option.long) !== undefined) return [];
+    return [[name, { source, values: [value] }]];
+  });
+  return [...own, ...command.commands.flatMap((below) => variableSettings(below, args))];
+}
+
 /** An error's message, with the source of each setting whose flag or value it mentions. */
 export function withSources(message: string, settings: Settings): string {
   const words = new Set(message.split(/[\s"'(),;=]+/).map((word) => word.replace(/[.:]$/, "")));
-  const isMentioned = (value: string) => words.has(value) || (/[/\\:]/.test(value) && message.includes(value));
+  const roots = new Set([...words].map((word) => word.split(/[/\\]/)[0]));
+  const isMentioned = (value: string) => roots.has(value) || (/[/\\:]/.test(value) && message.includes(value));
   const sources = [...settings]
     .filter(([name, { values }]) => words.has(`--${name}`) || values.flatMap(textsIn).some(isMentioned))
+    .filter(([, { source }]) => !words.has(source))
     .map(([name, { source }]) => `--${name} comes from ${source}`);
   return sources.length === 0 ? message : message.replace(/\n?$/, (end) => ` (${sources.join("; ")})${end}`);
 }

@@ -44,7 +44,8 @@ export function checkMember(member: MemberSpec, earlier: readonly MemberSpec[]):
   if (Buffer.byteLength(formatMemberAddress(member)) > MAX_ADDRESS_BYTES) {
     throw new RangeError(`The addresses of node ${id} are longer than ${MAX_ADDRESS_BYTES} bytes.`);
   }
-  if (raft === http) throw new RangeError(`Node ${id} needs a port for Raft and another for HTTP.`);
+  if (raft === http)
+    throw new RangeError(`Node ${id} needs a port for Raft and another for HTTP, but has ${raft} for both.`);
   for (const other of earlier) {
     if (other.id === id) throw new RangeError(`Node ${id} is listed twice.`);
     const taken = [other.raft, other.http];

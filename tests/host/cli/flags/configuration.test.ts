@@ -7,6 +7,7 @@ import { configure, withSources } from "../../../../host/cli/flags/configuration
 import { acceptUnits } from "../../../../host/cli/flags/units.js";
 import { serveCommand } from "../../../../host/cli/serve/serve.js";
 import { CliProcess, temporaryDirectory } from "../../../support/processes/harness.js";
+import { complaintOf } from "../complaint.js";
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -96,4 +97,14 @@ test("an error that quotes only a value names its source, too", () => {
     "node 1: a:2 is in use (--member comes from METALRAFT_MEMBER)",
   );
   expect(withSources("node 1 has failed", settings)).toBe("node 1 has failed");
+});
+
+test.each([
+  ["METALRAFT_CONFIG", "absent", "serve"],
+  ["METALRAFT_CERTS", "absent", "status --node 127.0.0.1:1"],
+  ["METALRAFT_PASSWORD_FILE", "absent", "user list --user ann --node 127.0.0.1:1"],
+  ["METALRAFT_HTTP", "127.0.0.1:1", "serve --id 1 --cluster c --data absent --bootstrap --listen 127.0.0.1:1"],
+])("an error about %s names it", async (name, value, line) => {
+  vi.stubEnv(name, value);
+  expect(await complaintOf(line.split(" "))).toContain(`comes from ${name}`);
 });
