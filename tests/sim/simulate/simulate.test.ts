@@ -15,6 +15,8 @@ const TIMEOUT = { timeout: 180_000 };
 
 /** These bugs need a compiler, files, or many cluster runs. */
 const SLOW = /^a (store|restoration|digest|program|constant|\.wasm)/;
+/** The model of any cluster run finds these, so the smallest one does. */
+const IN_MODEL = /^a cache/;
 /** The others take seconds each. */
 const QUICK_CORRECT = ["bank", "upgrade", "retries"];
 
@@ -30,8 +32,8 @@ const counter = defineMachine({
 describe("a bug", TIMEOUT, () => {
   it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
     "is found and explained: %s",
-    async (_, subject, message) => {
-      expect((await failureOf(subject()(TAKES_ALL ? {} : BRIEF))).message).toMatch(message);
+    async (name, subject, message) => {
+      expect((await failureOf(subject()(!TAKES_ALL && IN_MODEL.test(name) ? BRIEF : {}))).message).toMatch(message);
     },
   );
 
