@@ -33,7 +33,7 @@ import { SharedLog } from "./shared-log.js";
 import { type GroupOwner, GroupStorage } from "./storage.js";
 
 /** Smaller than a single node's segments, because a log of many small groups is removed in units of this. */
-export const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;
+const DEFAULT_GROUP_SEGMENT_BYTES = 16 * 1024 * 1024;
 /** Bytes of groups that are written again before the next sync, so that cleaning does not delay the groups for long. */
 const CLEANING_STEP_BYTES = 1024 * 1024;
 /** Bytes that are verified at a time. */

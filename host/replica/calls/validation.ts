@@ -29,10 +29,12 @@ export class Validation {
   ): Caller<Options> {
     if (this.machine.inputs === undefined) return (given, options) => next(given, options, given);
     const subject = `${kind} "${name}"`;
-    return async (given, options) => {
-      const input = validateInput(this.machine, name, given);
-      const earlier = kind === "command" ? this.#earlier : undefined;
-      if (earlier === undefined && !isPromise(input)) return next(input, options, given);
+    const nextWhenReady = async (
+      input: unknown,
+      options: Options | undefined,
+      given: unknown,
+      earlier: Promise<unknown> | undefined,
+    ) => {
       const deadline = this.clock.now() + (options?.timeout ?? this.timeout);
       // The caller may change its object while the call waits. A key is bound to the input as it was given.
       const copy = async (value: unknown) => copyData(value, subject, "input");
@@ -47,6 +49,17 @@ export class Validation {
       });
       if (kind === "command") this.#precede(Promise.allSettled([earlier, passed]));
       return (await passed).outcome;
+    };
+    // Not async, which would cost each call another promise and two microtasks.
+    return (given, options) => {
+      try {
+        const input = validateInput(this.machine, name, given);
+        const earlier = kind === "command" ? this.#earlier : undefined;
+        if (earlier === undefined && !isPromise(input)) return next(input, options, given);
+        return nextWhenReady(input, options, given, earlier);
+      } catch (error) {
+        return Promise.reject(error);
+      }
     };
   }
 

@@ -65,7 +65,7 @@ function indexOf(open: () => BackupContents): number | undefined {
   }
 }
 
-/** It also creates the log, without which a snapshot would look like the remains of a damaged directory. */
+/** It also creates the log, without which a snapshot would look like the last file of a damaged directory. */
 async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
   const { lastIndex } = await storage.open({ durable: () => undefined, failed: () => undefined });
   await storage.close();

@@ -9,6 +9,7 @@
  * needs neither syncs nor compaction.
  */
 
+import { SlabAllocator } from "../../base/slab.js";
 import { hashOf } from "../../machine/equality.js";
 import { isSqliteError } from "../../machine/store-errors.js";
 import { type Entry, scramble } from "./entry.js";
@@ -21,6 +22,8 @@ const SLOT_BYTES = 8;
 const HEADER_BYTES = 16;
 export const JOURNAL_BYTES = HEADER_BYTES + SLOTS * SLOT_BYTES;
 const FORMAT = 1;
+/** Each batch of commands makes two. */
+const copies = new SlabAllocator();
 const ENGINE_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError];
 
 /** The checksum of an error whose wording may change with the release of Node or SQLite. */
@@ -140,13 +143,17 @@ export class OutcomeJournal {
     this.#view.setFloat64(0, this.last, true);
     this.#view.setInt32(8, hashOf(this.last).low, true);
     this.#view.setUint32(12, FORMAT, true);
-    return [...writes, { at: 0, bytes: new Uint8Array(this.#view.buffer.slice(0, HEADER_BYTES)) }];
+    return [...writes, { at: 0, bytes: this.#copy(0, HEADER_BYTES) }];
   }
 
   /** A copy of the slots from one index to another, or to {@link endOfLap}. */
   slots(first: number, last: number): Uint8Array {
     const [start, end] = [this.#offsetOf(first), this.#offsetOf(Math.min(last, endOfLap(first))) + SLOT_BYTES];
-    return new Uint8Array(this.#view.buffer.slice(start, end));
+    return this.#copy(start, end);
+  }
+
+  #copy(start: number, end: number): Uint8Array {
+    return copies.copy(new Uint8Array(this.#view.buffer, start, end - start));
   }
 
   /** The first command that has another outcome in the {@link slots} of a peer. Its name is known if it ran in this process. */

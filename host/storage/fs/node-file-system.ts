@@ -27,6 +27,7 @@ const PRIVATE_DIRECTORY = 0o700;
 export const SHARED_DIRECTORY = 0o777;
 /** The moment for which what is not urgent waits, in ms. */
 const LULL_MS = 50;
+const SYNCED = Promise.resolve();
 
 export class NodeFileSystem implements FileSystem {
   private readonly windowsSync = isWindows() ? new WindowsDirectorySync() : undefined;
@@ -172,7 +173,7 @@ class NodeFile implements WalFile {
   }
 
   sync(): Promise<void> {
-    if (!this.isUnsynced) return Promise.resolve();
+    if (!this.isUnsynced) return SYNCED;
     this.isUnsynced = false;
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.descriptor, (error) => (error === null ? resolve() : reject(error)));

@@ -40,7 +40,7 @@ import { Writer } from "./writer.js";
 export type { WalStats } from "../fs/checked-file-system.js";
 export type { TornTail } from "./recovery.js";
 
-export const DEFAULT_SEGMENT_BYTES = 64 * 1024 * 1024;
+const DEFAULT_SEGMENT_BYTES = 64 * 1024 * 1024;
 /** Room for a segment's header and a few records. */
 export const MIN_SEGMENT_BYTES = 256;
 /** Offsets in a segment have 32 bits, and a batch may be added to a full segment. */

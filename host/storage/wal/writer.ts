@@ -260,7 +260,11 @@ export class Writer {
     const before = this.checkpointOf(this.reached.state, this.reached.lastTerm);
     const after = this.checkpointOf(this.state, lastTerm, this.active.end + batch.end);
     const appended = this.append(batch).catch(failed);
-    await this.writeBound(before, after).catch((error: unknown) => this.fail(error));
+    try {
+      await this.writeBound(before, after);
+    } catch (error) {
+      this.fail(error);
+    }
     await appended;
     if (this.failure === undefined) await this.confirm();
   }

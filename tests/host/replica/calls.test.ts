@@ -1,6 +1,6 @@
 /** The commands and queries of a replica. */
 
-import { describe, expect, expectTypeOf, it } from "vitest";
+import { describe, expect, expectTypeOf, it, vi } from "vitest";
 import { defineMachine, type Replica } from "../../../host/index.js";
 import { isPacket } from "../../../host/transport/requests/format.js";
 import { journal, Rejection } from "./machines.js";
@@ -18,6 +18,23 @@ describe("commands", () => {
     );
     expect(await follower.queries.lines(undefined, LOCAL)).toEqual(lines);
     expect(await cluster.settle(leader.commands.add("last"))).toBe(5001);
+  });
+
+  it("that are slow run in separate ticks", async () => {
+    const cluster = new VirtualCluster(1);
+    const ticks: number[] = [];
+    const now = performance.now.bind(performance);
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now() + 5 * ticks.length);
+    const slow = defineMachine({
+      name: "slow",
+      initial: () => ({}),
+      commands: { run: () => void ticks.push(Date.now()) },
+    });
+    const { commands } = await cluster.start(slow, 1);
+    await cluster.settle(Promise.all(Array.from({ length: 20 }, () => commands.run())));
+    await cluster.stop(1);
+    clock.mockRestore();
+    expect(new Set(ticks).size).toBe(20);
   });
 
   it("wait for the first leader", async () => {
