@@ -310,15 +310,16 @@ export class GroupHost<Result> {
     this.#release(group, placed);
   }
 
-  /** Like `close`, and also deletes what the group wrote: its log, and its snapshots if the group was added to this host
-   * since it started. Only for a node that was removed from the group's members, or a group that is given up on all hosts:
+  /** Like `close`, and also deletes what the group wrote: its log and its snapshots. Give `snapshots` unless the group was added to
+   * this host since it started. Only for a node that was removed from the group's members, or a group that is given up on all hosts:
    * the node must not return under the same id. Resolves when the removal is durable. */
-  async remove(group: number): Promise<void> {
+  async remove(group: number, options: Pick<RecoverOptions, "snapshots"> = {}): Promise<void> {
+    warnOfUnknownOptions("remove", options, ["snapshots"]);
     if (this.#stage !== "running") throw new StoppedError("the host is not running");
     await this.#closeGroup(group);
     this.#options.wal.expectWritable();
     // The log goes last. Snapshots without one would become the state of the next group of this number.
-    await removeAll(this.#snapshots.get(group));
+    await removeAll(options.snapshots ?? this.#snapshots.get(group));
     await this.#options.wal.storage(group).repair?.setOutlier(false);
     this.#options.wal.remove(group);
     this.#snapshots.delete(group);

@@ -15,6 +15,8 @@ const CHANCES = 4;
 /** One run in this many may have disasters, and then often. Each one cuts short the time that other faults need. */
 const DISASTERS = 8;
 const DISASTER_FACTORS = [3, 10, 30];
+/** In one run in this many, members move to new addresses. */
+const MOVES = 6;
 /** Multipliers for the rates. */
 const FACTORS = [0.3, 1, 1, 3, 10];
 const STEPS = { least: 4000, most: 40_000 } as const;
@@ -112,5 +114,6 @@ export function drawNodeSwarm(seed: number): Partial<HostSettings> {
     sessions: { ...SESSION_LIMITS, maxSessions: pick(SESSIONS) },
   };
   if (random.oneIn(DISASTERS)) faults.set("disaster", pick(DISASTER_FACTORS));
+  if (random.oneIn(MOVES)) faults.set("move", pick(FACTORS));
   return drawn;
 }

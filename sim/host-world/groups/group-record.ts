@@ -90,6 +90,11 @@ export class GroupRecord {
     promises.term = Math.max(promises.term, term);
   }
 
+  /** A recovery has released a node from its promises. */
+  emptied(id: number): void {
+    this.#promises.delete(id);
+  }
+
   /** A node has begun to take part. */
   started({ id, lastIndex, term }: NodeStatus): void {
     const promises = this.#promisesOf(id);

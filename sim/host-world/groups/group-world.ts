@@ -1,7 +1,7 @@
 /**
  * A world of group hosts: production GroupHosts (host/groups/) with their shared logs, on simulated disks. Some groups are busy, and
  * some are idle. Data rots on any number of hosts while one copy remains (rot.ts). Nothing that was acknowledged may be lost, and all
- * groups must come back under the same ids. The members never change.
+ * groups must come back under the same ids. An operator moves hosts and recovers groups (operator.ts).
  */
 
 import type { CoreModule } from "../../../host/core/module.js";
@@ -11,9 +11,10 @@ import type { ChaosOperator, ChaosTarget } from "../kernel/chaos.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import type { Script } from "../kernel/script.js";
 import { World, type WorldTotals } from "../kernel/world.js";
-import type { GroupContext, GroupSettings } from "./context.js";
+import type { GroupSettings } from "./context.js";
 import { GroupRecord } from "./group-record.js";
 import { SimulatedGroupHost } from "./host.js";
+import { GroupOperator, type OperatedWorld } from "./operator.js";
 import { RotBurst, rottenFiles } from "./rot.js";
 
 const MICROSECONDS = 1000;
@@ -25,15 +26,17 @@ const PATIENCE_MS = 1000;
 const RECOVERY_MS = 60_000;
 const SCRUBBING_MS = 120_000;
 
-export class GroupWorld extends World implements GroupContext {
+export class GroupWorld extends World implements OperatedWorld {
   readonly hosts: SimulatedGroupHost[] = [];
   readonly records: GroupRecord[] = [];
   readonly operator: ChaosOperator = {
     snapshot: ({ id }) => this.#act("snapshot", this.hosts[id - 1]?.running?.node(this.#drawGroup())?.snapshot()),
-    transfer: () => this.#act("transfer", this.#leader(this.#drawGroup())?.transfer()),
+    transfer: () => this.#act("transfer", this.leaderOf(this.#drawGroup())?.transfer()),
     replaceAny: () => undefined,
-    meetDisaster: async () => undefined,
+    meetDisaster: async () => this.#tasks.recover(this.#drawGroup()),
+    move: () => this.#tasks.move(),
   };
+  readonly #tasks = new GroupOperator(this);
   #burst: { readonly at: number; readonly rot: RotBurst; readonly ended: readonly SimulatedGroupHost[] } | undefined;
   #operations = 0;
 
@@ -64,7 +67,8 @@ export class GroupWorld extends World implements GroupContext {
     const unwritten = new Set(this.records);
     for (const record of this.records) this.spawn(this.#insist(record).then(() => unwritten.delete(record)));
     const unavailable = () => [...unwritten].map(({ group }) => `group ${group} takes no write`)[0];
-    if (!(await wait(RECOVERY_MS, () => unavailable() ?? this.#findLag()))) return undefined;
+    const unfinished = () => this.#tasks.task && `${this.#tasks.task} is not done`;
+    if (!(await wait(RECOVERY_MS, () => unavailable() ?? unfinished() ?? this.#findLag()))) return undefined;
     const recovery = (this.queue.now - begun) / MICROSECONDS / this.settings.capacity.electionTimeout;
     for (const { answered, group } of this.records) {
       const applied = new Set(this.hosts[0]?.applied(group));
@@ -81,22 +85,23 @@ export class GroupWorld extends World implements GroupContext {
   }
 
   leaderId(): number | undefined {
-    return this.#leader(0)?.status.id;
+    return this.leaderOf(0)?.status.id;
+  }
+
+  isWhole(): boolean {
+    this.#clearSuspicion();
+    return this.#burst === undefined && this.hosts.every(({ mayBeDamaged }) => !mayBeDamaged);
   }
 
   mayDamage(target: ChaosTarget): boolean {
     this.#clearSuspicion();
-    if (!this.faults.on || this.#burst !== undefined) return false;
+    if (!this.faults.on || this.#burst !== undefined || this.#tasks.task !== undefined) return false;
     return 2 * this.hosts.filter((host) => host.mayBeDamaged || host === target).length < this.hosts.length;
   }
 
   override scatterRot({ id }: ChaosTarget): string | undefined {
     const { hosts, queue, random } = this;
-    this.#clearSuspicion();
-    if (
-      this.#burst === undefined &&
-      hosts.every(({ mayBeDamaged, running }) => !mayBeDamaged && running !== undefined)
-    ) {
+    if (this.isWhole() && this.#tasks.task === undefined && hosts.every(({ running }) => running !== undefined)) {
       const rot = new RotBurst(this, hosts);
       // Some hosts meet the damage at a start, the others while they run.
       const ended = rot.aimsAtEnds || random.oneIn(2) ? hosts : hosts.filter(() => random.oneIn(2));
@@ -136,8 +141,8 @@ export class GroupWorld extends World implements GroupContext {
   }
 
   /** Of several, the one with the latest term. */
-  #leader(group: number): RaftNode<EntryPosition> | undefined {
-    const nodes = this.hosts.flatMap(({ running }) => running?.node(group) ?? []);
+  leaderOf(group: number): RaftNode<EntryPosition> | undefined {
+    const nodes = this.hosts.flatMap((host) => host.node(group) ?? []);
     return nodes.filter(({ isLeader }) => isLeader).sort((a, b) => b.term - a.term)[0];
   }
 
@@ -174,9 +179,9 @@ export class GroupWorld extends World implements GroupContext {
 
   /** @returns whether the command was acknowledged */
   async #write(record: GroupRecord): Promise<boolean> {
-    const nodes = this.hosts.map(({ running }) => running?.node(record.group));
+    const nodes = this.hosts.map((host) => host.node(record.group));
     // A request wakes a quiescent follower whose leader is gone.
-    const node = this.#leader(record.group) ?? nodes[this.random.below(nodes.length)];
+    const node = this.leaderOf(record.group) ?? nodes[this.random.below(nodes.length)];
     if (node === undefined) return false;
     const command = new TextEncoder().encode(`${++this.#operations}`.padEnd(this.random.below(MAX_COMMAND_BYTES), "."));
     const outcome = await this.within(PATIENCE_MS, () => node.propose(command));

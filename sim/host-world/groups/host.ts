@@ -17,7 +17,7 @@ import { Mount } from "../disk/mount.js";
 import { Volume } from "../disk/volume.js";
 import type { ChaosTarget } from "../kernel/chaos.js";
 import { Incarnation } from "../kernel/incarnation.js";
-import { addressOf, SimTransport } from "../kernel/network.js";
+import { SimTransport } from "../kernel/network.js";
 import { Supervisor } from "../kernel/supervisor.js";
 import { CheckedMachine } from "../nodes/checked-machine.js";
 import { type GroupContext, type HostOnDisk, snapshotDirectory } from "./context.js";
@@ -32,6 +32,12 @@ interface Process {
   readonly started: Set<number>;
   isUp: boolean;
 }
+
+/**
+ * What a host's program does with a group at its start. It adds an "outdated" one, which a recovery has left out, but clients do not ask that.
+ * It deletes a "removed" one.
+ */
+type Placement = "member" | "recovering" | "outdated" | "removed" | "joined";
 
 class GroupVolume extends Volume {
   override rot(): boolean {
@@ -61,6 +67,9 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
   /** Whether its disk was damaged since it was last known to be whole. */
   mayBeDamaged = false;
   #process: Process | undefined;
+  readonly #placements = new Map<number, Placement>();
+  /** The groups whose logs began with `joins`. */
+  readonly #joined = new Set<number>();
 
   constructor(world: GroupContext, id: number) {
     super(world, id);
@@ -77,6 +86,17 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
   get up(): { readonly node: RaftNode<EntryPosition> } | undefined {
     const node = this.running?.node(0);
     return node && { node };
+  }
+
+  /** A group's node, if clients may ask it. */
+  node(group: number): RaftNode<EntryPosition> | undefined {
+    return this.#placements.get(group) === "outdated" ? undefined : this.running?.node(group);
+  }
+
+  restartWith(group: number, placement: Placement): void {
+    this.end("kill");
+    this.#placements.set(group, placement);
+    if (placement === "joined") this.#joined.add(group);
   }
 
   /** The indexes of the commands that a group's machine has applied. */
@@ -170,10 +190,19 @@ export class SimulatedGroupHost extends Supervisor<GroupContext> implements Chao
     const { id, world } = this;
     const machine = new IndexMachine();
     machines.push(machine);
-    await host.add(record.group, {
-      members: world.hosts.map((member) => ({ id: member.id, address: addressOf(member.id) })),
+    const { group } = record;
+    const placement = this.#placements.get(group);
+    const snapshots = new DiskSnapshotStore({ directory: snapshotDirectory(group), fileSystem });
+    if (placement === "removed") return host.remove(group, { snapshots });
+    if (placement === "recovering") {
+      await host.recover(group, { members: [{ id, address: world.network.addressOf(id) }], snapshots });
+      if (incarnation.alive) this.#placements.set(group, "member");
+    }
+    await host.add(group, {
+      joins: this.#joined.has(group),
+      members: world.hosts.map((member) => ({ id: member.id, address: world.network.addressOf(member.id) })),
       machine: new CheckedMachine(id, machine, record.applications, () => incarnation.alive),
-      snapshots: new DiskSnapshotStore({ directory: snapshotDirectory(record.group), fileSystem }),
+      snapshots,
       snapshot: { entries: world.settings.snapshotEntries, bytes: 0 },
       onLeader: (leader, term) => {
         if (incarnation.alive && leader === id && record.leads(id, term)) world.elections++;

@@ -28,6 +28,9 @@ export class Network {
   readonly #stations = new Map<NodeId, Station>();
   /** Links that are cut, as "from>to". */
   readonly #cut = new Set<string>();
+  /** The addresses of the nodes that have moved. */
+  readonly #moved = new Map<NodeId, string>();
+  #moves = 0;
 
   constructor(
     private readonly queue: EventQueue,
@@ -48,6 +51,21 @@ export class Network {
 
   detach(incarnation: Incarnation): void {
     if (this.#stations.get(incarnation.id)?.incarnation === incarnation) this.#stations.delete(incarnation.id);
+  }
+
+  /** The address at which a {@link SimTransport} reaches a node at present. */
+  addressOf(node: NodeId): string {
+    return this.#moved.get(node) ?? addressOf(node);
+  }
+
+  /**
+   * Closes the connections to a node, and gives it a new address.
+   * @returns that address
+   */
+  move(node: NodeId): string {
+    for (const { met } of this.#stations.values()) met.delete(node);
+    this.#moved.set(node, `${addressOf(node)}/${++this.#moves}`);
+    return this.addressOf(node);
   }
 
   cut(from: NodeId, to: NodeId): void {
@@ -143,7 +161,7 @@ function digestBytes(digest: Digest, bytes: Uint8Array): void {
   for (let at = end; at < bytes.length; at++) digest.word(view.getUint8(at));
 }
 
-/** A node's connection to the network. An address is "sim:" and the node's id. */
+/** A node's connection to the network. A first address is "sim:" and the node's id. */
 export class SimTransport implements Transport {
   readonly #peers = new Map<NodeId, string>();
 
@@ -172,7 +190,7 @@ export class SimTransport implements Transport {
 
   send(to: NodeId, bytes: Uint8Array): void {
     if (!this.incarnation.alive) return;
-    const isKnown = this.#peers.get(to) === addressOf(to) || this.network.hasMet(this.incarnation, to);
+    const isKnown = this.#peers.get(to) === this.network.addressOf(to) || this.network.hasMet(this.incarnation, to);
     if (isKnown) this.network.carry(this.incarnation, to, bytes);
   }
 

@@ -1,6 +1,6 @@
 /**
  * A quorum is lost for good, and the operator follows docs/guide/operations.md: stops every remaining node, takes the
- * directory with the most data, recovers it, and starts it as a cluster, every other time under a new name. The tool runs on that
+ * directory with the most data, recovers it, and starts it as a cluster, under a new name or the old one. The tool runs on that
  * node's simulated disk, with the same faults as the node: calls fail, power fails between any two of them, and the
  * operator starts again. Later the lost nodes may return with their old disks, as members of the old cluster, and the
  * new one must ignore them.
@@ -17,7 +17,6 @@ import { checkErrorMessage, describeError, isSimulated } from "../disk/errors.js
 import { Mount } from "../disk/mount.js";
 import { EventLabel } from "../kernel/event-queue.js";
 import { Incarnation } from "../kernel/incarnation.js";
-import { addressOf } from "../kernel/network.js";
 import type { Rng } from "../kernel/rng.js";
 import type { NodeContext, SimulatedHost } from "./context.js";
 import { Generation } from "./generation.js";
@@ -82,7 +81,7 @@ export class Disaster {
     const { host, state } = await this.#choose();
     const others = this.#random.oneIn(3) ? [world.addHost(), world.addHost()] : [];
     const members = [host, ...others].map(({ id }) => id);
-    const infos = members.map((id) => ({ id, address: addressOf(id) }));
+    const infos = members.map((id) => ({ id, address: world.network.addressOf(id) }));
     await this.#write(host, state, infos);
     this.#begin(host, members);
     for (const one of others) one.release(world.generation);
@@ -148,7 +147,7 @@ export class Disaster {
   #begin(host: SimulatedHost, members: readonly number[]): void {
     const { world } = this;
     const { applications, number } = world.generation;
-    const keepsName = this.outage % 2 === 0;
+    const keepsName = host.id % 2 === 1;
     if (keepsName) world.probe("recoveries under the old name");
     const next = keepsName ? number : number + 1;
     const termAt = host.log.terms();

@@ -1,6 +1,6 @@
 /**
  * The operator of the cluster. As the manual says, it replaces lost nodes with new ones: it removes the member, and
- * adds another one under a new id. It also takes snapshots, transfers leadership, sometimes replaces a healthy machine,
+ * adds another one under a new id. It also takes snapshots, transfers leadership, sometimes replaces or moves a healthy machine,
  * and recovers the cluster when a quorum is lost for good.
  */
 
@@ -47,6 +47,29 @@ export class Operator {
     if (host?.state !== "member" || !world.members.includes(host.id)) return;
     faults.count("membership");
     this.replaceLost(host);
+  }
+
+  /** Restarts a member at a new address, if nothing else needs to be done and no disk is in doubt. */
+  move(): void {
+    const { world } = this;
+    const host = world.hosts[world.random.below(world.hosts.length)];
+    if (!this.#isCalm || host?.state !== "member" || !world.members.includes(host.id)) return;
+    world.faults.count("move", () => `node ${host.id} moves`);
+    host.end("kill");
+    world.spawn(this.#recordAddress(host.id, world.network.move(host.id)));
+  }
+
+  async #recordAddress(id: number, address: string): Promise<void> {
+    const { world } = this;
+    this.#busy = true;
+    while (world.isRunning) {
+      await world.sleep(PAUSE);
+      const node = world.leader()?.node;
+      if (node === undefined) continue;
+      if ((await world.within(TIMEOUT, () => node.updateMember(id, { address }))).kind === "ok") break;
+    }
+    world.probe("nodes moved");
+    await this.#work();
   }
 
   /**

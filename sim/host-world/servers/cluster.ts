@@ -3,6 +3,7 @@
 import { authorization } from "../../../host/client/admin-client.js";
 import { MemberRole } from "../../../host/core/abi.js";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
+import type { NodeStatus } from "../../../host/node/status.js";
 import { isWitness } from "../../../host/server/cluster/served-node.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import type { Operation } from "../../checkers/history.js";
@@ -104,9 +105,7 @@ export abstract class SimCluster {
 
   /** Recovers the cluster from one member. Or takes a backup, loses all volumes a little later, and restores it. */
   meetDisaster(): void {
-    this.#work("a disaster", () =>
-      this.recover !== undefined && this.root.random.oneIn(2) ? this.recover() : this.#loseAndRestore(),
-    );
+    this.#work("a disaster", () => (this.root.random.oneIn(2) ? this.#loseAndRecover() : this.#loseAndRestore()));
   }
 
   moveMembers(): void {
@@ -202,9 +201,19 @@ export abstract class SimCluster {
   /** One change of the members. It begins and ends with a settled cluster. */
   protected abstract change(): Promise<void>;
 
-  /** Left out for pods, whose names and members follow from their StatefulSet. */
+  /** Left out for pods, whose names follow from their StatefulSet. */
   protected move?(): Promise<void>;
-  protected recover?(): Promise<void>;
+
+  /** Makes a new cluster of one member's data. Old members return, and no client asks them. */
+  protected abstract recover(survivor: ServerHost): Promise<void>;
+
+  /** Ends the cluster before a restore. */
+  protected abandon(): void {
+    for (const host of this.hosts) {
+      host.retire();
+      host.loseVolume();
+    }
+  }
 
   /** Whether a machine without its data keeps its id and waits for other members. A pod draws a new id. */
   protected asksWhenEmpty(_host: ServerHost): boolean {
@@ -360,6 +369,18 @@ export abstract class SimCluster {
     }
   }
 
+  /** The survivor is a leader with its whole log on disk, so all promises to the clients still hold. */
+  async #loseAndRecover(): Promise<void> {
+    const { wanted, world } = this;
+    const hasAll = (own: NodeStatus | undefined) =>
+      own !== undefined && own.durable === own.lastIndex && wanted.every(({ up }) => up?.status.term === own.term);
+    await this.until(() => hasAll(this.leader?.up?.status));
+    const survivor = this.leader as ServerHost;
+    world.faults.count("disaster", () => `a cluster is recovered from node ${survivor.id}`);
+    survivor.recoverAtNextStart();
+    await this.recover(survivor);
+  }
+
   /** The backup counts as a read of all registers. Its result is what the restored cluster begins with. */
   async #loseAndRestore(): Promise<void> {
     const { seen: old, world } = this;
@@ -372,10 +393,7 @@ export abstract class SimCluster {
     old.isOver = true;
     this.#workloads = [];
     const { length } = this.wanted;
-    for (const host of this.hosts) {
-      host.retire();
-      host.loseVolume();
-    }
+    this.abandon();
     await world.sleep(DRAIN_MS);
     this.deploy(length, backup);
     await this.settled();

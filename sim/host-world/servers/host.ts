@@ -1,6 +1,8 @@
 /** A machine with a volume, and a supervisor that starts its program again whenever that ends. */
 
+import type { MemberInfo } from "../../../host/core/configuration.js";
 import { LostDataError } from "../../../host/member/roster.js";
+import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import type { Server } from "../../../host/server/server.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeError, isSimulated } from "../disk/errors.js";
@@ -30,6 +32,8 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   readonly #rate: number;
   #identity = NO_IDENTITY;
   #isUnmounted = false;
+  /** Set until `metalraft recover` has succeeded. */
+  #recovery: { readonly directory: string; readonly own: MemberInfo } | undefined;
 
   constructor(
     world: ServerContext,
@@ -112,6 +116,14 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     volume.settle();
   }
 
+  /** The next process first makes the node that runs now the only member. */
+  recoverAtNextStart(): void {
+    const directory = this.process?.data;
+    const own = this.up?.node.members().find(({ id }) => id === this.up?.status.id);
+    if (directory === undefined || own === undefined) throw new Error(`node ${this.id} is no running member`);
+    this.#recovery = { directory, own };
+  }
+
   stop(): void {
     const { process } = this;
     process?.incarnation.enter(EventLabel.SUPERVISOR, () => process.requestStop());
@@ -138,7 +150,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     const mount = new Mount(volume, incarnation);
     const process = new ServerProcess(world, this, incarnation, mount, (name) => names.resolve(name, this));
     this.process = process;
-    this.program(process).then(
+    this.#run(process).then(
       () => {
         if (incarnation.alive) this.exit("kill");
       },
@@ -162,6 +174,17 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     this.#identity = this.identity;
     this.process = undefined;
     process?.closeEndpoint();
+  }
+
+  async #run(process: ServerProcess): Promise<void> {
+    if (this.#recovery !== undefined) {
+      const { directory, own } = this.#recovery;
+      const { fileSystem, incarnation } = process;
+      const stopped = new StoppedMember({ id: own.id, directory, fileSystem, random: () => incarnation.random() });
+      await stopped.write([own]).finally(() => stopped.release());
+      if (incarnation.alive) this.#recovery = undefined;
+    }
+    await this.program(process);
   }
 
   /** Synced data never rots here: the worlds of nodes cover that. */

@@ -1,6 +1,6 @@
 /**
  * A cluster of pods (host/server/pod/), which manage their members themselves. The operator only does what Kubernetes
- * offers: it changes the number of pods, restarts them, and deletes volumes.
+ * offers: it changes the number of pods, restarts them, deletes volumes, and recovers one.
  */
 
 import { UsageError } from "../../../host/base/usage-error.js";
@@ -12,7 +12,7 @@ import { PodVolume } from "../../../host/server/pod/volume.js";
 import type { Server } from "../../../host/server/server.js";
 import { formatCluster, NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
-import { SimCluster } from "./cluster.js";
+import { DRAIN_MS, SimCluster } from "./cluster.js";
 import type { ServerHost } from "./host.js";
 import type { ServerProcess } from "./process.js";
 import { CLUSTER_NAME, HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
@@ -31,7 +31,7 @@ export class PodCluster extends SimCluster {
   #replicas = 0;
   /** The backup that the StatefulSet names. It stays there after the restore. */
   #backup: Backup | undefined;
-  /** The pod that runs an empty cluster of its own, which clients are kept away from. */
+  /** The pod that belongs to another cluster, which clients are kept away from. */
   #impostor: ServerHost | undefined;
   /** The text of the cluster marker. */
   #marker = "";
@@ -64,6 +64,25 @@ export class PodCluster extends SimCluster {
     else if (choice === 4) await this.#foundByMistake();
     // The rest, because this change has several outcomes.
     else await this.#scaleDownWithoutFirstPod();
+  }
+
+  /** As docs/guide/kubernetes.md says, except that one old volume may be deleted too late. */
+  protected async recover(survivor: ServerHost): Promise<void> {
+    const { hosts, root, wanted, world } = this;
+    const forgotten = root.random.oneIn(2) ? wanted.find((host) => host !== survivor) : undefined;
+    this.#scale(0);
+    for (const host of hosts) {
+      if (host === survivor || host === forgotten) host.end("kill");
+      else host.loseVolume();
+    }
+    await world.sleep(2 * DRAIN_MS);
+    this.#impostor = forgotten;
+    this.#scale(wanted.length);
+    await world.sleep(root.random.below(MAX_RIVALRY_MS));
+    forgotten?.loseVolume();
+    this.#impostor = undefined;
+    await this.settled();
+    world.probe("pods recovered");
   }
 
   protected override targets(): ServerHost[] {

@@ -26,7 +26,7 @@ const QUOTA_BYTES = 64 << 20;
 /** The part of a server's configuration that its deployment decides. */
 export type NodeConfig = Pick<
   ServerConfig,
-  "id" | "data" | "origin" | "members" | "moved" | "join" | "identity" | "loginHeaders"
+  "id" | "data" | "origin" | "members" | "listed" | "moved" | "join" | "identity" | "loginHeaders"
 >;
 
 /** Logic that runs beside a server, as `Companion` does in the command. */

@@ -4,12 +4,11 @@ import { UsageError } from "../../../host/base/usage-error.js";
 import { MEMBERS_PATH, type NewMember } from "../../../host/client/admin-body.js";
 import { AdminClient } from "../../../host/client/admin-client.js";
 import { BASE_HEADER } from "../../../host/client/headers.js";
-import type { NodeStatus } from "../../../host/node/status.js";
-import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import { absent, present, replaced } from "../../../host/server/desired-state/members.js";
 import { type DesiredState, Retrier, reconcile } from "../../../host/server/desired-state/reconcile.js";
 import { viaMemberClient } from "../../../host/server/environment/admin-transport.js";
-import { type MemberSpec, memberInfo } from "../../../host/server/lifecycle/cluster-spec.js";
+import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
+import { parseAddress } from "../../../host/transport/address.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
 import { DRAIN_MS, SimCluster } from "./cluster.js";
 import type { ServerHost } from "./host.js";
@@ -39,13 +38,14 @@ export class ServeCluster extends SimCluster {
   readonly #loneFounders = new Set<ServerHost>();
   /** `--moved`, until the cluster has the new addresses. */
   #moved: readonly Member[] | undefined;
-  /** The machine on which `metalraft recover` has yet to succeed. */
-  #unrecovered: ServerHost | undefined;
+  /** The members of the cluster that the next restore replaces. They have kept their volumes. */
+  #abandoned: ServerHost[] = [];
   #moves = 0;
   #lastId = 0;
 
   protected deploy(size: number, backup: Backup | undefined): void {
-    const members = Array.from({ length: backup === undefined ? size : 1 }, () => this.#newMember(false));
+    const members =
+      backup === undefined ? Array.from({ length: size }, () => this.#newMember(false)) : [this.#succeedAbandoned()];
     const hosts = members.map((member) => this.#addMachine(member, { origin: "first", members }, backup));
     const { random } = this.root;
     const late = hosts.length >= 3 && random.oneIn(LATE_ONE_IN) ? hosts.pop() : undefined;
@@ -79,17 +79,13 @@ export class ServeCluster extends SimCluster {
     host.retire();
   }
 
-  /** All members restart under new host names. */
+  /** One member, or all, restart under new host names. */
   protected override async move(): Promise<void> {
+    if (this.root.random.oneIn(2)) return this.#moveOne();
     const { wanted, world } = this;
     const suffix = `site-${++this.#moves}`;
     world.faults.count("move", () => `all members move to ${suffix}`);
-    this.#moved = wanted.map((host) => {
-      const before = this.#members.get(host) as Member;
-      host.rename(`node-${before.id}-${suffix}`);
-      // The flags of all machines share this object.
-      return Object.assign(before, { raft: `${host.name}:${RAFT_PORT}`, http: `${host.name}:${HTTP_PORT}` });
-    });
+    this.#moved = wanted.map((host) => this.#rename(host, suffix));
     const hasMoved = ({ up }: ServerHost) =>
       up?.status.changePending === false &&
       up.status.leader !== 0 &&
@@ -99,24 +95,53 @@ export class ServeCluster extends SimCluster {
     world.probe("servers moved");
   }
 
-  /**
-   * The survivor is a leader with its whole log on disk, so all promises to the clients still hold. The others return as the cluster that
-   * they were, which no client asks.
-   */
-  protected override async recover(): Promise<void> {
+  /** One member restarts under a new host name. Its flags have it recorded, or else `metalraft add` does. */
+  async #moveOne(): Promise<void> {
+    const { root, wanted, world } = this;
+    const host = wanted[root.random.below(wanted.length)] as ServerHost;
+    world.faults.count("move", () => `node ${host.id} moves`);
+    const member = this.#rename(host, `site-${++this.#moves}`);
+    await this.#reconcile(() => present([{ ...member, role: "voter" }]));
+    world.probe("single servers moved");
+  }
+
+  #rename(host: ServerHost, suffix: string): Member {
+    const member = this.#members.get(host) as Member;
+    host.rename(`node-${member.id}-${suffix}`);
+    // The flags of all machines share this object.
+    return Object.assign(member, { raft: `${host.name}:${RAFT_PORT}`, http: `${host.name}:${HTTP_PORT}` });
+  }
+
+  protected override abandon(): void {
+    this.#abandoned = this.wanted;
+    for (const host of this.hosts.splice(0)) {
+      host.retire();
+      host.end("kill");
+    }
+  }
+
+  /** The restored node takes the id and the address of an old member. The other old members return for a while, and call it. */
+  #succeedAbandoned(): Member {
+    const { root, world } = this;
+    const [first, ...others] = this.#abandoned;
+    for (const host of others) host.start();
+    const retire = async () => {
+      await this.until(() => this.leader !== undefined);
+      await world.sleep(root.random.below(MAX_LEFT_RUNNING_MS));
+      for (const host of others) host.retire();
+    };
+    world.spawn(retire());
+    return { ...(this.#members.get(first as ServerHost) as Member), witness: false };
+  }
+
+  protected async recover(survivor: ServerHost): Promise<void> {
     const { hosts, root, wanted, world } = this;
-    const hasAll = (own: NodeStatus | undefined) =>
-      own !== undefined && own.durable === own.lastIndex && wanted.every(({ up }) => up?.status.term === own.term);
-    await this.until(() => hasAll(this.leader?.up?.status));
-    const survivor = this.leader as ServerHost;
     const former = wanted.filter((host) => host !== survivor);
-    world.faults.count("disaster", () => `a cluster is recovered from node ${survivor.id}`);
     for (const host of hosts.splice(0, hosts.length, survivor)) {
       host.retire();
       host.end("kill");
     }
     await world.sleep(2 * DRAIN_MS);
-    this.#unrecovered = survivor;
     for (const host of wanted) host.start();
     await world.sleep(root.random.below(MAX_LEFT_RUNNING_MS));
     await this.settled();
@@ -177,26 +202,16 @@ export class ServeCluster extends SimCluster {
     backup: Backup | undefined,
   ): ServerHost {
     let unrestored = backup;
-    const host: ServerHost = this.addHost(`node-${member.id}`, async (process) => {
+    const host = this.addHost(parseAddress(member.raft).host, async (process) => {
       if (unrestored !== undefined) {
         // An interrupted restore says: empty the directory, and give the command again.
         await deleteTree(process.fileSystem, VOLUME_PATH);
         await restoreBackup(process, unrestored, VOLUME_PATH, member);
         unrestored = undefined;
       }
-      if (this.#unrecovered === host) {
-        const { fileSystem, incarnation } = process;
-        const stopped = new StoppedMember({
-          id: member.id,
-          directory: VOLUME_PATH,
-          fileSystem,
-          random: () => incarnation.random(),
-        });
-        await stopped.write([memberInfo(member)]).finally(() => stopped.release());
-        if (incarnation.alive) this.#unrecovered = undefined;
-      }
       await process.serve({
         ...config,
+        listed: config.members,
         moved: this.#moved,
         id: member.id,
         data: VOLUME_PATH,

@@ -126,7 +126,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/node/owner.ts",
     text: "lag > TERM_LEAP / 2",
     instead: "lag > core.term",
-    ...TABLE,
+    tests: ["tests/sim/host-world/disaster.test.ts", "tests/sim/host-world/groups.test.ts"],
   },
   {
     name: "recovery-drops-a-client-session",

@@ -35,8 +35,6 @@ export interface Running {
   remove(id: number): Promise<unknown>;
   /** The stored addresses, in any form. */
   addresses(): Promise<string>;
-  /** For a kind that its program recovers. The member must be restarted afterwards. */
-  recoverAlone?(): Promise<unknown>;
   stop(): Promise<void>;
 }
 
@@ -163,7 +161,6 @@ async function groups(start: Start): Promise<Running> {
     ...callsOf(node),
     write: (value) => node.propose(Uint8Array.of(value)),
     read: () => node.read("index").then(() => values.at(-1) ?? 0),
-    recoverAlone: () => host.close(1).then(() => host.recover(1, { members: members.filter((one) => one.id === id) })),
     stop: () => host.close({ handOver: true }),
   };
 }

@@ -12,7 +12,7 @@ import { Site } from "./site.js";
 const ALL = Object.keys(KINDS) as Kind[];
 /** The files that hold the cluster's identity. */
 const RECORDS = /^(node|replica|identity)\.json/;
-const ONE_BY_ONE = { groups: "recover refuses the shared log, and GroupHost.recover takes one group (see below)" };
+const ONE_BY_ONE = { groups: "recover refuses the shared log; the world of groups tests GroupHost.recover" };
 const NO_ROSTER = { groups: "an idle group sends nothing, so it keeps no roster of its members' directories" };
 
 beforeAll(() => boardMachine().then(() => undefined), 120_000);
@@ -225,24 +225,14 @@ rule(
   },
 );
 
-test("groups are recovered one by one, and their old members stay out", async () => {
+test("recover refuses the directory of a host of groups, and writes nothing", async () => {
   const site = new Site("groups");
   onTestFinished(() => site.close());
-  await site.found(1, 2, 3);
-  await site.stop(2, 3);
-  await site.running.get(1)?.recoverAlone?.();
+  await site.found(1);
   await site.stop();
   const before = site.files(1);
-  expect([(await site.recover([1])).stderr, site.files(1)]).toEqual([
-    expect.stringContaining("GroupHost.recover"),
-    before,
-  ]);
-  await site.start(1);
-  await site.onLeader((leader) => leader.write(11));
-  await site.launch(2, 3);
-  await site.read(2);
-  await site.elections(3);
-  expect([await site.read(1), await site.read(2), site.leaders[0]]).toEqual([11, 10, 1]);
+  expect((await site.recover([1])).stderr).toContain("GroupHost.recover");
+  expect(site.files(1)).toEqual(before);
 });
 
 test("a server is added again under a removed id, and is then protected like any other", async () => {

@@ -39,10 +39,16 @@ describe("after a disaster", () => {
   });
 
   it("the lost nodes come back to a cluster that has kept their name, and do no harm", async () => {
-    const often = { seed: 37, faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
-    const { detail, probes } = await runHostWorld({ ...DISASTERS, ...often });
+    const often = { faults: parseHostFaults("disaster:40,kill"), chaos: 200, thinking: 40 };
+    const { detail, probes } = await runHostWorld({ ...DISASTERS, ...often, seed: 37 });
     expect(detail).toBeNull();
     expect(probes).toHaveProperty("recoveries under the old name");
+  });
+
+  longTest("nodes that have moved are recovered at their new addresses", async () => {
+    expect(
+      await missedOf(["nodes moved", "clusters recovered"], { faults: parseHostFaults("disaster:20,move:5,kill") }),
+    ).toEqual([]);
   });
 
   it("a trace repeats the run", async () => {

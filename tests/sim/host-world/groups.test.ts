@@ -47,6 +47,17 @@ test("hosts heal after a majority was killed and has lost the ends of its logs",
   expect(count).toBeGreaterThanOrEqual(8);
 });
 
+longTest("hosts move, and recovered groups keep their old members out", async () => {
+  const missing = new Set(["hosts of groups moved", "groups recovered"]);
+  const faults = parseHostFaults("disaster:20,move:2,power:0.2,lost,drop");
+  for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {
+    const { detail, probes } = await runHostWorld({ ...WORLD, snapshotEntries: 15, faults, seed });
+    expect(detail, `seed ${seed}`).toBeNull();
+    for (const probe of Object.keys(probes)) missing.delete(probe);
+  }
+  expect([...missing]).toEqual([]);
+});
+
 test("a trace repeats a run", async () => {
   const { result, trace } = await recordHostRun({ ...WORLD, steps: 3000, seed: 1 });
   const replayed = await replayHostTrace(parseHostTrace(formatHostTrace(trace), "trace"));

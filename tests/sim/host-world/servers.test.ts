@@ -62,7 +62,8 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
     [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
-    [["servers moved"], "move,snapshot,membership,kill", {}],
+    [["pods recovered"], "disaster:5,kill", { deployment: "pods" }],
+    [["servers moved", "single servers moved"], "move,snapshot,membership,kill", {}],
     [["lost logs repaired"], "log-loss:5,kill,partition", { deployment: "pods", users: true }],
     [
       ["members that missed the users", "calls without a login limited", "large requests that waited for room"],
