@@ -348,11 +348,12 @@ static int begins_with(const char *text, const char *word) {
   return strcspn(text, " ") == strlen(word) && memcmp(text, word, strlen(word)) == 0;
 }
 
-/* Whether a line is a call of a typed machine. A machine's `remove 3` must not remove a member, and tools rely on the words below. */
+/* Whether a line is a call of a typed machine. A machine's `remove 3` must not remove a member, on either side of a switch. Tools rely
+ * on the words below. */
 static int is_call(const mr_console *console, const char *text) {
   const int adds_member = (begins_with(text, "add") || begins_with(text, "learner") || begins_with(text, "join")) && strchr(text, ':') != NULL;
   const int is_own = adds_member || strcmp(text, "status") == 0 || strcmp(text, "members") == 0;
-  return !is_own && mr_wasm_signature(console->node->options.machine, text) != NULL;
+  return !is_own && mr_wasm_file_has_call(console->node->options.machine, text);
 }
 
 static void machine_line(mr_console *console, const char *tag, const char *verb, const char *rest) {
@@ -371,6 +372,7 @@ void mr_console_line(mr_console *console, char *line) {
   const int is_change = is_word(verb, "transfer") || is_word(verb, "remove") || is_word(verb, "add") || is_word(verb, "learner");
   if (strlen(tag) >= MR_CONSOLE_TAG) refuse(console, tag, "a tag has at most 15 characters");
   else if (!console->node->running) respond_with(console, tag, METALRAFT_STATUS_STOPPED);
+  else if (calls && !is_typed(console->node->options.machine)) refuse(console, tag, "the cluster has not switched to that machine yet");
   else if (is_word(verb, "status")) show_status(console, tag);
   else if (is_word(verb, "members")) show_members(console, tag);
   else if (is_change) change(console, tag, verb, rest);

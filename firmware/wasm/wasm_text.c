@@ -40,14 +40,22 @@ static int take_field(const char **rest, field *taken) {
   return taken->kind == 't' || (taken->bytes >= 1 && taken->bytes <= 8);
 }
 
-static const char *find_call(const metalraft_machine *machine, const char *line, uint32_t *selector) {
-  const mr_wasm_machine *wasm = mr_wasm_machine_of(machine);
-  if (wasm == NULL) return NULL;
-  mr_wasm_span calls = wasm->running->calls;
+static const char *find_in(mr_wasm_span calls, const char *line, uint32_t *selector) {
   const char *signature;
   do signature = mr_wasm_next_row(&calls, selector);
   while (signature != NULL && !is_word(next_word(signature), line));
   return signature;
+}
+
+static const char *find_call(const metalraft_machine *machine, const char *line, uint32_t *selector) {
+  const mr_wasm_machine *wasm = mr_wasm_machine_of(machine);
+  return wasm == NULL ? NULL : find_in(wasm->running->calls, line, selector);
+}
+
+int mr_wasm_file_has_call(const metalraft_machine *machine, const char *line) {
+  const mr_wasm_machine *wasm = mr_wasm_machine_of(machine);
+  uint32_t selector;
+  return wasm != NULL && (find_in(wasm->files[0].calls, line, &selector) != NULL || find_in(wasm->files[1].calls, line, &selector) != NULL);
 }
 
 const char *mr_wasm_signature(const metalraft_machine *machine, const char *line) {

@@ -13,6 +13,9 @@
 /* The signature of the call that a line begins with; NULL if the running machine has none of that name. */
 const char *mr_wasm_signature(const metalraft_machine *machine, const char *line);
 
+/* Whether either machine of the file has a call of that name. */
+int mr_wasm_file_has_call(const metalraft_machine *machine, const char *line);
+
 static inline int mr_wasm_is_query(const char *signature) { return signature[0] == 'q'; }
 
 /* Encodes a line. Returns whether it names a call, and its arguments fit their types and the buffer. */

@@ -110,6 +110,8 @@ describe.each(
     const trapped = await flash("tally-2");
     expect(await trapped.ask("add 0")).toMatch(/^ok \d+ 13$/);
     expect(await trapped.ask("migrated")).toMatch("refused: there are add,");
+    expect(await trapped.ask("transfer 9")).toMatch("refused: there are add,");
+    expect(await trapped.ask("cluster transfer 9")).not.toMatch("there are add,");
     expect(await (await flash("tally-1")).ask("add 1")).toMatch(/^ok \d+ 14$/);
     const switched = await flash("tally-2");
     expect(await until(switched, "migrated", /^value/)).toBe("value 1");

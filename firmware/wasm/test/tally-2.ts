@@ -12,6 +12,9 @@ export function add(amount: i32): i32 {
   return <i32>sum;
 }
 
+/** Named like a word of the console. */
+export function transfer(): void {}
+
 export function arm(delay: u32): void {
   alarm = now() + delay;
 }

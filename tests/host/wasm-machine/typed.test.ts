@@ -29,7 +29,7 @@ describe("a typed machine", () => {
     expect([kinds, first, second].map(({ program }) => program.sha256.slice(0, 16))).toEqual([
       "e8488fb51d220d29",
       "93d53c7fcf962be9",
-      "2468c09e0993e713",
+      "4c186708c677d683",
     ]);
   });
 
