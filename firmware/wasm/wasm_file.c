@@ -34,8 +34,22 @@ static int is_named(mr_wasm_span name, const char *wanted) {
          memcmp(name.bytes + PREFIX_BYTES, wanted, strlen(wanted)) == 0;
 }
 
+static void digest(mr_wasm_span span, uint8_t sha256[MR_SHA256_BYTES]) {
+  mr_sha256 hash;
+  mr_sha256_begin(&hash);
+  mr_sha256_update(&hash, span.bytes, span.length);
+  mr_sha256_finish(&hash, sha256);
+}
+
+static int has_checksum(mr_wasm_span span, mr_wasm_span checksum) {
+  uint8_t sha256[MR_SHA256_BYTES];
+  digest(span, sha256);
+  return checksum.length == sizeof sha256 && memcmp(checksum.bytes, sha256, sizeof sha256) == 0;
+}
+
 /* Returns whether it is a machine. */
 static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *previous) {
+  mr_wasm_span checksum = {NULL, 0};
   memset(file, 0, sizeof *file);
   file->module = take(&rest, MODULE_HEAD_BYTES);
   while (rest.length > 0) {
@@ -49,7 +63,11 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
     if (is_named(name, "calls")) file->calls = content;
     if (is_named(name, "texts")) file->texts = content;
     if (is_named(name, "copies")) file->copies = content;
-    if (is_named(name, "previous")) *previous = content;
+    if (is_named(name, "checksum")) checksum = content;
+    if (is_named(name, "previous")) {
+      if (!has_checksum(content, checksum)) return 0;
+      *previous = content;
+    }
     if (is_named(name, "state") && content.length == 4) file->state_bytes = mr_get_u32(content.bytes);
     if (is_named(name, "machine") && content.length == 8 && rest.length == 0) {
       file->format = mr_get_u32(content.bytes);
@@ -63,11 +81,8 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
 
 uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t length) {
   mr_wasm_span previous = {NULL, 0};
-  mr_sha256 hash;
   if (bytes == NULL || !read_sections(&files[0], (mr_wasm_span){bytes, length}, &previous)) return 0;
-  mr_sha256_begin(&hash);
-  mr_sha256_update(&hash, bytes, length);
-  mr_sha256_finish(&hash, files[0].sha256);
+  digest((mr_wasm_span){bytes, length}, files[0].sha256);
   if (previous.length == 0) return 1;
   files[1] = files[0];
   const mr_wasm_span sha256 = take(&previous, MR_SHA256_BYTES);

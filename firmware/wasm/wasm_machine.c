@@ -244,7 +244,7 @@ static const char *describe(void *context, int32_t code) {
     case UNKNOWN_CALL:
       return "the version that the cluster runs has no such call";
     case NOT_A_MACHINE:
-      return "the file is not from `metalraft machine build` of this release";
+      return "the file is not from `metalraft machine build` of this release, or is damaged";
     case NO_ROOM:
       return "the pool has no room for it: give the pool more RAM, make the machine smaller, or use the engine wasm2c";
     case ENGINE_FAILED:

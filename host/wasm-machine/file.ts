@@ -93,6 +93,14 @@ export function format1(module: Uint8Array, memoryBytes: number): MachineContent
   return { format: 1, module, memoryBytes, stateBytes, version: 1, calls: [], texts: [], timers: [], copies: [] };
 }
 
+const digestOf = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest();
+
+/** The previous machine keeps its identity without all of its bytes, so only the checksum shows damage to it. */
+function embed(file: MachineFile): Buffer {
+  const runnable = writeMachineFile({ ...file, previous: undefined, copies: [], variables: undefined });
+  return Buffer.concat([Buffer.from(file.sha256, "hex"), runnable]);
+}
+
 export function writeMachineFile(content: MachineContent): Uint8Array {
   const { calls, copies, format, memoryBytes, module, previous, stateBytes, texts } = content;
   const { migration, origin, timers, variables, version } = content;
@@ -102,8 +110,7 @@ export function writeMachineFile(content: MachineContent): Uint8Array {
   ];
   const trailer = section(TRAILER, integers(4, [format, memoryBytes]));
   if (format === 1) return Uint8Array.from([...module, ...trailer]);
-  const embedded = (file: MachineFile) =>
-    writeMachineFile({ ...file, previous: undefined, copies: [], variables: undefined });
+  const older = previous && embed(previous);
   return Uint8Array.from([
     ...module,
     ...section("state", integers(4, [stateBytes])),
@@ -111,7 +118,7 @@ export function writeMachineFile(content: MachineContent): Uint8Array {
     ...section("texts", writeTable(texts)),
     ...section("copies", ...copies.map(({ bytes, from, to }) => integers(2, [from, to, bytes]))),
     ...section("schema", Buffer.from(JSON.stringify({ version, origin, migration, timers, variables }))),
-    ...(previous ? section("previous", Buffer.from(previous.sha256, "hex"), embedded(previous)) : []),
+    ...(older ? [...section("checksum", digestOf(older)), ...section("previous", older)] : []),
     ...trailer,
   ]);
 }
@@ -160,6 +167,7 @@ function read(bytes: Buffer, sha256: string): MachineFile {
 
   expectSound(section("state").length === 4, "it does not state the size of its state");
   const stateBytes = section("state").readUInt32LE();
+  expectSound(older.length === 0 || digestOf(older).equals(section("checksum")), "its previous machine is damaged");
   const previous =
     older.length === 0 ? undefined : read(older.subarray(SHA256_BYTES), older.toString("hex", 0, SHA256_BYTES));
   const calls = readTable(section("calls")).map(parseCall);
@@ -188,5 +196,5 @@ function read(bytes: Buffer, sha256: string): MachineFile {
  * @throws {MachineFileError}
  */
 export function readMachineFile(bytes: Uint8Array): MachineFile {
-  return read(Buffer.from(bytes), createHash("sha256").update(bytes).digest("hex"));
+  return read(Buffer.from(bytes), digestOf(bytes).toString("hex"));
 }

@@ -1,7 +1,7 @@
 /** Typed machines on every engine: the console's calls, the outcomes of V8, and an upgrade. */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../host/boards/board-member.js";
@@ -13,7 +13,7 @@ import { headerOf } from "../../host/wasm-machine/compiler/bindings.js";
 import type { Call } from "../../host/wasm-machine/schema.js";
 import { loadMachine, type TypedMachine } from "../../host/wasm-machine/wasm-machine.js";
 import { instanceOf } from "../host/wasm-machine/sources.js";
-import { Board } from "../support/processes/board.js";
+import { Board, boardIsBuilt } from "../support/processes/board.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
 import { agree, built, digestOf, until } from "./consoles.js";
@@ -152,3 +152,15 @@ it.skipIf(!existsSync(built("machines/kinds.wasm")))(
     ]);
   },
 );
+
+it.skipIf(!boardIsBuilt)("a damaged previous machine does not run under the name of the intact one", async () => {
+  const directory = temporaryDirectory();
+  const file = join(directory, "damaged.wasm");
+  const bytes = readFileSync(built("machines/thermostat.wasm"));
+  bytes.write("b", bytes.lastIndexOf(Buffer.from("heating", "utf16le")));
+  writeFileSync(file, bytes);
+  await expect(loadMachine(file)).rejects.toThrow("its previous machine is damaged");
+  const [port = 0] = await freePorts(1);
+  const board = new Board({ id: 1, cluster: 1n, port, flash: join(directory, "flash"), flags: ["--machine", file] });
+  await expect(board.start()).rejects.toThrow("or is damaged");
+});

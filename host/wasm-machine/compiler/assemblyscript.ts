@@ -46,7 +46,9 @@ function readSource(path: string): string | null {
   const bytes = readFileSync(path);
   // As Windows' editors and shells may save it. The decoder drops a byte order mark.
   const encoding = { 255: "utf-16le", 254: "utf-16be" }[bytes[0] ?? 0] ?? "utf-8";
-  return new TextDecoder(encoding).decode(bytes);
+  const text = new TextDecoder(encoding).decode(bytes);
+  // The compiler ends a comment only at a line feed.
+  return text.includes("\n") ? text : text.replaceAll("\r", "\n");
 }
 
 function readLibrary(name: string): string | null {

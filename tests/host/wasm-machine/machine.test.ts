@@ -174,6 +174,7 @@ describe("a source", { timeout: TIMEOUT }, () => {
     const windows = `\ufeff${source.replaceAll("\n", "\r\n")}`;
     const plain = await compile(source);
     expect(await compile(windows)).toEqual(plain);
+    expect(await compile(`// A comment.\n${source}`.replaceAll("\n", "\r"))).toEqual(plain);
     expect(await compile(Buffer.from(windows, "utf16le"))).toEqual(plain);
   });
 });

@@ -29,7 +29,7 @@ describe("a typed machine", () => {
     expect([kinds, first, second].map(({ program }) => program.sha256.slice(0, 16))).toEqual([
       "e8488fb51d220d29",
       "93d53c7fcf962be9",
-      "4c186708c677d683",
+      "a50ee5d053b05ba1",
     ]);
   });
 
