@@ -24,8 +24,8 @@
 
 /* Traps in a row, without a tick in between that did something, after which it is given up. */
 #define MAX_RESTARTS 3
-/* The longest file that `metalraft machine build` makes. */
-#define MAX_MACHINE_BYTES 65536u
+/* The longest file that `metalraft machine build` makes: two machines, and the digest of the previous one. */
+#define MAX_MACHINE_BYTES (2u * 65536u + METALRAFT_SHA256_BYTES)
 
 static uint64_t pool[METALRAFT_POOL_BYTES / sizeof(uint64_t)];
 static metalraft_core core;

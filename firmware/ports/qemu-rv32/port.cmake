@@ -27,14 +27,9 @@ else()
   add_compile_definitions(BLOCK_ADDR_CACHE_SIZE=512)
 endif()
 
-# RAM of a whole node, in which the network's has no part: what it needs with the store (sizes.mjs), and room for a .wasm machine.
-if(METALRAFT_INTERPRETER STREQUAL fast)
-  set(NODE_RAM 176K)
-elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
-  set(NODE_RAM 72K)
-else()
-  set(NODE_RAM 144K)
-endif()
+# RAM of a whole node, in which the network's has no part. It holds the largest .wasm machine, and its file, which a chip has in flash.
+# tests/firmware/rv32-sizes.test.ts bounds the node's own share.
+set(NODE_RAM 640K)
 
 # RAM for a simulated world: thirty-two nodes with windows of a quarter MiB. More of it takes longer to start, as the
 # runtime fills it with zeroes.
