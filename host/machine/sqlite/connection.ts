@@ -12,6 +12,8 @@ import { saveSettings } from "./pragmas.js";
 
 export const INDEX_TABLE = "metalraft_applied";
 const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
+/** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
+const WRAPPED = Symbol("wrapped");
 
 export class Connection<Database extends SqliteDatabase> {
   /** That of the next transaction. */
@@ -40,7 +42,9 @@ export class Connection<Database extends SqliteDatabase> {
     db.prepare = (sql, ...rest) => {
       // Also in a query: a command may take the statement from a cache.
       const nested = this.#admit(sql);
-      const statement = this.#track(this.#guard(() => this.#prepare(nested, ...rest)));
+      const statement = this.#guard(() => this.#prepare(nested, ...rest));
+      if (WRAPPED in statement) return statement;
+      this.#track(statement);
       return nested === sql ? statement : this.#trackSavepoint(statement, nested);
     };
     // The `pragma` of better-sqlite3 uses neither.
@@ -209,13 +213,13 @@ export class Connection<Database extends SqliteDatabase> {
     return nested.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
   }
 
-  #track(statement: Statement): Statement {
+  #track(statement: Statement & { [WRAPPED]?: true }): void {
+    statement[WRAPPED] = true;
     const { all, get, iterate, run } = statement;
     statement.get = (...parameters) => this.#guard(() => get.apply(statement, parameters));
     if (all) statement.all = (...parameters) => this.#guard(() => all.apply(statement, parameters));
     if (run) statement.run = (...parameters) => this.#guard(() => run.apply(statement, parameters));
     if (iterate) statement.iterate = (...parameters) => this.#trackIterator(iterate.apply(statement, parameters));
-    return statement;
   }
 
   #trackIterator(iterator: IterableIterator<unknown>): IterableIterator<unknown> {

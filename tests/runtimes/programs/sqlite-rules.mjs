@@ -183,6 +183,19 @@ test("cached statements work in a command, although a query has prepared them", 
   assert.equal(await queries.value("SELECT count(*) FROM orders"), 3);
 });
 
+test("a connection may return the same statement from each prepare", async () => {
+  const store = sqliteStore((file) => {
+    const [db, cache] = [new Database(file), {}];
+    const prepare = db.prepare.bind(db);
+    return Object.assign(db, { prepare: (sql) => (cache[sql] ??= prepare(sql)) });
+  });
+  const often = (db) =>
+    Array.from({ length: 20_000 }, () => db.prepare("SELECT 1 AS one"))
+      .pop()
+      .get().one;
+  assert.equal(await (await start(define({ ...store, commands: { often } }))).commands.often(), 1);
+});
+
 test("a table that has run out of ids stops no member", async () => {
   const { commands, queries } = await start(shop);
   await commands.exec(
