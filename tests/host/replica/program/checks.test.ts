@@ -1,7 +1,7 @@
 /** Clocks, the comparison of states, and the length of batches. */
 
 import { expect, it } from "vitest";
-import { defineMachine, type Machine } from "../../../../host/index.js";
+import { defineMachine, type Machine, RealTimers } from "../../../../host/index.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 import { VirtualCluster } from "../virtual-cluster.js";
 
@@ -71,7 +71,8 @@ it.each([
     });
   };
   const runtime = { ...cluster.runtime, now: () => performance.now() + spent };
-  const replica = await cluster.start({ ...(kind as Machine), commands: { slow } }, 1, { runtime });
+  const timers = Object.assign(new RealTimers({ random: runtime.random }), { now: runtime.now });
+  const replica = await cluster.start({ ...(kind as Machine), commands: { slow } }, 1, { runtime, timers });
   await cluster.settle(Promise.all(Array.from({ length: 300 }, () => replica.commands.slow())));
   expect(longest).toBeLessThanOrEqual(40);
 });
