@@ -1,4 +1,7 @@
-/** The exports of `metalraft/server`. */
+/**
+ * The key-value server, and the HTTP port of a replica.
+ * @module metalraft/server
+ */
 
 export type { ServeReplicaOptions } from "./replica/options.js";
 export { type ServedReplica, serveReplica } from "./replica/serve-replica.js";

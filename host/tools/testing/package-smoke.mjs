@@ -55,7 +55,7 @@ const CONSUMER_TS = `
 import * as host from "metalraft";
 import * as server from "metalraft/server";
 import * as sim from "metalraft/sim";
-export { startReplica } from "metalraft/replica";
+export { CorruptError, RaftError, startReplica, TooLargeError } from "metalraft/replica";
 export const names: readonly string[] = [host, server, sim].flatMap(Object.keys);
 // @ts-expect-error: there is no such export
 export const missingInHost = host.thisIsNotExported;
