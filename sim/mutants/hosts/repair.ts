@@ -102,6 +102,14 @@ export const REPAIR_MUTANTS: readonly HostMutant[] = [
     tests: STARTS,
   },
   {
+    name: "scan-takes-any-copy-of-the-last-record",
+    rule: "Only its checksum shows which entries a corrupt record held.",
+    file: SCAN,
+    text: "record.held(entries) ?",
+    instead: "entries.length > 0 ?",
+    tests: ["tests/host/storage/wal/scan.test.ts"],
+  },
+  {
     name: "scan-trusts-the-vote-before-a-gap",
     rule: "A gap in a log may hide a later vote.",
     file: SCAN,

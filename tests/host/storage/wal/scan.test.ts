@@ -31,6 +31,22 @@ test.each([
   salvage.release();
 });
 
+test("without side files, only its own entries identify a corrupt last record", async () => {
+  const disk = new FaultyDisk(512);
+  const storage = new WalStorage({ directory: DIRECTORY, fileSystem: disk.mount() });
+  await storage.open(new Reports());
+  storage.writeHardState({ term: 2, vote: 1 });
+  storage.append(1, entry(2, 600, 1));
+  await storage.close();
+  disk.names.get(`${DIRECTORY}/wal-0000000001.log`)?.cached.bytes.fill(0xa5, 512);
+  for (const name of ["checkpoint", "last-batch"]) disk.volume.changeName({ remove: `${DIRECTORY}/${name}` });
+  const scan = await (await storage.repair.salvage()).survey(0);
+  expect(scan.lastRecord?.identify(entry(1, 600, 1))).toBe(false);
+  expect(scan.head.term).toBeUndefined();
+  expect(scan.lastRecord?.identify(entry(2, 600, 1))).toBe(true);
+  expect(scan.head).toEqual({ index: 1, term: 2 });
+});
+
 describe("the last batch of a killed node", () => {
   /**
    * Writes two batches, damages the newest segment, and scans the log.
