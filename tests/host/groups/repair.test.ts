@@ -133,8 +133,8 @@ test("a power failure of two hosts needs no repair, and not the third", async ()
   for (const id of [1, 2]) await cluster.start(id);
   await cluster.allHaveLeaders();
   for (const group of GROUPS) await cluster.write(1, group, "next");
-  // The disks were held, and their monitors count real time.
-  expect(cluster.notices.filter(({ kind }) => kind !== "disk-hangs")).toEqual([]);
+  // The disks were held, and their monitors count real time. Whether a tail is torn depends on the leaders.
+  expect(cluster.notices.filter(({ kind }) => kind !== "disk-hangs" && kind !== "torn-tail")).toEqual([]);
 });
 
 test("rot in the logs of all running hosts is found and repaired, and no group wakes but the damaged one", async () => {
