@@ -35,6 +35,9 @@ export function FailurePage({ file }: { readonly file: string }) {
 
 const nameOf = (member: number) => (member === 0 ? "The model" : `Member ${member}`);
 
+/** A line gains a comma when another follows it, which is no change of its value. */
+const withoutComma = (line: string) => line.replace(/,$/, "");
+
 function Run({ failure }: { readonly failure: FailureFile }) {
   const { machine, seed, steps, text } = failure;
   const [selected, select] = useState(steps.length - 1);
@@ -100,17 +103,17 @@ function States({
       lines: states[state ?? -1]?.split("\n"),
     }));
   const sets = members.flatMap(({ lines, position }) =>
-    lines === undefined ? [] : [{ position, lines: new Set(lines) }],
+    lines === undefined ? [] : [{ position, lines: new Set(lines.map(withoutComma)) }],
   );
   const isShared = (line: string, position: number | undefined) =>
-    sets.every((set) => set.position !== position || set.lines.has(line));
+    sets.every((set) => set.position !== position || set.lines.has(withoutComma(line)));
   const acting = steps[selected]?.kind === "state" ? steps[selected].member : undefined;
   const earlier = steps.slice(0, selected).findLast(({ kind, member }) => kind === "state" && member === acting);
-  const before = new Set(states[earlier?.state ?? -1]?.split("\n"));
+  const before = new Set(states[earlier?.state ?? -1]?.split("\n").map(withoutComma));
   const show = (line: string, member: number, position: number | undefined) => {
     const text = `${line}\n`;
     if (!isShared(line, position)) return <mark ref={reveal}>{text}</mark>;
-    return member === acting && before.size > 0 && !before.has(line) ? <b ref={reveal}>{text}</b> : text;
+    return member === acting && before.size > 0 && !before.has(withoutComma(line)) ? <b ref={reveal}>{text}</b> : text;
   };
   return (
     <div class="states">

@@ -10,7 +10,7 @@ const FAILURE: FailureFile = {
   machine: "queue",
   seed: 1,
   text: 'command "claim" leaves different states.',
-  states: ["{\n  token: 0\n}", "{\n  token: 1\n}", "{\n  token: <b>2</b>\n}"],
+  states: ["{\n  id: 0\n}", "{\n  id: 0,\n  token: 1\n}", "{\n  id: 0,\n  token: <b>2</b>\n}"],
   steps: [
     { at: 1, kind: "state", member: 1, text: "has version 1", position: 0, state: 0 },
     { at: 2, kind: "call", member: 1, text: "claim()" },
@@ -29,6 +29,6 @@ test("it shows each member's state at a step, and marks the lines that differ", 
   await page.getByRole("button", { name: "Member 1: applies claim" }).click();
   await expect.poll(() => page.locator("pre b").allTextContents()).toEqual(["  token: 1\n"]);
   await page.getByRole("button", { name: "Member 1: claim()" }).click();
-  await expect.poll(() => page.locator("pre").allTextContents()).toEqual(["{\n  token: 0\n}\n"]);
+  await expect.poll(() => page.locator("pre").allTextContents()).toEqual(["{\n  id: 0\n}\n"]);
   await page.context().close();
 });
