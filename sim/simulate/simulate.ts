@@ -6,7 +6,7 @@ import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
 import { warningsOf } from "./checks/coverage.js";
-import { seedOfRun } from "./cluster/focus.js";
+import { AIMS, seedOfRun } from "./cluster/focus.js";
 import { realTime } from "./environment/real-time.js";
 import { type Failure, failureOfCoverage, writeFailure } from "./failure.js";
 import { checkSimulation, type Simulation } from "./options.js";
@@ -83,7 +83,8 @@ async function findFailure(
     const { runs } = summary;
     const isDirected = runs >= UNDIRECTED_RUNS && runs < MAX_DEFAULT_RUNS && missing.length > 0;
     const focus = isDirected ? missing[runs % missing.length] : undefined;
-    const failure = await search.run(seedOfRun(seed, runs, focus), summary);
+    const aim = simulation.program && AIMS[runs % AIMS.length];
+    const failure = await search.run(seedOfRun(seed, runs, focus, aim), summary);
     if (failure !== undefined) return failure;
     missing = missing.filter((fault) => summary.counts[fault] === undefined);
   } while (summary.runs < runLimit(options, missing.length > 0) && realTime() < deadline);

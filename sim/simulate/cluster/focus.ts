@@ -14,6 +14,19 @@ const FOCUS_FACTOR = 10;
 /** These decide what a power failure does to unsynced writes. */
 const POWER_EFFECTS: readonly MachineFault[] = ["lost", "torn-sector", "torn-page", "reorder", "names"];
 
+export const AIMED_FAULTS = ["pause", "kill", "delay"] as const;
+export type Aim = (typeof AIMED_FAULTS)[number];
+/** The runs of a program take these in turn. Left to chance, some simulations would lack one of them. */
+export const AIMS = [undefined, ...AIMED_FAULTS];
+
+/**
+ * The only kind of fault that strikes the programs of a run; undefined if all kinds do. An aimed fault does harm only if the other members
+ * go on meanwhile, and a lost call can make up for a repeated one.
+ */
+export function aimOf(seed: number): Aim | undefined {
+  return focusOf(seed) === undefined ? new Random(seed).fork().fork().fork().pick(AIMS) : undefined;
+}
+
 export function focusOf(seed: number): MachineFault | undefined {
   const random = new Random(seed).fork().fork();
   return random.oneIn(FOCUSED_SEEDS) ? random.pick(MACHINE_FAULTS) : undefined;
@@ -22,13 +35,14 @@ export function focusOf(seed: number): MachineFault | undefined {
 /**
  * The first run has the seed itself. The later runs of neighbouring seeds have nothing in common.
  * @param focus the focus that the seed of a later run must have
+ * @param aim without a focus, the aim that it must have
  */
-export function seedOfRun(seed: number, run: number, focus?: MachineFault): number {
+export function seedOfRun(seed: number, run: number, focus?: MachineFault, aim?: Aim): number {
   if (run === 0) return seed;
   const random = new Random(new Random(seed).next() + run * 2 ** 32);
   for (;;) {
     const drawn = random.below(2 ** 16) * 2 ** 32 + random.next();
-    if (focus === undefined || focusOf(drawn) === focus) return drawn;
+    if (focus === undefined ? aim === undefined || aimOf(drawn) === aim : focusOf(drawn) === focus) return drawn;
   }
 }
 

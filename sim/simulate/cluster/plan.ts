@@ -10,7 +10,7 @@ import type { Call } from "../calls.js";
 import { EPOCH } from "../environment/environment.js";
 import { Inputs } from "../inputs.js";
 import type { Simulation } from "../options.js";
-import { drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
+import { AIMED_FAULTS, type Aim, aimOf, drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 
 /** A client calls a member. */
 export interface ClientCall extends Call {
@@ -26,7 +26,7 @@ export interface AimedFault {
   /** It is armed from then on. */
   readonly at: number;
   /** "delay" leaves the outcome of a command unknown. */
-  readonly fault: (typeof AIMED_FAULTS)[number];
+  readonly fault: Aim;
   /** The chances that it lets pass. */
   readonly skip: number;
   /** For a pause. */
@@ -86,7 +86,6 @@ const ENVELOPE_BYTES = 1024;
 const OPEN_INPUT_BYTES = 12_000;
 /** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
 const KEY_LIFETIME = 3650 * 864e5;
-const AIMED_FAULTS = ["pause", "kill", "delay"] as const;
 const MAX_AIMED_FAULTS = 10;
 /** Long enough for the others to elect a leader, and for that to act. */
 const PAUSES = [600, 800, 1000, 2500];
@@ -131,8 +130,8 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
   const faults = new Map(drawFaultMix(simulation.faults, focus, random));
   // The plan has the jumps of the clocks.
   faults.delete("clock");
-  // An aimed fault does harm only if the other members go on meanwhile.
-  if (simulation.program !== undefined && focus === undefined && !random.oneIn(4)) faults.clear();
+  const aim = aimOf(seed);
+  if (simulation.program !== undefined && aim !== undefined) faults.clear();
   const padding = needsLongWrites(focus) ? LONG_PADDING : random.pick(PADDINGS);
   const settings = {
     seed,
@@ -143,16 +142,20 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
     keys: { lifetime: KEY_LIFETIME },
     capacity: { ...capacityFor(simulation, calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
-  steps.push(...drawAimedFaults(simulation, random, moment));
+  steps.push(...drawAimedFaults(simulation, aim, random, moment));
   return { settings, duration, padding, overtimes: OVERTIMES, steps: steps.sort((one, other) => one.at - other.at) };
 }
 
-function drawAimedFaults({ faults, program }: Simulation, random: Random, moment: () => number): AimedFault[] {
+function drawAimedFaults(
+  { faults, program }: Simulation,
+  aim: Aim | undefined,
+  random: Random,
+  moment: () => number,
+): AimedFault[] {
   const allowed = AIMED_FAULTS.filter((fault) => faults.has(fault));
   if (program === undefined || allowed.length === 0) return [];
-  // Mostly one kind, because a lost call can make up for a repeated one.
-  const kinds = random.oneIn(4) ? allowed : [random.pick(allowed)];
-  return Array.from({ length: random.between(1, MAX_AIMED_FAULTS) }, () => ({
+  const kinds = aim !== undefined && faults.has(aim) ? [aim] : allowed;
+  return Array.from({ length: random.between(aim === undefined ? 1 : MAX_AIMED_FAULTS / 2, MAX_AIMED_FAULTS) }, () => ({
     kind: "aimed",
     // A program may do all its work at its start.
     at: random.oneIn(4) ? 0 : moment(),

@@ -76,6 +76,7 @@ export class ProgramProcess implements Environment {
   readonly #sleeps = new Set<Sleep>();
   readonly #held: (() => void)[] = [];
   readonly #listeners = new WeakMap<Listener, Listener>();
+  #sleepsAtResume: readonly Sleep[] = [];
   #skippedMs = 0;
   #heldCalls = 0;
   /** Calls without a response, and tasks that are about to run. */
@@ -98,6 +99,11 @@ export class ProgramProcess implements Environment {
 
   wakesBefore(ms: number): boolean {
     return this.isAlive && [...this.#sleeps].some(({ end, isLong }) => isLong && end < ms);
+  }
+
+  /** The same for a sleep that has lasted since the last `resume`. */
+  endsOldSleepBefore(ms: number): boolean {
+    return this.isAlive && this.#sleepsAtResume.some((sleep) => this.#sleeps.has(sleep) && sleep.end < ms);
   }
 
   /** The time for which the program only sleeps: 0 during a call or a short sleep, and infinite if it has no timer. */
@@ -128,6 +134,7 @@ export class ProgramProcess implements Environment {
   resume(): void {
     this.#heldCalls = 0;
     this.longSleeps = 0;
+    this.#sleepsAtResume = [...this.#sleeps];
     for (const task of this.#held.splice(0)) this.#soon(task);
   }
 

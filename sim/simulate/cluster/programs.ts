@@ -53,8 +53,10 @@ export class Programs implements ProgramWorld {
     return this.#waitsForSleeper(MAX_DURATION);
   }
 
+  /** Whether a job has had no chance to act since the last `release`. */
   get hasSleepers(): boolean {
-    return this.#waitsForSleeper(this.world.milliseconds + MAX_DURATION);
+    const until = this.world.milliseconds + MAX_DURATION;
+    return this.#waitsForSleeper(until) || this.#processes.some((process) => process.endsOldSleepBefore(until));
   }
 
   start(member: MemberProcess, replica: RunningReplica, runtime: MemberRuntime): void {

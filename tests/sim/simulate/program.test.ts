@@ -37,6 +37,17 @@ it("skips the time in which it sleeps, on all its clocks", async () => {
   expect(virtualSeconds).toBeLessThan(6);
 });
 
+it("gets time at the end for a rare job beside a frequent one", async () => {
+  await simulate(orders, {
+    ...BRIEF,
+    program({ commands }) {
+      setInterval(() => undefined, 500);
+      setTimeout(() => commands.place(), 30_000);
+    },
+    atEnd: { placed: ({ placed }) => placed === 1 },
+  });
+});
+
 it("sees the inputs of generated calls in its events", async () => {
   await simulate(orders, {
     ...BRIEF,
