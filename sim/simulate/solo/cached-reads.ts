@@ -1,5 +1,5 @@
 /**
- * Judges a read whose value the module caches, as in `salt ??= Math.random()`. Simulated members share the module, so they would agree, and
+ * Checks a read whose value the module caches, as in `salt ??= Math.random()`. Simulated members share the module, so they would agree, and
  * its variables cannot be reset. But during the first read the cache is still empty. So a *trial* runs inside that read, on a state of its own:
  *
  *   the call    finds no salt, reads ........................................ stores B
@@ -65,7 +65,7 @@ export class CachedReads {
 
   constructor(private readonly simulation: Simulation) {}
 
-  /** Whether a trial has interrupted a call since the last {@link judge}. */
+  /** Whether a trial has interrupted a call since the last {@link check}. */
   get hasInterrupted(): boolean {
     return this.#trials.length > 0;
   }
@@ -89,11 +89,11 @@ export class CachedReads {
   }
 
   /** Call it when the interrupted call has ended. */
-  judge(): Verdict | undefined {
-    return this.#trials.splice(0).reduce<Verdict | undefined>((found, trial) => found ?? this.#judge(trial), undefined);
+  check(): Verdict | undefined {
+    return this.#trials.splice(0).reduce<Verdict | undefined>((found, trial) => found ?? this.#check(trial), undefined);
   }
 
-  #judge(trial: Trial): Verdict | undefined {
+  #check(trial: Trial): Verdict | undefined {
     const { prefix, read } = trial;
     const replay = this.#try(read, prefix);
     const verdict = compare(replay, trial);

@@ -85,7 +85,7 @@ export class SoloSearch {
     for (;;) {
       const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
       if (!this.#cachedReads.hasInterrupted) return result;
-      const verdict = this.#cachedReads.judge();
+      const verdict = this.#cachedReads.check();
       if (result.finding !== undefined) return result;
       if (verdict === undefined) continue;
       return {
