@@ -9,7 +9,7 @@ import type { World } from "./world.js";
 const RESTART_TIME = 1_500_000;
 
 export abstract class Supervisor<Context extends Pick<World, "network" | "queue" | "random">> {
-  abstract readonly volume: { room: number; kill(): void; powerLoss(outage: number): void };
+  abstract readonly volume: { room: number; descriptors: number; kill(): void; powerLoss(outage: number): void };
   #planned: { readonly ending: Ending; readonly outage: number } = { ending: "kill", outage: 0 };
 
   constructor(
@@ -40,10 +40,11 @@ export abstract class Supervisor<Context extends Pick<World, "network" | "queue"
     if (this.incarnation !== undefined) this.incarnation.pausedUntil = until;
   }
 
-  /** Faults stop: a planned end of the process is cancelled, and the disk has room. */
+  /** Faults stop: a planned end of the process is cancelled, the disk has room, and descriptors are free. */
   spare(): void {
     this.incarnation?.endAfter(Number.POSITIVE_INFINITY);
     this.volume.room = Number.POSITIVE_INFINITY;
+    this.volume.descriptors = Number.POSITIVE_INFINITY;
   }
 
   /** The latest process. Its `onEnd` must call {@link crash}. */
