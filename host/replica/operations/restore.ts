@@ -84,10 +84,11 @@ async function write(parts: ReplicaParts, backup: BackupContents): Promise<void>
   const identity = identityOf(parts, first, term);
   const reader = new ByteReader(copies(state, pieces));
   // A member that gets this snapshot from a peer must not take the old identity from it.
+  const fields = { ...(decodeData(await reader.value()) as { identity: bigint }), identity };
   const head = new FieldWriter();
-  head.value(encodeData({ ...(decodeData(await reader.value()) as object), identity }));
+  head.value(encodeData(fields));
   await record.update({ restoredIndex: index, intactIndex: index });
-  await record.keepIdentity(identity);
+  await record.keepIdentity(fields.identity);
   await snapshots.open();
   // Terms are fencing tokens, and the old cluster has gone on since the backup.
   const writer = snapshots.begin({ index, term: term + TERM_LEAP });

@@ -3,12 +3,11 @@
 import type { Rng } from "../kernel/rng.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 import type { LedgerCode } from "./machine.js";
+import { SNAPSHOT_FAULTS } from "./settings.js";
 
 /** ms between two looks, and ms for which a trial runs. */
 const POLL_MS = 100;
 const TRIAL_MS = 1000;
-/** These may prevent the snapshot of a clean stop. */
-const SNAPSHOT_FAULTS = ["eio", "enospc", "fsync-fail", "slow", "pause"] as const;
 
 export class Deployments {
   constructor(

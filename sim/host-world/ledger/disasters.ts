@@ -22,7 +22,9 @@ const VISIT_MS = 1500;
 const DRAIN_MS = 6500;
 /** The beginning of an entry, up to its kind. */
 const ENTRY_PREFIX_BYTES = 3;
-const ROTTING_KINDS = [EntryKind.REGISTER, EntryKind.COMMAND, EntryKind.ACTIVATE];
+const ROTTING_KINDS = [EntryKind.REGISTER, EntryKind.COMMAND, EntryKind.COMMAND, EntryKind.ACTIVATE];
+/** Damage hits one of the last entries of its kind, because a snapshot covers most others. */
+const RECENT_ENTRIES = 8;
 
 export class Disasters {
   constructor(
@@ -42,7 +44,7 @@ export class Disasters {
     let end = Math.min(applied, durable);
     const dropped: IndexRange[] = [];
     await this.#found([survivor], [], () => {
-      const isDamaged = random.oneIn(2) && this.#damageEntry(survivor);
+      const isDamaged = !random.oneIn(3) && this.#damageEntry(survivor);
       survivor.tool = async (process) => {
         const fileSystem = new Mount(survivor.volume, process);
         const stopped = new StoppedMember({
@@ -143,7 +145,7 @@ export class Disasters {
       for (let at = bytes.indexOf(prefix); at >= 0; at = bytes.indexOf(prefix, at + 1)) found.push({ inode, at });
       return found;
     });
-    const site = sites[random.below(Math.max(1, sites.length))];
+    const site = sites.at(-1 - random.below(Math.min(RECENT_ENTRIES, Math.max(1, sites.length))));
     site?.inode.rot({ at: site.at, before: prefix.slice(0, 1), bytes: prefix.slice(0, 1).map((byte) => byte ^ 1) });
     return site !== undefined;
   }

@@ -30,6 +30,8 @@ const FAULTS: readonly HostFault[] = [
   ...(["power", "blackout", "kill", "pause", "drop", "duplicate", "delay", "partition"] as const),
   ...(["snapshot", "transfer", "membership", "log-loss", "move", "clock"] as const),
 ];
+/** These may prevent the snapshot of a clean stop. */
+export const SNAPSHOT_FAULTS = ["eio", "emfile", "enospc", "fsync-fail", "slow", "pause"] as const;
 /** The world draws from the seed itself; this makes another sequence of numbers. */
 const SALT = 0x1ed6e745;
 
@@ -39,6 +41,8 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   const faults = new Map(FAULTS.filter(() => random.oneIn(2)).map((fault) => [fault, pick([0.3, 1, 1, 3])]));
   if (!random.oneIn(3)) faults.set("disaster", pick([10, 30]));
   if (random.oneIn(2)) faults.set("deploy", pick([3, 10]));
+  // Only then is a clean stop held to its promise.
+  if (faults.has("deploy") && random.oneIn(2)) for (const fault of SNAPSHOT_FAULTS) faults.delete(fault);
   return {
     seed,
     faults,

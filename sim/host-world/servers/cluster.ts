@@ -377,8 +377,11 @@ export abstract class SimCluster {
     await this.until(() => hasAll(this.leader?.up?.status));
     const survivor = this.leader as ServerHost;
     world.faults.count("disaster", () => `a cluster is recovered from node ${survivor.id}`);
+    const { identity } = survivor;
     survivor.recoverAtNextStart();
     await this.recover(survivor);
+    if (survivor.identity === identity)
+      world.violate("isolation", `node ${survivor.id} has kept the identity of its former cluster in a recovery`);
   }
 
   /** The backup counts as a read of all registers. Its result is what the restored cluster begins with. */

@@ -40,7 +40,7 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
   const neighbours = pick([0, 1, 1, 3]);
   if (neighbours > 0) faults.set("misroute", pick([1, 3]));
   if (!random.oneIn(3)) faults.set("membership", pick([3, 10]));
-  if (random.oneIn(5)) faults.set("disaster", pick([1, 3]));
+  if (random.oneIn(5)) faults.set("disaster", pick([3, 10]));
   const lessees = pick([0, 4, 10]);
   const settings: ServerWorldSettings & { readonly steps: number } = {
     seed,

@@ -105,6 +105,15 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     ...TABLE,
   },
   {
+    name: "recovery-keeps-the-server-identity",
+    rule: "A recovered server has a new identity, so the old members cannot overwrite it.",
+    file: "host/recovery/records.ts",
+    text: "{ identity: formatCluster(newIdentity(renewal)) }",
+    instead: "{ identity: found.identity ?? formatCluster(newIdentity(renewal)) }",
+    servers: true,
+    ...TABLE,
+  },
+  {
     name: "recovery-keeps-the-board-identity",
     rule: "A recovered board member has a new identity.",
     file: "host/recovery/records.ts",

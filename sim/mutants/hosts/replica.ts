@@ -39,10 +39,10 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   },
   {
     name: "replica-restore-keeps-the-identity",
-    rule: "A restored member has a new identity from its start.",
+    rule: "A restored cluster has a new identity.",
     file: "host/replica/operations/restore.ts",
-    text: "await record.keepIdentity(identity);",
-    instead: "",
+    text: "}), identity };",
+    instead: "}), unused: identity };",
     ...FOUND_BY_REPLICAS,
   },
   {
