@@ -26,7 +26,7 @@ export class ListCheck {
 
   /**
    * @param initial the members that the directory names as the initial ones
-   * @throws {RangeError} if the list was edited to change the cluster, whether or not there is a snapshot
+   * @throws {RangeError} if the list was edited so that it could found a second cluster, or change the quorum
    */
   async check(initial: readonly NodeId[], roster: Pick<Roster<unknown>, "announce">): Promise<void> {
     const { node, notice, record, transport } = this.context;
@@ -42,7 +42,10 @@ export class ListCheck {
     const message = this.#describe(actual);
     const isUnchanged = actual.length === initial.length && actual.every((id) => initial.includes(id));
     // The list may be newer than this member's log.
-    if (!isUnchanged && actual.length > 1) return notice({ kind: "members-ignored", message });
+    const mayBeNewer = !isUnchanged && actual.length > 1;
+    // A stored configuration overrides the list, and a minority founds nothing.
+    const isHarmless = index > 0 && !couldFound;
+    if (mayBeNewer || isHarmless) return notice({ kind: "members-ignored", message });
     if (couldFound) for (const { address = "", id } of strangers) transport.addresses.suggest(id, address);
     if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) return notice({ kind: "members-ignored", message });
     if (couldFound) await roster.announce(actual, idsOf(strangers));

@@ -90,6 +90,19 @@ rule("a member that returns empty stays out", NO_ROSTER, async (site) => {
   expect(await site.read(3)).toBe(11);
 });
 
+rule(
+  "after a snapshot, the list may name a member that has yet to join",
+  { groups: "a group follows the rule of a plain node (node/owner.test.ts)" },
+  async (site) => {
+    await site.found(1);
+    await site.running.get(1)?.snapshot();
+    await site.stop();
+    await site.place(2);
+    await site.start(1);
+    expect(await site.read(1)).toBe(10);
+  },
+);
+
 rule("a new cluster starts with a bare majority", {}, async (site) => {
   await site.place(3);
   await site.found(1, 2);
