@@ -47,7 +47,7 @@ export function ownerIn(note: OwnerNote | undefined): Owner | undefined {
  * @throws {StorageError} if the log belongs to another node, or to another kind of member
  */
 export function expectOwnLog(note: OwnerNote | undefined, own: Omit<Owner, "members">): void {
-  const found = parseIntact(note?.peek?.());
+  const found = parseIntact(note?.peek?.(own.cluster));
   if (found !== undefined) expectSameOwner(found, own);
 }
 

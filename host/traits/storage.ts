@@ -85,10 +85,10 @@ export interface OwnerNote {
   read(): string | undefined;
   /**
    * Like {@link read}, before the storage has been touched or even created.
-   * @throws {StorageError} if the log is that of a kind of member that keeps no such note
+   * @throws {StorageError} if the log is that of a kind of member that keeps no such note, unless that is a server of this cluster
    * @internal
    */
-  peek?(): string | undefined;
+  peek?(cluster: bigint): string | undefined;
   /** Resolves when the text is durable. */
   write(text: string): Promise<void>;
   /**

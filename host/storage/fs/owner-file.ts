@@ -9,6 +9,7 @@ import { lacksChecksum, readMirrored, writeMirrored } from "./mirrored-file.js";
 import { replaceFile } from "./replace-file.js";
 
 export const OWNER_NAME = "owner.json";
+const SERVER_CLUSTER = /"cluster":\s*"(0x[\da-f]+)"/i;
 
 export class OwnerFile implements OwnerNote {
   readonly #file: string;
@@ -25,12 +26,12 @@ export class OwnerFile implements OwnerNote {
     return this.#read().text;
   }
 
-  peek(): string | undefined {
+  peek(cluster: bigint): string | undefined {
     const fs = new CheckedFileSystem(this.fileSystem);
     const names = listIfThere(this.directory, fs);
     if (names.includes(this.name)) return this.read();
     // Without a log, a file with the name of a record may be the program's own.
-    if (names.some(isLogFile)) expectKind("node", this.directory, fs);
+    if (names.some(isLogFile) && !this.#isOfServerIn(cluster)) expectKind("node", this.directory, fs);
     return undefined;
   }
 
@@ -46,6 +47,12 @@ export class OwnerFile implements OwnerNote {
     const isSealed = isFromCopy || text !== this.#readFile(this.#file);
     if (isSealed || lacksChecksum(this.#file, (file) => this.#readFile(file))) await this.write(text);
     return isFromCopy;
+  }
+
+  /** A program may run a server's log with `KvMachine`. It shows that intent by giving the server's cluster. */
+  #isOfServerIn(cluster: bigint): boolean {
+    const named = SERVER_CLUSTER.exec(this.#readFile(`${this.directory}/node.json`) ?? "")?.[1];
+    return named !== undefined && BigInt(named) === cluster;
   }
 
   #read() {
