@@ -48,11 +48,7 @@ describe("what the system refuses is explained", () => {
       ["sim", "--trace", "directory"],
       /cannot read directory: .*\(EISDIR\)\. Give a file/,
     ],
-    [
-      "a directory without a replica",
-      ["inspect", "directory"],
-      /directory has no intact replica\.json: give the data directory/,
-    ],
+    ["a directory without a member", ["inspect", "directory"], /directory has no log: give the data directory/],
     ["a trace that is not there", ["sim", "--trace", "absent"], /absent.*\(ENOENT\)\. Check the path/],
     [
       "a trace that cannot be written",

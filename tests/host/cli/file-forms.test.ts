@@ -102,6 +102,7 @@ test("no command reads a file in another way", () => {
       "host/cli/boards/boards.ts",
       "host/cli/boards/plan.ts",
       "host/cli/machine/component.ts",
+      "host/cli/machine/earlier.ts",
       "host/cli/machine/machine.ts",
       "host/cli/pod/kubernetes.ts",
       "host/cli/process/output.ts",

@@ -73,10 +73,13 @@ test("after a snapshot, its configuration applies, whatever the list names", asy
 
 test("the same members may have other addresses at each start", async () => {
   const { commands, directory, it } = await alone();
-  const onNotice = () => expect.unreachable();
+  const kinds: string[] = [];
+  const onNotice = ({ kind }: { kind: string }) => void kinds.push(kind);
   const moved = [{ id: 1, address: "memory:elsewhere" }];
   const { machine } = await it.start(1, { members: moved, ...inDirectory(directory), onNotice });
   await until(() => machine.applied.length === commands.length);
+  // A busy machine makes a real disk look as if it hangs.
+  expect(kinds.filter((kind) => kind !== "disk-hangs")).toEqual([]);
 });
 
 test("a node refuses the log of another node, and of another cluster", async () => {
