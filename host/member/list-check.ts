@@ -33,7 +33,10 @@ export class ListCheck {
     const { listed, mayBeOutdated = false } = this.options;
     const { index, members } = node.configuration();
     const actual = index === 0 ? initial : idsOf(members);
-    const known = [...actual, ...initial, ...(record.facts.formerMembers ?? [])];
+    const { formerMembers = [] } = record.facts;
+    const joined = idsOf(listed).filter((id) => actual.includes(id) && ![...initial, ...formerMembers].includes(id));
+    if (joined.length > 0) await record.update({ formerMembers: [...formerMembers, ...joined] });
+    const known = [...actual, ...initial, ...formerMembers];
     const strangers = listed.filter(({ id }) => !known.includes(id));
     const couldFound = 2 * strangers.length > listed.length;
     // Without a stored configuration, the core would count a majority of a shorter list.

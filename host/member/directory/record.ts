@@ -25,7 +25,7 @@ export interface MemberFacts {
   readonly identity?: string | undefined;
   /** The strangers that the list of members named when this directory was upgraded (list-check.ts). */
   readonly toleratedMembers?: readonly NodeId[];
-  /** The members before a recovery. A program may still list them. */
+  /** The members before a recovery, and listed ones that have joined. A program may list them after they have gone. */
   readonly formerMembers?: readonly NodeId[];
 }
 
