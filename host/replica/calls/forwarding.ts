@@ -75,7 +75,9 @@ export class Forwarding {
       stamp(entry, time, random);
       return node.append(entry) !== undefined;
     });
-    return refused < 0 ? entries.length : refused;
+    if (refused < 0) return entries.length;
+    this.keyLimiter?.release();
+    return refused;
   }
 
   /** Proposes an entry of the leader itself, also during a hold. A command needs a time from `stampTime`. Resolves when it is committed. */

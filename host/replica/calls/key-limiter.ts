@@ -34,16 +34,23 @@ export class KeyLimiter {
   admit(entries: readonly Uint8Array[], time: number): number {
     if (!entries.some(isKeyed)) return entries.length;
     const { interpreter, node } = this;
-    const { lastIndex, term } = node.status;
-    this.#reservations = this.#reservations.filter(
-      ({ index }) => term === this.#term && index > interpreter.completedIndex && index <= lastIndex,
-    );
-    this.#reservedBytes = this.#reservations.reduce((sum, { bytes }) => sum + bytes, 0);
+    const { lastIndex } = node.status;
+    this.release();
     const used = interpreter.deduplication.keyBytesAt(Math.max(time, interpreter.time));
     const waiting = entries.findIndex(
       (entry, at) => isKeyed(entry) && !this.#mark(decodeEntry(entry), lastIndex + 1 + at, used),
     );
     return waiting < 0 ? entries.length : waiting;
+  }
+
+  /** Drops the reservations of entries that are not in flight. Call this after a refused append, before another entry takes its index. */
+  release(): void {
+    if (this.#reservations.length === 0) return;
+    const { lastIndex, term } = this.node.status;
+    this.#reservations = this.#reservations.filter(
+      ({ index }) => term === this.#term && index > this.interpreter.completedIndex && index <= lastIndex,
+    );
+    this.#reservedBytes = this.#reservations.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** @returns false if the entry must wait */

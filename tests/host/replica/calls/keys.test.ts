@@ -1,8 +1,8 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { Readable } from "node:stream";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { defineMachine, startReplica } from "../../../../host/index.js";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { BusyError, defineMachine, startReplica } from "../../../../host/index.js";
 import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { KeyLimitError, KeyReusedError } from "../../../../host/replica/errors.js";
 import { Deduplication, encodeKeyedCommand, markRoom } from "../../../../host/replica/state/deduplication.js";
@@ -24,6 +24,19 @@ describe("a command with a key", () => {
     expect(await cluster.settle(commands.add("a", key))).toBe(1);
     await expect(cluster.settle(commands.refuse(undefined, { key: "r" }))).rejects.toMatchObject({ code: "NO" });
     expect(await cluster.settle(queries.lines())).toEqual(["a", "before the error"]);
+  });
+
+  it("is appended later if the log was full, although another entry has taken its index", async () => {
+    const cluster = new VirtualCluster(3);
+    const [{ commands, node }, follower] = await cluster.startAll(journal);
+    await cluster.settle(commands.add("a"));
+    await cluster.sleep(2000);
+    const append = vi.spyOn(node, "append").mockImplementationOnce(() => {
+      void node.removeMember(follower.id);
+      return new BusyError();
+    });
+    expect(await cluster.settle(commands.add("b", key))).toBe(2);
+    expect(append).toHaveBeenCalledTimes(2);
   });
 
   it("is refused with another command or input, but not for the order of fields", async () => {
