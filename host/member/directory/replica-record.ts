@@ -8,7 +8,7 @@ import { type MemberFacts, MemberRecord, NO_FACTS } from "./record.js";
 export const RECORD_FILE = "replica.json";
 
 /** See replica/program/failed-activations.ts. */
-export type ActivationFailure = "failed" | "cancelled";
+export type ActivationFailure = "failed" | "stands" | "cancelled";
 
 export interface Facts extends MemberFacts {
   /** Empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */

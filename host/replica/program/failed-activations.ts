@@ -3,6 +3,7 @@
  * there. So the members agree on it, and keep the result in their records:
  *
  *   "failed"      this member has undone its migration, and never runs that entry again
+ *   "stands"      the same, and a peer has passed: it may have acknowledged commands of the new version
  *   "cancelled"   all members have failed, so the entry has no effect
  *
  * If any member has passed, the activation stands, and the others copy that member's state.
@@ -53,18 +54,22 @@ export class FailedActivations {
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
-    const { electionTimeout, heartbeat, notice, peers, runtime, signal } = this.context;
-    const failureOf = (status: ProgramStatus | undefined) => status?.failedActivations?.[error.index];
+    const { electionTimeout, heartbeat, notice, peers, record, runtime, signal } = this.context;
+    const failureOf = (status: Pick<ProgramStatus, "failedActivations"> | undefined) =>
+      status?.failedActivations?.[error.index];
     for (let noticeAt = runtime.now() + electionTimeout; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
       const members = peers();
       const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
       if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
-      if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) return false;
+      if (statuses.some((status) => (status?.stateIndex ?? 0) >= error.index)) {
+        await this.#keep(error.index, "stands");
+        return false;
+      }
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
-      if (awaited.length === 0) return true;
+      if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
       noticeAt = Number.POSITIVE_INFINITY;
-      const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: each member must be up, or be removed`;
+      const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;
       notice({ kind: "upgrade-waits", message });
     }
     return false;

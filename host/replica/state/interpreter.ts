@@ -353,7 +353,9 @@ export class Interpreter {
   #activate(activation: Activation, index: number): MaybePromise<void> {
     const failure = this.#options.failedActivations?.[index];
     if (failure === "cancelled") return this.skipActivation(index);
-    if (failure === "failed") throw this.#activationError(activation, index, "the error came before this start");
+    // A store that was copied from a peer holds the activation already.
+    if (failure !== undefined && index > this.#storedIndex)
+      throw this.#activationError(activation, index, "the error came before this start");
     const before = this.versions.active;
     const changesState = index > this.#storedIndex && activation.version > before.version;
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
