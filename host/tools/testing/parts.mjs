@@ -286,6 +286,14 @@ export const PARTS = [
     run: compileFirmware,
   },
   {
+    name: "spec",
+    title: "the specification, searched by TLC within bounds",
+    cores: 1,
+    isLong: true,
+    missing: tlcIsMissing,
+    run: checkSpecification,
+  },
+  {
     name: "vitest",
     title: "unit, contract, simulation and integration tests",
     cores: 2,
@@ -353,14 +361,6 @@ export const PARTS = [
   },
   { name: "style", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", title: "white-box tests of the core", cores: 1, run: runAsPect },
-  {
-    name: "spec",
-    title: "the specification, searched by TLC within bounds",
-    cores: 1,
-    isLong: true,
-    missing: tlcIsMissing,
-    run: checkSpecification,
-  },
   { name: "package", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
   {
     name: "firmware-c",
