@@ -288,7 +288,8 @@ export const PARTS = [
   {
     name: "spec",
     title: "the specification, searched by TLC within bounds",
-    cores: 1,
+    // A long part beside it would hold up vitest, which waits for it and needs both cores.
+    cores: 2,
     isLong: true,
     missing: tlcIsMissing,
     run: checkSpecification,
