@@ -75,24 +75,28 @@ test.each([1, 2, 3, 4, 5, 6])("a leader goes on if write or sync number %i fails
   await expectRepairedLeader(cluster, leader);
 });
 
-test("a batch whose sync has failed survives a power failure right after its acknowledgement", async () => {
-  const cluster = await DiskCluster.with(5, { size: 1 });
-  const disk = cluster.disk(1);
-  let syncs = 0;
-  disk.fault = (call) => (call === "sync" && ++syncs === 1 ? "EIO" : undefined);
-  const onDisk = () => new Map([...disk.names].map(([name, inode]) => [name, inode.durable.bytes.slice()]));
-  const durable = await cluster.settle(
-    cluster
-      .member(1)
-      .node.propose(text(command(5)))
-      .then(onDisk),
-  );
-  cluster.written.push(command(5));
-  await cluster.stop(1);
-  cluster.disks.set(1, FaultyDisk.of(durable, 512));
-  await cluster.start(1);
-  await cluster.converged();
-});
+// A batch has two syncs: of its segment, and of its bound.
+test.each([1, 2])(
+  "a batch whose sync %i has failed survives a power failure after its acknowledgement",
+  async (nth) => {
+    const cluster = await DiskCluster.with(5, { size: 1 });
+    const disk = cluster.disk(1);
+    let syncs = 0;
+    disk.fault = (call) => (call === "sync" && ++syncs === nth ? "EIO" : undefined);
+    const onDisk = () => new Map([...disk.names].map(([name, inode]) => [name, inode.durable.bytes.slice()]));
+    const durable = await cluster.settle(
+      cluster
+        .member(1)
+        .node.propose(text(command(5)))
+        .then(onDisk),
+    );
+    cluster.written.push(command(5));
+    await cluster.stop(1);
+    cluster.disks.set(1, FaultyDisk.of(durable, 512));
+    await cluster.start(1);
+    await cluster.converged();
+  },
+);
 
 test("a leader replaces a checkpoint that cannot be opened", async () => {
   const cluster = await DiskCluster.with(5);
