@@ -8,6 +8,7 @@ import type { NodeId } from "../traits/transport.js";
 import { isIdentityMismatch } from "../transport/cluster-identity.js";
 import type { ClusterContext } from "./context.js";
 import type { Roster } from "./roster.js";
+import { sleep } from "./runtime.js";
 
 export interface ListOptions {
   /** The initial members in the operator's present settings; none for a member that joins. */
@@ -28,7 +29,7 @@ export class ListCheck {
    * @param initial the members that the directory names as the initial ones
    * @throws {RangeError} if the list was edited so that it could found a second cluster, or change the quorum
    */
-  async check(initial: readonly NodeId[], roster: Pick<Roster<unknown>, "announce">): Promise<void> {
+  async check(initial: readonly NodeId[], roster: Pick<Roster<unknown>, "announce" | "isForeign">): Promise<void> {
     const { node, notice, record, transport } = this.context;
     const { listed, mayBeOutdated = false } = this.options;
     const { index, members } = node.configuration();
@@ -50,15 +51,30 @@ export class ListCheck {
     const isHarmless = index > 0 && !couldFound;
     if (mayBeNewer || isHarmless) return notice({ kind: "members-ignored", message });
     if (couldFound) for (const { address = "", id } of strangers) transport.addresses.suggest(id, address);
-    if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) return notice({ kind: "members-ignored", message });
+    if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) {
+      for (const { id } of strangers) this.#watch(id, roster).catch(this.options.onFailure);
+      return notice({ kind: "members-ignored", message });
+    }
     if (couldFound) await roster.announce(actual, idsOf(strangers));
     throw new RangeError(message);
   }
 
   /** Stops this member if a tolerated stranger has founded a cluster. */
   unreachable(peer: NodeId, reason: string | undefined): void {
+    if (isIdentityMismatch(reason)) this.#foundForeign(peer);
+  }
+
+  /** The transport compares identities only when it connects, and a stranger may get its own later. */
+  async #watch(peer: NodeId, roster: Pick<Roster<unknown>, "isForeign">): Promise<void> {
+    const { electionTimeout, node, runtime, signal } = this.context;
+    for (; !signal.aborted && node.roles(peer) === 0; await sleep(runtime, electionTimeout, signal)) {
+      if (await roster.isForeign(peer)) return this.#foundForeign(peer);
+    }
+  }
+
+  #foundForeign(peer: NodeId): void {
     const { node, record } = this.context;
-    if (!isIdentityMismatch(reason) || node.roles(peer) !== 0 || !record.facts.toleratedMembers?.includes(peer)) return;
+    if (node.roles(peer) !== 0 || !record.facts.toleratedMembers?.includes(peer)) return;
     this.options.onFailure(
       new RangeError(`member ${peer} runs a second cluster: ${this.#describe(idsOf(node.members()))}`),
     );

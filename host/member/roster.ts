@@ -13,6 +13,7 @@
 import { MemberRole } from "../core/abi.js";
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
+import { identitiesMatch } from "../transport/cluster-identity.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
 import type { GateListener } from "./gate.js";
@@ -45,7 +46,7 @@ export interface RosterOptions<Release> {
   readonly joins: boolean;
   /** Whether the member has its cluster's identity, which it gets only after a commit. */
   hasIdentity(): boolean;
-  /** The identity, for a kind of member that may have a provisional one. */
+  /** The identity that this member tells its peers. It may be provisional. */
   readonly identity?: () => bigint;
   /** Whether a leader accepts an empty directory for a learner, which no majority relies on. */
   readonly readmitsLearners?: boolean;
@@ -195,6 +196,12 @@ export class Roster<Release> {
   /** The release that a member runs; undefined if it does not respond. */
   async releaseOf(peer: NodeId): Promise<Release | undefined> {
     return (await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
+  }
+
+  /** Whether a peer responds with the identity of another cluster. */
+  async isForeign(peer: NodeId): Promise<boolean> {
+    const found = await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {});
+    return found?.identity !== undefined && !identitiesMatch(this.#restore.identity(), found.identity);
   }
 
   #isSettled(peer: NodeId): boolean {

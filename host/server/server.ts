@@ -10,7 +10,7 @@ import type { ClusterContext } from "../member/context.js";
 import { GatedTransport } from "../member/gate.js";
 import { MemberLifecycle } from "../member/lifecycle.js";
 import { type NodeStatus, RaftNode, type RaftNodeOptions } from "../node/raft-node.js";
-import { NO_IDENTITY } from "../transport/cluster-identity.js";
+import { isFinal, NO_IDENTITY } from "../transport/cluster-identity.js";
 import { Credentials } from "../transport/tls/credentials.js";
 import { EtcdApi } from "./api/etcd/etcd-api.js";
 import { backupRoute } from "./api/v1/backup-routes.js";
@@ -276,6 +276,7 @@ export class Server {
       mayBeOutdated: listed !== undefined,
       address: (addresses ?? listed)?.map(memberInfo).find((member) => member.id === id)?.address,
       hasIdentity: () => this.identity !== NO_IDENTITY,
+      identity: () => (isFinal(this.identity) ? this.identity : NO_IDENTITY),
       monitorsRemoval: true,
       readmitsLearners: true,
       mayBeMute: this.#network.mayBeMute,

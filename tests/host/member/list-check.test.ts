@@ -12,7 +12,7 @@ it("a list may keep members that have joined and were removed", async () => {
       transport: { addresses: { suggest: () => undefined } },
     };
     const list = new ListCheck(context as never, { listed, onFailure: () => expect.unreachable() });
-    return list.check([1], { announce: async () => undefined });
+    return list.check([1], { announce: async () => undefined, isForeign: async () => false });
   };
   await expect(start(listed.slice(0, 1))).rejects.toThrow("with join");
   await start(listed);
