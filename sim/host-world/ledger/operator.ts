@@ -58,7 +58,9 @@ export class LedgerOperator extends ReplicaOperator {
       world.faults.count("move", () => `members ${hosts.map(({ id }) => id).join(", ")} get new addresses`);
       for (const host of hosts) host.address = `moved:${++this.#moves}`;
       for (const host of hosts) {
-        host.listed = host.listed?.map(({ id }) => memberOf(world.hosts[id - 1] as LedgerHost));
+        // The new list names all that move. Nothing else would lead a founder to the members that joined.
+        const ids = host.listed && [...new Set([...host.listed, ...hosts].map(({ id }) => id))];
+        host.listed = ids?.map((id) => memberOf(world.hosts[id - 1] as LedgerHost));
         host.end("kill");
       }
       world.probe(hosts.length > 1 ? "clusters of replicas moved" : "replicas moved");
