@@ -449,9 +449,18 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     if (isNew && this.#parts.disk !== undefined && this.#parts.standalone !== true) await this.#lifecycle.awaitCall();
     // With leases, a former leader may still rely on this member's wait.
     if ((this.#parts.capacity?.leaseDrift ?? 0) === 0) this.#timers.skip(this.#context.electionTimeout);
-    await this.#leadership.next(0);
+    await this.#leadAlone();
+  }
+
+  /** The wait ends when a member joins, which may take the lead or the quorum. */
+  async #leadAlone(): Promise<void> {
+    let unsubscribe = () => {};
+    const joined = new Promise<void>((resolve) => {
+      unsubscribe = this.on("members", (members) => members.length > 1 && resolve());
+    });
     // The next member that joins must learn this address.
-    await this.#lifecycle.advertise();
+    const advertised = this.#leadership.next(0).then(() => this.#lifecycle.advertise());
+    await Promise.race([advertised, joined]).finally(unsubscribe);
   }
 
   async #join(join: NonNullable<ReplicaParts["join"]>): Promise<void> {

@@ -1,6 +1,6 @@
 /** Replacement, addresses and removal, on replicas in virtual time. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { Header, MemberRole, MessageKind } from "../../../host/core/abi.js";
 import { journal } from "../replica/machines.js";
 import { VirtualCluster } from "../replica/virtual-cluster.js";
@@ -45,6 +45,23 @@ it("a replica that began alone gets its first address after a snapshot", async (
   const alone = await cluster.start(journal, 1, { members: [{ id: 1, address: "" }] });
   await cluster.settle(alone.node.snapshot().then(() => alone.stop()));
   expect((await cluster.start(journal, 1)).address).toBe("virtual:1");
+});
+
+it("a replica that is alone starts although it gains a peer and loses the lead before it has caught up", async () => {
+  const cluster = new VirtualCluster(1);
+  await cluster.settle((await cluster.start(journal, 1)).stop());
+  cluster.onCreated = ({ id, node }) => {
+    if (id !== 1) return;
+    // The first read of its tenure is slow.
+    vi.spyOn(node, "read").mockImplementationOnce(async () => {
+      await cluster.open(journal, 2, { contact: 1 });
+      await node.transfer(2);
+      throw new Error("the tenure is over");
+    });
+  };
+  const first = await cluster.start(journal, 1);
+  await cluster.until(() => first.leader === 2);
+  expect(await cluster.settle(first.commands.add("a"))).toBe(1);
 });
 
 it.each([

@@ -15,7 +15,7 @@ import { ReplicaRecord } from "../../../host/member/directory/replica-record.js"
 import type { MemberRuntime } from "../../../host/member/runtime.js";
 import { Events } from "../../../host/replica/events.js";
 import { fullNameOf, type ReplicaParts } from "../../../host/replica/parts.js";
-import { openReplica } from "../../../host/replica/replica.js";
+import { createReplica } from "../../../host/replica/replica.js";
 import { Random } from "../../../sim/base/random.js";
 import { VirtualClock } from "../../support/clocks.js";
 import { InProcessCluster } from "../../support/in-process-cluster.js";
@@ -35,6 +35,8 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
   readonly random: Random;
   /** Of 100 messages, how many are lost; as many are repeated, and as many are late. */
   faults = 0;
+  /** Gets each replica before it starts. */
+  onCreated: (replica: Replica) => void = () => {};
   /** Drops the messages for which it returns true. */
   drops: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   readonly #stations = new Map<number, TransportEvents>();
@@ -70,7 +72,7 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
     events.on("error", (error) => this.failures.push(error));
     const { contact, ...rest } = more;
     const member = (each: number) => ({ id: each, address: `virtual:${each}` });
-    const replica = await openReplica(machine as Machine, {
+    const created = await createReplica(machine as Machine, {
       id,
       members: this.ids.map(member),
       ...(contact === undefined ? {} : { join: { address: member(id).address, contact: async () => member(contact) } }),
@@ -84,6 +86,9 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
       ...rest,
       capacity: { ...CAPACITY, ...more.capacity },
     });
+    const replica = created as unknown as Replica;
+    this.onCreated(replica);
+    await created.start();
     this.started(id, replica);
     return replica as unknown as Replica<Machine<State, C, Q>>;
   }
