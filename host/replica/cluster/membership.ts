@@ -106,12 +106,15 @@ export class MemberChanges {
 
   /** A member that has joined knows only its contact's address. If all members have moved, that one leads to the others. */
   async findCluster(contact: (signal: AbortSignal) => Promise<Member>): Promise<void> {
-    const { electionTimeout, node, runtime, signal, transport } = this.#context;
+    const { electionTimeout, id, node, runtime, signal, transport } = this.#context;
     for (;;) {
       await sleep(runtime, electionTimeout, signal);
       if (signal.aborted) return;
-      // The leader may be lost again before it has recorded this member's address.
-      if (node.status.leader !== 0) continue;
+      // The leader may be lost again before it has recorded this member's address. And the contact may know nobody's.
+      const lacksPeer = node
+        .members()
+        .some((peer) => peer.id !== id && transport.connectedPeers()?.includes(peer.id) === false);
+      if (node.status.leader !== 0 && !lacksPeer) continue;
       const found = await contact(signal).catch(() => undefined);
       if (found !== undefined && node.roles(found.id) !== 0)
         return transport.addresses.suggest(found.id, found.address);

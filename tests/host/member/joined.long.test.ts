@@ -1,6 +1,7 @@
 /** Replicas that have no list of members, over TCP. */
 
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { type Machine, startReplica } from "../../../host/index.js";
 import { Events } from "../../../host/replica/events.js";
@@ -11,9 +12,10 @@ import { freePorts } from "../../support/processes/ports.js";
 import { journal } from "../replica/machines.js";
 import { addressAt } from "./kinds.js";
 
-test("a cluster that has grown from one moves as a whole, and replaces a member at its address", async () => {
+/** @returns a function that starts members, each on a directory of its own */
+function starter() {
   const root = temporaryDirectory();
-  const start = async (id: number, port?: number, more = {}) => {
+  return async (id: number, port?: number, more = {}) => {
     const capacity = { electionTimeout: 300, electionJitter: 300, heartbeat: 50 };
     const replica = await startReplica(journal, {
       id,
@@ -26,6 +28,10 @@ test("a cluster that has grown from one moves as a whole, and replaces a member 
     onTestFinished(() => replica.stop());
     return replica;
   };
+}
+
+test("a cluster that has grown from one moves as a whole, and replaces a member at its address", async () => {
+  const start = starter();
   const startAll = ([one, two, three]: number[]) =>
     Promise.all([start(1, one), start(2, two, { join: addressAt(one) }), start(3, three, { join: addressAt(one) })]);
   const before = await startAll(await freePorts(3));
@@ -41,6 +47,26 @@ test("a cluster that has grown from one moves as a whole, and replaces a member 
   await after[2].stop();
   const fourth = await start(4, ports[2], { join: addressAt(ports[1]), replaces: 3 });
   expect([await fourth.commands.add("after"), fourth.members.map(({ id }) => id).sort()]).toEqual([4, [1, 2, 4]]);
+});
+
+test("after a move of all, members that have a leader without their founder still look for it", async () => {
+  const start = starter();
+  const [one, two, three, ...moved] = await freePorts(6);
+  const before = [
+    await start(1, one),
+    await start(2, two, { join: addressAt(one) }),
+    await start(3, three, { join: addressAt(two) }),
+  ];
+  for (const replica of before) await replica.commands.add("before");
+  for (const replica of before) await replica.stop();
+
+  const second = await start(2, moved[1], { join: addressAt(moved[0]), timeout: 1 });
+  const third = await start(3, moved[2], { join: addressAt(moved[1]) });
+  await third.commands.add("without the founder");
+  await eventually("a leader", () => second.leader || undefined);
+  // Its last attempt without a leader ends meanwhile.
+  await setTimeout(500);
+  expect(await (await start(1, moved[0])).commands.add("after")).toBe(5);
 });
 
 test.each([
