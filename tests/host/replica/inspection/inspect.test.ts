@@ -102,8 +102,10 @@ describe("metalraft inspect of a replica", () => {
     const before = files(path("crashed"));
     const damaged = (...flags: string[]) => runCli(["inspect", path("crashed"), ...flags]);
     expect(JSON.parse((await damaged("--json")).stdout).commands).toMatchObject([{ input: 1 }, { input: 300 }]);
-    expect((await damaged(...machine())).stderr).toContain(`give --until ${indexes[0]}`);
-    expect((await damaged(...machine(), "--until", `${indexes[0]}`)).stdout).toContain("count: 1 ");
+    // The leader may have appended an entry of its own between two commands.
+    const lastIntact = `${Number(indexes[1]) - 1}`;
+    expect((await damaged(...machine())).stderr).toContain(`give --until ${lastIntact},`);
+    expect((await damaged(...machine(), "--until", lastIntact)).stdout).toContain("count: 1 ");
     expect(files(path("crashed"))).toEqual(before);
   });
 
