@@ -115,7 +115,7 @@ export class Upgrades {
   }
 
   async #upgrade(signal: AbortSignal): Promise<void> {
-    const { interpreter, node } = this.#context;
+    const { interpreter, node, peers } = this.#context;
     const { versions } = interpreter;
     const { version } = this.#release;
     if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
@@ -125,6 +125,8 @@ export class Upgrades {
       const index = node.status.lastIndex;
       const hasPassed = await this.#options.rehearsals.passEverywhere({ version, index }, signal);
       if (hasPassed && node.status.lastIndex === index) await this.#activate(this.#release, signal);
+      // The leader has appended an entry of its own. A lone member's start waits for this attempt, and not for the next.
+      else if (hasPassed && peers().length === 0) await this.#upgrade(signal);
     } finally {
       if (this.#rehearsing === signal) this.#rehearsing = undefined;
     }

@@ -1,7 +1,10 @@
 /** Migrations that fail, and programs that go back. */
 
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { defineDurableMachine, defineMachine } from "../../../../host/index.js";
+import { sleep } from "../../../../host/member/runtime.js";
+import { IdentityMonitor } from "../../../../host/node/monitors/identity-monitor.js";
+import { Rehearsals } from "../../../../host/replica/program/rehearsals.js";
 import { Deployment } from "./deployment.js";
 
 type List = { items: string[] };
@@ -120,6 +123,25 @@ it("a migration that fails in a replay does not cancel its activation", async ()
   await cluster.crash(1);
   await expect(cluster.start(broken, 1)).rejects.toThrow("a bad item");
   expect((await cluster.start(corrected, 1)).version).toBe(2);
+});
+
+it("a lone member has its new version when it has started, although its identity is logged during the rehearsal", async () => {
+  const cluster = new Deployment(1);
+  const check = vi.spyOn(IdentityMonitor.prototype, "check").mockReturnValue();
+  onTestFinished(() => check.mockRestore());
+  await cluster.start(v1, 1);
+  await cluster.stop(1);
+  const { passEverywhere } = Rehearsals.prototype;
+  const slow = vi.spyOn(Rehearsals.prototype, "passEverywhere");
+  onTestFinished(() => slow.mockRestore());
+  slow.mockImplementationOnce(async function (this: Rehearsals, ...args) {
+    const monitor = check.mock.contexts.at(-1) as IdentityMonitor;
+    check.mockRestore();
+    monitor.check();
+    await sleep(cluster.runtime, 50);
+    return passEverywhere.apply(this, args);
+  });
+  expect(await cluster.settle(cluster.open(corrected, 1).then(({ version }) => version))).toBe(2);
 });
 
 it("neither a rehearsal nor a refused commit leaves a trace in a store that undoes nothing", async () => {
