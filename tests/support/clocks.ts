@@ -3,6 +3,7 @@
 import { onTestFinished, vi } from "vitest";
 import { ManualTimers } from "../../host/index.js";
 import type { Runtime } from "../../host/node/runtime.js";
+import { NodeFileSystem } from "../../host/storage/fs/node-file-system.js";
 
 /** A bound on hanging, in ms of the clock. */
 const TIMEOUT_MS = 120_000;
@@ -11,16 +12,54 @@ type Probe<T> = () => T | undefined | false;
 
 /** The most that the clock of {@link ignorePauses} advances in one tick of the event loop, in ms. */
 const STEP_MS = 5;
+/** The step after a wait for the disk, in ms. */
+const SLOW_CALL_MS = 1;
 
 /**
  * Until the test ends, the process's timers and `performance.now()` follow real time, but stand still while the process does
- * not run. So a busy machine makes no election timeout or deadline pass. Sockets and files stay real.
+ * not run or waits for its disk. So a busy machine makes no election timeout or deadline pass. Sockets and files stay real.
+ * Wait with {@link until}: `vi.waitFor` and `vi.waitUntil` would advance this clock themselves.
  */
 export function ignorePauses(): void {
   if (vi.isFakeTimers()) return;
-  const toFake = ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] as const;
-  vi.useFakeTimers({ toFake: [...toFake], shouldAdvanceTime: true, advanceTimeDelta: STEP_MS });
-  onTestFinished(() => void vi.useRealTimers());
+  const inFlight = trackDiskCalls();
+  // Only the calls that were in flight at the last step hold up the next one, so that a busy disk does not stop the clock.
+  let awaited: Promise<void>[] = [];
+  let isHeld = false;
+  const ticker = setInterval(() => {
+    const ms = isHeld ? SLOW_CALL_MS : STEP_MS;
+    isHeld = awaited.some((call) => inFlight.has(call));
+    if (isHeld || !vi.isFakeTimers()) return;
+    vi.advanceTimersByTime(ms);
+    awaited = [...inFlight];
+  }, STEP_MS);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval", "performance"] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    clearInterval(ticker);
+  });
+}
+
+/** @returns the writes and syncs of every `NodeFileSystem` that are in flight, until the test ends */
+function trackDiskCalls(): ReadonlySet<Promise<void>> {
+  const inFlight = new Set<Promise<void>>();
+  const tracked = <Args extends unknown[]>(method: (...args: Args) => Promise<void>) =>
+    function (this: unknown, ...args: Args) {
+      const call = method.apply(this, args);
+      const end = () => inFlight.delete(call);
+      inFlight.add(call);
+      call.then(end, end);
+      return call;
+    };
+  const { prototype } = NodeFileSystem;
+  const { open, syncFolder } = prototype;
+  prototype.syncFolder = tracked(syncFolder);
+  prototype.open = function (...args) {
+    const file = open.apply(this, args);
+    return Object.assign(file, { write: tracked(file.write), sync: tracked(file.sync) });
+  };
+  onTestFinished(() => void Object.assign(prototype, { open, syncFolder }));
+  return inFlight;
 }
 
 /** Real time. The other clocks replace parts of it. */

@@ -8,6 +8,7 @@ import { defineMachine, type Machine, MemoryNetwork, type ReplicaOptions, startR
 import { Names } from "../../../host/transport/names.js";
 import { journal } from "../../host/replica/machines.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
+import { ignorePauses, until } from "../../support/clocks.js";
 import { longTest } from "../../support/extent.js";
 import { freePorts } from "../../support/processes/ports.js";
 
@@ -15,6 +16,7 @@ const capacity = { electionTimeout: 400, electionJitter: 200, heartbeat: 50 };
 const stranger = defineMachine({ name: "stranger", initial: () => ({}), commands: {} });
 
 async function site() {
+  ignorePauses();
   const directory = mkdtempSync(join(tmpdir(), "metalraft-replicas-"));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const [one, two, three] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
@@ -80,7 +82,7 @@ describe("replicas over TCP", () => {
     const onNotice = ({ message }: { message: string }) => void notices.push(message);
     const first = await start(1, { members, onNotice });
     await start(2, { members, onNotice }, stranger as Machine);
-    await vi.waitUntil(() => notices.some((message) => message.includes('Its machine is not "journal"')), 20_000);
+    await until(() => notices.some((message) => message.includes('Its machine is not "journal"')));
     await expect(start(4, { join: members[1] }, stranger as Machine)).rejects.toThrow(
       'another machine than "stranger"',
     );

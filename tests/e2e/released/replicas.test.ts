@@ -7,6 +7,7 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import * as metalraft from "../../../host/index.js";
+import { ignorePauses } from "../../support/clocks.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { durable, formatState, inMemory } from "./machines.js";
 
@@ -22,6 +23,7 @@ it.each([
 ])(
   "$name, with its store: $keepsStore: opens whole, and goes on",
   async ({ command, define, keepsStore, name, query }) => {
+    ignorePauses();
     const data = temporaryDirectory();
     cpSync(`${RELEASED}/${name}`, data, { recursive: true });
     if (!keepsStore) rmSync(`${data}/machine`, { recursive: true });

@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
+import { ignorePauses } from "../../support/clocks.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { buildTallies, COMPILE_TIMEOUT, type Tally } from "../wasm-machine/sources.js";
@@ -11,6 +12,7 @@ it("count each command once when the leader stops, run a timer, and switch unles
   timeout: COMPILE_TIMEOUT,
 }, async () => {
   const [first, second] = await buildTallies();
+  ignorePauses();
   const directory = temporaryDirectory();
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
   const running = new Map<number, BoardMember<Tally>>();

@@ -1,8 +1,9 @@
 /** The retries of the commands for keys. */
 
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { type AddressInfo, Socket } from "node:net";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { runAfter } from "../../../host/base/next-tick.js";
 import { TIMEOUT_HEADER } from "../../../host/server/cluster/forwarder.js";
 import { ignorePauses } from "../../support/clocks.js";
 import { complaintOf } from "../cli/complaint.js";
@@ -10,6 +11,12 @@ import { complaintOf } from "../cli/complaint.js";
 beforeEach(ignorePauses);
 
 test("a write is not tried again when there is no time for a response", async () => {
+  // The timeout of a socket would run in real time.
+  const timeouts = vi.spyOn(Socket.prototype, "setTimeout").mockImplementation(function (this: Socket, ms, onTimeout) {
+    if (onTimeout === undefined) return this;
+    return this.once("close", runAfter(ms, onTimeout));
+  });
+  onTestFinished(() => timeouts.mockRestore());
   const granted: number[] = [];
   const leaderless = createServer((request, response) => {
     const isWrite = request.method === "POST";

@@ -42,6 +42,7 @@ describe("a command's bytes", () => {
       fc.property(command, (made) => {
         expect(decodeCommand(encodeCommand(made))).toEqual(made);
       }),
+      { seed: 1 },
     );
   });
 
@@ -54,7 +55,7 @@ describe("a command's bytes", () => {
         }
         expect(() => decodeCommand(Uint8Array.of(...encoded, 0))).toThrow(KvCommandError);
       }),
-      { numRuns: 40 },
+      { seed: 1, numRuns: 40 },
     );
   });
 
@@ -65,7 +66,7 @@ describe("a command's bytes", () => {
         const result = machine.apply(any, { index: 1, term: 1 });
         if (result.kind === "rejected") expect(machine.size).toBe(0);
       }),
-      { numRuns: 2000 },
+      { seed: 1, numRuns: 2000 },
     );
   });
 

@@ -7,6 +7,7 @@ import { type Machine, startReplica } from "../../../host/index.js";
 import { Events } from "../../../host/replica/events.js";
 import { dataInMemory } from "../../../host/replica/start.js";
 import { connectOverTcp } from "../../../host/replica/tcp-connection.js";
+import { ignorePauses } from "../../support/clocks.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { journal } from "../replica/machines.js";
@@ -14,6 +15,7 @@ import { addressAt } from "./kinds.js";
 
 /** @returns a function that starts members, each on a directory of its own */
 function starter() {
+  ignorePauses();
   const root = temporaryDirectory();
   return async (id: number, port?: number, more = {}) => {
     const capacity = { electionTimeout: 300, electionJitter: 300, heartbeat: 50 };

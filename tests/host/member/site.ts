@@ -3,6 +3,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { ignorePauses } from "../../support/clocks.js";
 import { eventually, runCli } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
 import { addressAt, KINDS, type Kind, type Running } from "./kinds.js";
@@ -15,7 +16,9 @@ export class Site {
   readonly #reports: [id: number, what: string][] = [];
   readonly #root = mkdtempSync(join(tmpdir(), "metalraft-member-"));
 
-  constructor(readonly kind: Kind) {}
+  constructor(readonly kind: Kind) {
+    ignorePauses();
+  }
 
   data(id: number): string {
     return join(this.#root, String(id));

@@ -83,6 +83,7 @@ describe("an envelope", () => {
         expect(log.bytes(encodePlain(bytes))).toMatchObject({ kind: "plain" });
         expect(log.tape.applied).toEqual([new TextDecoder().decode(bytes)]);
       }),
+      { seed: 1 },
     );
     const command = Uint8Array.of(1, 2);
     expect(encodePlain(command)).toBe(command);

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import {
   defineMachine,
   type Machine,
@@ -10,18 +10,20 @@ import {
 } from "../../../../host/index.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { startServer } from "../../../../host/server/index.js";
-import { isFinal } from "../../../../host/transport/cluster-identity.js";
 import { compileMachine } from "../../../../host/wasm-machine/compile.js";
 import { wasmMachine } from "../../../../host/wasm-machine/wasm-machine.js";
+import { ignorePauses, until } from "../../../support/clocks.js";
 import { longTest } from "../../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
+import { identified } from "../identified.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 
 const capacity = { electionTimeout: 200, electionJitter: 200, heartbeat: 40 };
 let root = "";
 const path = (name: string) => join(root, name);
 beforeEach(() => {
+  ignorePauses();
   root = temporaryDirectory();
 });
 
@@ -43,10 +45,6 @@ async function tcpMembers() {
   const address = async () => `127.0.0.1:${await freePort()}`;
   return { 1: await address(), 2: await address(), 3: await address() };
 }
-
-const until = (holds: () => boolean) => vi.waitUntil(holds, 20_000);
-const identified = (replicas: readonly unknown[]) =>
-  until(() => replicas.every((replica) => isFinal((replica as RunningReplica).operations.parts.record.identity)));
 
 describe("a replica's backup", () => {
   it.each([

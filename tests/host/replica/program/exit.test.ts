@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { makeProject } from "../../../support/processes/example.js";
+import { EXAMPLE_TIMEOUT, makeProject } from "../../../support/processes/example.js";
 
 function runBank(cwd: string, overdraft: number, ending: string) {
   const source = `
@@ -15,7 +15,7 @@ function runBank(cwd: string, overdraft: number, ending: string) {
     for (const amount of [10, 400]) await replica.commands.withdraw(amount);
     ${ending}`;
   writeFileSync(join(cwd, "bank.mjs"), source);
-  return spawnSync(process.execPath, ["bank.mjs"], { cwd, encoding: "utf8", timeout: 30_000 });
+  return spawnSync(process.execPath, ["bank.mjs"], { cwd, encoding: "utf8", timeout: EXAMPLE_TIMEOUT });
 }
 
 it.each(["throw new Error()", "process.kill(process.pid, 'SIGKILL')"])("an edit is noticed after %s", (ending) => {

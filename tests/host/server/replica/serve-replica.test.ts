@@ -1,15 +1,14 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { type ServeReplicaOptions, serveReplica } from "../../../../host/server/index.js";
+import { ignorePauses, until } from "../../../support/clocks.js";
 import { longTest } from "../../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePorts } from "../../../support/processes/ports.js";
 import { journal } from "../../replica/machines.js";
-
-const WAIT = { timeout: 30_000 };
 
 async function start(options: ReplicaOptions = {}) {
   const replica = await startReplica(journal, { onNotice: () => undefined, ...options });
@@ -38,10 +37,11 @@ async function serve(replica: Awaited<ReturnType<typeof start>>, options: Partia
 
 /** The leader first. */
 async function startThree() {
+  ignorePauses();
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
   const one = (id: number) => start({ id, members, data: temporaryDirectory() });
   const replicas = await Promise.all([one(1), one(2), one(3)]);
-  await vi.waitUntil(() => replicas.every(({ isReady }) => isReady), WAIT);
+  await until(() => replicas.every(({ isReady }) => isReady));
   return replicas.sort((a, b) => Number(b.isLeader) - Number(a.isLeader));
 }
 

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { MemoryNetwork } from "../../../../../host/index.js";
 import { expectAdministrator, expectCaller } from "../../../../../host/server/replica/access.js";
+import { ignorePauses } from "../../../../support/clocks.js";
+import { identified } from "../../../replica/identified.js";
 import { serve } from "./served.js";
 
 const CBOR = { "content-type": "application/cbor" };
@@ -17,6 +19,7 @@ describe("calls over HTTP", () => {
   });
 
   it("tell a command's own error from one that did not happen, and from an unknown outcome", async () => {
+    ignorePauses();
     const network = new MemoryNetwork();
     const member = (id: number) => serve({}, { id, network, members: { 1: "a", 2: "b" } });
     const one = await member(1);
@@ -48,6 +51,7 @@ describe("calls over HTTP", () => {
   it("keep bad requests out of the log", async () => {
     const { post, replica } = await serve({ calls: ["add", "echo", "count"] });
     await replica.commands.add(0);
+    await identified([replica]);
     const { lastIndex } = replica.node.status;
     expect(await post("commands/add", '"5"')).toMatchObject({ status: 400, issues: [{ path: "input" }] });
     const requests: [number, ...Parameters<typeof post>][] = [

@@ -10,6 +10,7 @@ import {
   startReplica,
 } from "../../../../../host/index.js";
 import { type ServeReplicaOptions, serveReplica } from "../../../../../host/server/index.js";
+import { freePort } from "../../../../support/processes/ports.js";
 
 export const counter = defineMachine({
   name: "counter",
@@ -38,7 +39,8 @@ export const counter = defineMachine({
 export async function serve(options: Partial<ServeReplicaOptions> = {}, settings: ReplicaOptions = {}) {
   const replica = await startReplica(counter, settings);
   onTestFinished(() => replica.stop());
-  const served = await serveReplica(replica, { listen: "127.0.0.1:0", calls: true, ...options });
+  // Some tests call the port after it has closed, so no other process may get it.
+  const served = await serveReplica(replica, { listen: `127.0.0.1:${await freePort()}`, calls: true, ...options });
   onTestFinished(() => served.stop());
   const post = async (
     path: string,
