@@ -226,8 +226,16 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       abandon().catch(() => undefined);
     };
     this.#streams.add(close);
+    if (this.#isClosed) close();
+    const next = async () => {
+      const result = await pieces.next();
+      // A closed generator ends as a complete one does.
+      if (this.#isClosed) throw new Abandoned("the replica has stopped");
+      return result;
+    };
     // A generator that has not begun would skip its `finally`.
-    return { next: () => pieces.next(), return: abandon, [Symbol.asyncIterator]: () => pieces };
+    const stream = { next, return: abandon, [Symbol.asyncIterator]: () => stream };
+    return stream;
   }
 
   /** The old state stays until the new one is complete: a restoration may be abandoned. */
