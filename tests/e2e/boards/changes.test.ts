@@ -5,15 +5,13 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { type BoardMemberOptions, startBoardMember } from "../../../host/boards/board-member.js";
 import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { agree, digestOf, until } from "../../firmware/consoles.js";
 import { BOARD, Board, type BoardOptions, boardIsBuilt } from "../../support/processes/board.js";
-import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 
 const TALLY = join(BOARD, "../../machines/tally-1.wasm");
 const OTHER = join(BOARD, "../../machines/irrigation.wasm");
-
-const until = (board: Board, line: string, wanted: RegExp) =>
-  eventually(line, async () => wanted.exec(await board.ask(line))?.[0]);
 
 /** Board 1 has founded the cluster, board 2 and Node member 3 have joined it, the total is 5, and all are off. */
 async function installation(key?: string) {
@@ -40,9 +38,8 @@ async function installation(key?: string) {
   await until(first, `add 3 ${at(3)}`, /^ok/);
   await until(first, "members", /2 voter.*3 voter/);
   expect(await second.ask("propose add 5")).toMatch(/^ok/);
-  const { digest } = JSON.parse(await first.ask("status"));
-  await eventually("the total", () => third.digest === digest || undefined);
   await until(second, "total", /^value 5/);
+  await agree(async () => [await digestOf(first), await digestOf(second), third.digest]);
   await Promise.all([first.kill(), second.kill(), third.stop()]);
   return { at, board, member };
 }

@@ -11,10 +11,13 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
   const reader = new Reader();
   symlinkSync(join(ROOT, "node_modules/valibot"), join(reader.directory, "node_modules/valibot"));
   const block = (phrase: string) => snippet("applications", phrase);
-  const requests = JSON.stringify(block("curl").replace("-N", "-N --max-time 2"));
+  const requests = JSON.stringify(block("curl").replace("curl -N", "exec curl -N"));
   const between = `
     import { exec } from "node:child_process";
-    console.log(await new Promise((resolve) => exec(${requests}, (_, output) => resolve(output))));
+    console.log(await new Promise((resolve) => {
+      const shell = exec(${requests}, (_, output) => resolve(output));
+      shell.stdout.on("data", (text) => text.includes("data: ") && shell.kill());
+    }));
     const event = { id: "payment-1", seat: "A1" };
     const watching = new AbortController(), { signal } = watching;
     const draw = (taken) => { console.log(outcome, "with", taken.length); watching.abort(); };
