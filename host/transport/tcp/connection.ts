@@ -12,7 +12,7 @@ import { checkCluster, NO_IDENTITY } from "../cluster-identity.js";
 import type { NoticeKind } from "../notice.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
-import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES } from "./hello.js";
+import { checkHello, encodeHello, type Hello, ITSELF, MAX_HELLO_BYTES, PROBE_NUMBER } from "./hello.js";
 import { PacedSocket } from "./paced-socket.js";
 import type { Batch } from "./send-queue.js";
 import type { Ranked } from "./tie-break.js";
@@ -126,12 +126,12 @@ export class Connection implements Ranked {
     return this.#peer?.incarnation ?? 0n;
   }
 
-  /** Whether the peer may already know this connection and keep it. */
   /** Whether the peer's hello had the identity of its cluster. */
   get isIdentified(): boolean {
     return this.#peer?.clusterIdentity !== undefined;
   }
 
+  /** Whether the peer may already know this connection and keep it. */
   get saidHello(): boolean {
     return this.#ownNumber > 0n;
   }
@@ -221,6 +221,10 @@ export class Connection implements Ranked {
       // One end tells of it.
       const ending: Ending = { kind: "connect-failed", reason: "this node itself answers there" };
       this.#end(this.dialled ? ending : undefined, () => this.#socket.destroySoon());
+      return;
+    }
+    if (!this.dialled && typeof hello !== "string" && hello.number === PROBE_NUMBER) {
+      this.#end(undefined, () => this.#socket.destroySoon());
       return;
     }
     const owner = typeof hello === "string" ? `the node there ${hello}` : this.#greeter.greeted(hello);

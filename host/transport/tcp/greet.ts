@@ -8,7 +8,7 @@ import { Dialer } from "../dialer.js";
 import type { CredentialSource } from "../tls/credentials.js";
 import { verifyNodeId } from "../tls/node-name.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
-import { encodeHello, MAX_HELLO_BYTES, PROTOCOL_VERSION } from "./hello.js";
+import { encodeHello, MAX_HELLO_BYTES, PROBE_NUMBER, PROTOCOL_VERSION } from "./hello.js";
 
 const TIMEOUT_MS = 5000;
 /** A hello up to the end of the cluster's id. */
@@ -52,7 +52,7 @@ export async function greet(
           sender: own.id,
           cluster: own.cluster,
           incarnation,
-          number: 1n,
+          number: PROBE_NUMBER,
         });
         socket.write(encodeFrame(FRAME_KIND.hello, hello));
       });

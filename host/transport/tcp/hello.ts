@@ -7,7 +7,7 @@
  *          4   u32  id of the sender
  *          8   u64  id of the cluster
  *         16   u64  incarnation: a number that the sender drew when it started
- *         24   u64  number of this hello among all that this incarnation has sent, from 1 on
+ *         24   u64  number of this hello among all that this incarnation has sent, from 1 on; 0 in a probe (greet.ts)
  *         32   u64  in version 4: the identity of the cluster (cluster-identity.ts)
  *
  * Incarnation and number decide the order of the connections between two nodes (tie-break.ts).
@@ -26,6 +26,8 @@ export const PROTOCOL_VERSION = 3;
 /** The longest hello payload that is read. It leaves room for later versions, which can then at least state their
  * version. */
 export const MAX_HELLO_BYTES = 64;
+/** The number of a hello that only asks for the peer's. It opens no connection, so it replaces none. Release 0.2.0 opens one. */
+export const PROBE_NUMBER = 0n;
 
 /** The version of a hello with the identity of the cluster. Everything after the hello is as in version 3. */
 const IDENTIFIED_VERSION = 4;

@@ -4,7 +4,9 @@
  */
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { parseAddress } from "../../../../host/transport/address.js";
 import { encodeFrame, FRAME_KIND } from "../../../../host/transport/tcp/frame.js";
+import { greet } from "../../../../host/transport/tcp/greet.js";
 import { checkHello } from "../../../../host/transport/tcp/hello.js";
 import {
   BareServer,
@@ -97,6 +99,12 @@ describe("foreign nodes", () => {
     node.transport.send(4, bytesOf("for node 4"));
     expect(await node.recorder.heard("connect-failed")).toContain("this node itself answers there");
     expect(node.recorder.of("refused")).toEqual([]);
+    await expectFriendUnharmed();
+  });
+
+  it("keeps the connection of a peer that probes its address", async () => {
+    const found = await greet(parseAddress(node.transport.address), { id: 2, cluster: CLUSTER, tls: undefined });
+    expect([found.id, node.recorder.of("replaced")]).toEqual([1, []]);
     await expectFriendUnharmed();
   });
 
