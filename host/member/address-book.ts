@@ -45,8 +45,9 @@ export class AddressBook {
 
   /** Tries an address that does not come from this member's configuration. */
   suggest(peer: NodeId, address: string): void {
+    // A connection may last only a moment, if the peer has dialled this address for another member.
+    this.addFallbacks([{ id: peer, address }]);
     if (this.#dialled.has(peer) && (address === "" || this.#isConnected(peer) === true)) return;
-    this.#suggested.set(peer, address);
     this.#dial(peer, address);
   }
 
