@@ -3,6 +3,7 @@
 import { expectFunction } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
 import { TimeSlicer } from "../base/time-slicer.js";
+import { warnOfUnknownOptions } from "../base/warning.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
 import { encodeData } from "../machine/codec.js";
 import type { Commands, Machine, Queries, StateStore } from "../machine/machine.js";
@@ -247,7 +248,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#events.off(name, listener);
   }
 
-  async whileLeader(work: LeaderWork, { signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+  async whileLeader(work: LeaderWork, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    const { signal } = options;
+    warnOfUnknownOptions("whileLeader", options, ["signal"]);
     expectFunction("the work", work ?? null);
     checkSignal(signal);
     await this.#leadership.whileLeader(work, signal);

@@ -3,6 +3,7 @@
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import * as raft from "../../../host/index.js";
 import { MemoryCluster } from "../../support/memory-cluster.js";
+import { journal } from "../replica/machines.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -62,6 +63,15 @@ it("each part warns once of a misspelt option, even if the call fails", async ()
   await Promise.allSettled(Object.values(PARTS).map(async (use) => use({ tpyo: 1 }, node)));
   const subjects = warn.mock.calls.map(([message]) => String(message).split(" has no option tpyo")[0]);
   expect(subjects).toEqual(Object.keys(PARTS));
+});
+
+it("so does whileLeader", async () => {
+  const replica = await raft.startReplica(journal);
+  onTestFinished(() => replica.stop());
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  const options = { signal: AbortSignal.abort(), tpyo: 1 };
+  await replica.whileLeader(async () => undefined, options);
+  expect(warn.mock.calls[0]?.[0]).toMatch(/^whileLeader has no option tpyo/);
 });
 
 it("so does a listed member", async () => {
