@@ -7,6 +7,7 @@ import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.
 import { snippet } from "../e2e/guide/snippets.js";
 import { compiled, makeProject, ROOT } from "../support/processes/example.js";
 import { ExampleCluster } from "../support/processes/example-cluster.js";
+import { runCli } from "../support/processes/harness.js";
 import { freePort } from "../support/processes/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
@@ -91,6 +92,21 @@ it.each([true, false])("a directory of 0.2.0 opens whole, with its database: %s"
   writeFileSync(join(directory, "visits.mjs"), source);
   // The log also has a command with BEGIN, which 0.2.0 refused.
   expect(await run(directory, process.execPath, ["visits.mjs"])).toBe("snapshot,before an error,log,new");
+});
+
+it("inspect migrates a directory of 0.2.0 by the rules of an upgraded cluster", async () => {
+  const directory = makeProject(installed("better-sqlite3"));
+  const [data, file] = [join(directory, "data"), join(directory, "next.mjs")];
+  cpSync(join(ROOT, "tests/e2e/released/0.2.0/sqlite"), data, { recursive: true });
+  const source = `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore } from "metalraft";
+    const first = { name: "visits", ...sqliteStore((file) => new Database(file)), commands: { exec: (db, sql) => void db.exec(sql) } };
+    const migrate = (db) => db.exec("BEGIN; ALTER TABLE visits RENAME TO guests; COMMIT");
+    export default defineDurableMachine({ ...first, version: 2, previous: defineDurableMachine(first), migrate });`;
+  writeFileSync(file, source);
+  const { stdout } = await runCli(["inspect", data, "--machine", file, "--json"]);
+  expect(JSON.parse(stdout)).toMatchObject({ upgrade: { from: 1, to: 2 }, tables: { guests: { rows: 3 } } });
 });
 
 it("the examples of replicas are right by the types of the package", async () => {

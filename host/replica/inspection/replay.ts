@@ -10,6 +10,7 @@ import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { backupOwnerOf } from "../parts.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
+import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
@@ -103,6 +104,8 @@ export class Replay {
   /** Activates the machine's version as a leader would, which runs its migrations. */
   upgrade(): Promise<void> {
     const { index, versions } = this.#interpreter;
+    // A leader raises it first, and it decides how a store runs migrations.
+    versions.clusterVersion = NEWEST_CLUSTER_VERSION;
     const activation = versions.activationOf(releaseOf(this.options.machine));
     return this.#apply([{ index: index + 1, bytes: encodeEntry(EntryKind.ACTIVATE, encodeData(activation)) }]);
   }
