@@ -161,6 +161,6 @@ async function searchInWorkers(
     },
   });
   if (first !== undefined || all === undefined) return first;
-  onRun({ ...emptySummary(), warnings: warningsOf(all.coverage) });
+  onRun({ ...emptySummary(), warnings: warningsOf(all.coverage).map(({ text }) => text) });
   return failureOfCoverage(all.machine, task.seed, all.coverage);
 }

@@ -37,9 +37,10 @@ export interface Past<Handlers = AnyHandlers> {
   input<Name extends keyof Handlers & string>(name: Name): NonNullable<InputOf<Handlers[Name]>>;
 }
 
+/** As a rest parameter, `past` is never undefined in a generator, which is still a {@link Generator}. */
 type Generators<Handlers, All> = {
   readonly [Name in keyof Handlers]?:
-    | ((random: Random, past: Past<All>) => InputOf<Handlers[Name]>)
+    | ((random: Random, ...past: Past<All>[]) => InputOf<Handlers[Name]>)
     | Arbitrary<InputOf<Handlers[Name]>>;
 };
 
@@ -57,7 +58,7 @@ export type MachineStep<Handlers = AnyHandlers> = {
 }[keyof Handlers & string];
 
 /** `step` is undefined for the first state, and for a migrated one. */
-type Conditions<State, Step> = Readonly<Record<string, (state: State, step: Step | undefined) => unknown>>;
+type Conditions<State, Step> = Readonly<Record<string, (state: State, step?: Step) => unknown>>;
 
 /** One call of an example. The fields after `input` give its context. */
 export interface ExampleCall {
@@ -73,8 +74,16 @@ export interface ExampleCall {
   readonly kind?: "timer" | "query";
 }
 
-/** The steps of a solo run, or the seed of a cluster run. */
-export type Example = readonly (ExampleCall | "upgrade")[] | { readonly seed: number };
+/** A cluster run, as a failure prints it. With only a seed, the run is drawn from the options. */
+export interface ClusterExample {
+  /** Calls and faults. */
+  readonly steps?: readonly object[];
+  readonly cluster?: object;
+  readonly seed: number;
+}
+
+/** The steps of a solo run, or a cluster run. */
+export type Example = readonly (ExampleCall | "upgrade")[] | ClusterExample;
 
 export interface ProgramContext<Outside = unknown> {
   /** The world that all processes of the run share. */
@@ -85,7 +94,13 @@ export interface ProgramContext<Outside = unknown> {
   sleep(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown> {
+/** Options that have generators. For others, use `Partial<SimulateOptions>`. */
+export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown>
+  extends GivenOptions<State, C, Q, Outside> {
+  readonly generate: Generators<C, C & Q> & Generators<Q, C & Q>;
+}
+
+export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown> {
   /** The inputs, by name of the command or query. Only those that are named here are called. A typed `.wasm` machine has a default. */
   readonly generate?: (Generators<C, C & Q> & Generators<Q, C & Q>) | undefined;
   /** Conditions by name. Each must hold at first and after every call. It fails by returning false or by throwing. */

@@ -7,28 +7,32 @@ import { dataKindOf } from "../../host/machine/plain-data.js";
 import type { Example, ExampleCall } from "./api.js";
 import { copyValue } from "./calls.js";
 import { isObject, propertyStep } from "./checks/difference.js";
+import { planOfExample } from "./cluster/example.js";
+import type { Plan } from "./cluster/plan.js";
 import { EPOCH } from "./environment/environment.js";
+import type { Simulation } from "./options.js";
 import { SETUP_INDEX, type SoloStep } from "./solo/steps.js";
 
 const FIELDS = ["name", "input", "now", "index", "seed", "kind"];
 const HINT = "give an entry that a failure has printed";
 
+/** @throws {TypeError | RangeError} that names the entry */
+export function readExamples(simulation: Simulation): (SoloStep[] | Plan | number)[] {
+  return simulation.examples.map((example, at) => readExample(`examples[${at}]`, example, simulation));
+}
+
 /**
  * @param what such as "examples[2]"
- * @returns the steps of a solo run, or the seed of a cluster run
+ * @returns the steps of a solo run, or the plan or the seed of a cluster run
  * @throws {TypeError | RangeError}
  */
-export function readExample(
-  what: string,
-  example: Example,
-  machine: Machine,
-  previous: Machine | undefined,
-): SoloStep[] | number {
+function readExample(what: string, example: Example, simulation: Simulation): SoloStep[] | Plan | number {
+  const { machine, previous } = simulation;
   if (!Array.isArray(example)) {
     if (!isObject(example) || !("seed" in example) || "name" in example)
-      throw new TypeError(`${what} is ${kindOf(example)}: ${HINT}, which is a list of calls or { seed }`);
+      throw new TypeError(`${what} is ${kindOf(example)}: ${HINT}, which is a list of calls or has a seed`);
     expectWhole(`${what}.seed`, example.seed, 0, Number.MAX_SAFE_INTEGER);
-    return example.seed;
+    return Object.keys(example).length === 1 ? example.seed : planOfExample(what, example, machine);
   }
   const upgradeAt = example.indexOf("upgrade");
   if (upgradeAt >= 0 && previous === undefined) throw new TypeError(`${what} has an upgrade: give upgradeFrom`);
@@ -78,7 +82,7 @@ export function printExample(
 }
 
 /** Plain data as JavaScript. */
-function sourceOf(value: unknown): string {
+export function sourceOf(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (!isObject(value)) return inspect(value);
   const kind = dataKindOf(value);

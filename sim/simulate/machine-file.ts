@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
+import { readExamples } from "./examples.js";
 import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
 
 const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";
@@ -35,7 +36,9 @@ export async function loadSimulation(
     const options = Object.fromEntries(
       TEST_FIELDS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );
-    return checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
+    const simulation = checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
+    readExamples(simulation);
+    return simulation;
   } catch (error) {
     const reason =
       codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);

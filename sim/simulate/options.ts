@@ -4,13 +4,11 @@ import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/ba
 import { expectKnownFields, expectMachine, type Machine } from "../../host/machine/machine.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
 import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js";
-import type { MachineStep, SimulateOptions } from "./api.js";
+import type { Example, GivenOptions, MachineStep, SimulateOptions } from "./api.js";
 import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
-import { readExample } from "./examples.js";
-import type { SoloStep } from "./solo/steps.js";
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
@@ -31,14 +29,13 @@ export type Condition<Argument> = readonly [name: string, holds: (state: unknown
 export interface Simulation extends Variation {
   readonly machine: Machine;
   readonly previous: Machine | undefined;
-  readonly generate: NonNullable<SimulateOptions["generate"]>;
+  readonly generate: SimulateOptions["generate"];
   /** The commands and queries that have a generator. */
   readonly generated: readonly Pick<Call, "kind" | "name">[];
   readonly invariants: readonly Condition<MachineStep | undefined>[];
   readonly sometimes: readonly Condition<MachineStep | undefined>[];
   readonly atEnd: readonly Condition<unknown>[];
-  /** The steps of a solo run, or the seed of a cluster run. */
-  readonly examples: readonly (readonly SoloStep[] | number)[];
+  readonly examples: readonly Example[];
   readonly outside: SimulateOptions["outside"];
   readonly program: SimulateOptions["program"];
   /** Every run updates it. */
@@ -50,7 +47,7 @@ export interface Simulation extends Variation {
   readonly sharedObject?: object;
 }
 
-const MAX_MEMBERS = 7;
+export const MAX_MEMBERS = 7;
 /** The options that describe a test, as opposed to its seed and budget. */
 export const TEST_FIELDS = [
   "generate",
@@ -68,7 +65,7 @@ export const TEST_FIELDS = [
 ];
 
 /** @throws {TypeError | RangeError} that names the option */
-export function checkSimulation(machine: Machine, options: SimulateOptions): Simulation {
+export function checkSimulation(machine: Machine, options: GivenOptions): Simulation {
   expectMachine("the first argument of simulate", machine);
   expectObject("the options object of simulate", options);
   expectKnownFields("the options object of simulate", options, [...TEST_FIELDS, "seed", "runs", "seconds"]);
@@ -104,7 +101,7 @@ export function checkSimulation(machine: Machine, options: SimulateOptions): Sim
     invariants: listConditions("invariants", options.invariants),
     sometimes: listConditions("sometimes", options.sometimes),
     atEnd: listConditions("atEnd", options.atEnd),
-    examples: examples.map((example, at) => readExample(`examples[${at}]`, example, machine, previous)),
+    examples,
     outside,
     program,
     coverage: openGoals(Object.keys(options.sometimes ?? {}), Object.keys(generate), Object.keys(machine.due ?? {})),

@@ -1,10 +1,11 @@
 /** The runs of one simulation: examples, solo runs and cluster runs. A test and a worker of the command line both use it. */
 
-import { drawPlan } from "./cluster/plan.js";
+import { drawPlan, type Plan } from "./cluster/plan.js";
 import { runPlan } from "./cluster/run.js";
-import { explainCluster } from "./cluster/shrink.js";
+import { explainCluster, reportCluster } from "./cluster/shrink.js";
 import { yieldToEventLoop } from "./environment/real-time.js";
 import { intercepted } from "./environment/sources.js";
+import { readExamples } from "./examples.js";
 import { type Failure, failureOf } from "./failure.js";
 import type { Simulation } from "./options.js";
 import type { FailedRun } from "./report.js";
@@ -28,10 +29,11 @@ export class Search {
   /** @param seed the one that a failure names; any seed repeats an example */
   async runExamples(seed: number): Promise<Failure | undefined> {
     const { simulation } = this;
-    for (const [at, example] of simulation.examples.entries()) {
-      const run = await inTurn(() =>
-        typeof example === "number" ? this.#runCluster(example, emptySummary()) : this.#solo.runExample(example),
-      );
+    for (const [at, example] of readExamples(simulation).entries()) {
+      const run = await this.#inTurn(() => {
+        if (Array.isArray(example)) return this.#solo.runExample(example);
+        return this.#runCluster(typeof example === "number" ? drawPlan(simulation, example) : example, emptySummary());
+      });
       if (run !== undefined)
         return failureOf(simulation.machine.name, seed, { ...run, setting: `${run.setting}, in examples[${at}]` });
     }
@@ -52,17 +54,17 @@ export class Search {
   async run(seed: number, summary: SimulationSummary): Promise<Failure | undefined> {
     const failure = ++this.#clusterRuns > EARLY_SHARES ? await this.#runSolos(seed, SHARE, summary) : undefined;
     if (failure !== undefined) return failure;
-    const run = await inTurn(() => this.#runCluster(seed, summary));
+    const run = await this.#inTurn(() => this.#runCluster(drawPlan(this.simulation, seed), summary));
     return run && failureOf(this.simulation.machine.name, seed, run);
   }
 
   async #runSolos(seed: number, budget: typeof SHARE, summary: SimulationSummary): Promise<Failure | undefined> {
-    const found = await inTurn(() => this.#solo.search(seed, budget, summary));
+    const found = await this.#inTurn(() => this.#solo.search(seed, budget, summary));
     return found && failureOf(this.simulation.machine.name, found.seed, found.run);
   }
 
-  async #runCluster(seed: number, summary: SimulationSummary): Promise<FailedRun | undefined> {
-    const result = await runPlan(this.simulation, drawPlan(this.simulation, seed));
+  async #runCluster(plan: Plan, summary: SimulationSummary): Promise<FailedRun | undefined> {
+    const result = await runPlan(this.simulation, plan);
     const { completions, counts, digest, finding, history, virtualMs } = result;
     addSummary(summary, {
       ...emptySummary(),
@@ -74,12 +76,18 @@ export class Search {
       counts,
       digest,
     });
-    return finding && explainCluster(this.simulation, result);
+    // A plan that lists its faults is an example, and has been shrunk already.
+    const explain = plan.injections === undefined ? explainCluster : reportCluster;
+    return finding && explain(this.simulation, result);
   }
-}
 
-/** A run lets nothing else happen in the process. Between two, the test runner's timers and messages can. */
-async function inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-  await yieldToEventLoop();
-  return intercepted(work);
+  /** A run lets nothing else happen in the process. Between two, the test runner's timers and messages can. */
+  async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    await yieldToEventLoop();
+    try {
+      return await intercepted(work);
+    } finally {
+      await this.#solo.close();
+    }
+  }
 }

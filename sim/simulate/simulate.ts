@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { warn } from "../../host/base/warning.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
-import type { SimulateOptions } from "./api.js";
+import type { GivenOptions, SimulateOptions } from "./api.js";
 import { warningsOf } from "./checks/coverage.js";
 import { AIMS, seedOfRun } from "./cluster/focus.js";
 import { realTime } from "./environment/real-time.js";
@@ -52,15 +52,17 @@ export class MachineFailure extends Error {
  */
 export async function simulate<State, C, Q, Outside = undefined>(
   machine: Machine<State, C, Q>,
-  options: SimulateOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside> = {},
+  options: GivenOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside> = {},
 ): Promise<SimulationSummary> {
   const untyped = options as unknown as SimulateOptions;
   const simulation = checkSimulation(machine as Machine, untyped);
   const summary = emptySummary();
   let failure = await findFailure(simulation, untyped, summary);
   if (failure === undefined) {
-    summary.warnings = warningsOf(simulation.coverage);
-    for (const warning of summary.warnings) warn("never-succeeded", `machine "${machine.name}": ${warning}`);
+    for (const { code, text } of warningsOf(simulation.coverage)) {
+      summary.warnings.push(text);
+      warn(code, `machine "${machine.name}": ${text}`);
+    }
     failure = failureOfCoverage(machine.name, options.seed ?? DEFAULT_SEED, simulation.coverage);
   }
   if (failure !== undefined) throw new MachineFailure(failure, messageOf(failure));

@@ -13,7 +13,7 @@ export interface SimulationSummary {
   digest: string;
   soloRuns: number;
   soloCommands: number;
-  /** One for each generated call and each timer that never succeeded. */
+  /** One for each generated call and each timer that never succeeded, and for each read that a module may cache. */
   warnings: string[];
 }
 

@@ -41,6 +41,26 @@ export function checkAgreement(subject: string, first: Execution, second: Execut
   return { rule: "agreement", text: `${subject} ${effect}: ${cause}.${details}` };
 }
 
+/**
+ * Compares the whole contents of durable stores, by member. Equal stores may differ in their bytes, so a difference counts only if the
+ * control has none.
+ * @param control a member with the environment of member 1
+ */
+export function checkContents(contents: ReadonlyMap<number, unknown>, control: number): Finding | undefined {
+  const differenceOf = (id: number) => findStateDifference(contents.get(1), contents.get(id));
+  const runner = (id: number) => ({ name: `member ${id}`, origin: undefined });
+  if (!contents.has(1) || differenceOf(control) !== undefined) return undefined;
+  for (const id of contents.keys()) {
+    const difference = differenceOf(id);
+    if (difference !== undefined)
+      return {
+        rule: "agreement",
+        text: `the calls leave different stores.${line("store", difference, runner(1), runner(id))}`,
+      };
+  }
+  return undefined;
+}
+
 export function lacksCommand(name: string): Finding {
   return {
     rule: "agreement",

@@ -92,7 +92,8 @@ function placeOf({ caller, source, trace }: Read): string {
   return `${caller} ${source}${framesOf(trace)}`;
 }
 
-function blame({ aspect, caller, source, trace }: Read, { text }: Pick<Finding, "text">): Finding {
+/** @param finding its first line is replaced */
+export function blame({ aspect, caller, source, trace }: Read, { text }: Pick<Finding, "text">): Finding {
   const frames = aspect === "rowOrder" ? "" : framesOf(trace);
   const details = text.replace(/^.*/, "");
   return {

@@ -1,5 +1,7 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
+import { isSetting, type Read } from "../environment/environment.js";
+import { framesOf } from "../environment/frames.js";
 import type { Finding } from "./finding.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
@@ -8,6 +10,8 @@ export interface Coverage {
   readonly sometimes: Map<string, string>;
   /** Generated calls and timers that never returned. */
   readonly calls: Map<string, string>;
+  /** Reads whose effect members could not show, each with its frames. */
+  readonly cachedReads: Map<string, string>;
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -18,17 +22,45 @@ export function openGoals(sometimes: string[], generated: string[], timers: stri
       ...entries(timers, "it was never due"),
       ...entries(generated, "no earlier call had what its generator asks of past"),
     ]),
+    cachedReads: new Map(),
   };
 }
 
 /** The goals that neither has reached. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   const common = (part: keyof Coverage) => new Map([...other[part]].filter(([name]) => one[part].has(name)));
-  return { sometimes: common("sometimes"), calls: common("calls") };
+  const cachedReads = new Map([...other.cachedReads, ...one.cachedReads]);
+  return { sometimes: common("sometimes"), calls: common("calls"), cachedReads };
 }
 
-export function warningsOf({ calls }: Coverage): string[] {
-  return [...calls].map(([name, obstacle]) => `"${name}" never succeeded, so it is hardly tested: ${obstacle}`);
+/** A read has not happened again when its call was repeated. */
+export function noteCachedRead({ cachedReads }: Coverage, { caller, source, trace }: Read): void {
+  const subject = `${caller} reads ${source}`;
+  if (!cachedReads.get(subject)) cachedReads.set(subject, framesOf(trace));
+}
+
+/** Notes the sources that only the first of two members has read in a call. */
+export function noteSkippedReads(coverage: Coverage, first: readonly Read[], second: readonly Read[]): void {
+  for (const read of first) {
+    // It may depend on the read before, as the time of a sampled log line does.
+    const isOptional = isSetting(read.aspect) || (read.aspect === "clock" && read.position > 0);
+    if (!isOptional && second.every(({ source }) => source !== read.source)) noteCachedRead(coverage, read);
+  }
+}
+
+export function warningsOf({ cachedReads, calls }: Coverage): { code: string; text: string }[] {
+  return [
+    ...[...calls].map(([name, obstacle]) => ({
+      code: "never-succeeded",
+      text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
+    })),
+    ...[...cachedReads].map(([subject, frames]) => ({
+      code: "cached-read",
+      text:
+        `${subject}, but not when the call is repeated, so a module may keep the value. Simulated members share it, and real ` +
+        `ones do not: make sure that no state or result depends on it.${frames}`,
+    })),
+  ];
 }
 
 export function checkCoverage({ sometimes }: Coverage): Finding | undefined {

@@ -14,6 +14,7 @@ import type { MachineStep } from "../api.js";
 import { type Call, copyValue, lazyRandom, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
+import { noteSkippedReads } from "../checks/coverage.js";
 import { findStateDifference } from "../checks/difference.js";
 import type { Finding } from "../checks/finding.js";
 import { checkOutcome, returnsNoData, returnsPromise } from "../checks/outcomes.js";
@@ -211,14 +212,17 @@ export class ObservedMachine {
       caller: subjectOf(call),
       now: given?.now ?? this.#time,
       seed: call.seed,
+      isTraced: true,
     };
-    const ending = invoke(code, call, new CallEnvironment(simulation, occasion), [state, copyValue(input), context]);
+    const environment = new CallEnvironment(simulation, occasion);
+    const ending = invoke(code, call, environment, [state, copyValue(input), context]);
     if (isPromise(ending) && !this.isDurable) report(returnsPromise(call));
     const check = (outcome: Outcome) => {
       if (!this.process.isAlive() || (given && "error" in outcome && durability?.isFatal(outcome.error) === true))
         return;
       if (code === simulation.machine) report(checkOutcome(simulation.coverage, call, outcome));
-      const executed = { call, code, input, outcome: this.#copyOf(call, outcome), runner: this.#runner };
+      const { reads } = environment;
+      const executed = { call, code, input, reads, outcome: this.#copyOf(call, outcome), runner: this.#runner };
       // The step has the error itself, so that a condition can test its class.
       const step = stepOf(
         name,
@@ -241,6 +245,8 @@ export class ObservedMachine {
 
   #applied(executed: Executed, arrival: Arrival, { index, now }: CommandContext): unknown {
     const from = this.#position++;
+    const first = this.run.history.commands[from];
+    if (first?.code === executed.code) noteSkippedReads(this.run.simulation.coverage, first.reads, executed.reads);
     return this.#observe(arrival, `applies "${executed.call.name}" at index ${index}`, (view) =>
       this.run.history.apply(from, { ...executed, index, now }, view),
     );

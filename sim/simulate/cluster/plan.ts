@@ -85,11 +85,11 @@ const ENVELOPE_BYTES = 1024;
 /** The room for an input that is not known before the run. */
 const OPEN_INPUT_BYTES = 12_000;
 /** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
-const KEY_LIFETIME = 3650 * 864e5;
+export const KEYS = { lifetime: 3650 * 864e5 };
 const MAX_AIMED_FAULTS = 10;
 /** Long enough for the others to elect a leader, and for that to act. */
 const PAUSES = [600, 800, 1000, 2500];
-const OVERTIMES = [500, 1000, 2000, 4000, 8000, 16_000, 32_000, 64_000, 128_000];
+export const OVERTIMES = [500, 1000, 2000, 4000, 8000, 16_000, 32_000, 64_000, 128_000];
 
 /** When a step or a fault happens, in ms. */
 export function msOf(part: Step | Injection): number {
@@ -139,7 +139,7 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
     faults,
     chaos: focus === undefined ? random.pick(CHAOS_INTERVALS) : FOCUSED_CHAOS_INTERVAL,
     snapshotEntries: simulation.faults.has("snapshot") ? random.pick(SNAPSHOT_ENTRIES) : 0,
-    keys: { lifetime: KEY_LIFETIME },
+    keys: KEYS,
     capacity: { ...capacityFor(simulation, calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
   steps.push(...drawAimedFaults(simulation, aim, random, moment));
@@ -191,7 +191,11 @@ function capacityFor({ machine, program }: Simulation, calls: readonly Call[], p
   const isOpen = program !== undefined || machine.inputs !== undefined || calls.some(({ recipe }) => recipe?.isOpen);
   const longest =
     padding + Math.max(isOpen ? OPEN_INPUT_BYTES : 0, ...calls.map(({ input }) => encodeData(input).length));
-  const scale = 2 ** Math.max(0, Math.ceil(Math.log2((longest + ENVELOPE_BYTES) / HOST_CAPACITY.maxMessage)));
+  return capacityOf(longest + ENVELOPE_BYTES);
+}
+
+export function capacityOf(messageBytes: number): Capacity {
+  const scale = 2 ** Math.max(0, Math.ceil(Math.log2(messageBytes / HOST_CAPACITY.maxMessage)));
   const { inflightBytes, maxMessage, uncommittedBytes, windowBytes } = HOST_CAPACITY;
   return {
     ...HOST_CAPACITY,

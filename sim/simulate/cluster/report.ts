@@ -9,10 +9,10 @@ import type { RunResult } from "./run.js";
 /** The disk's faults that have no description of their own. */
 const DISK_FAULT = "a fault of the disk";
 
-export function describeCluster(result: RunResult): Description {
+export function describeCluster(result: RunResult): Omit<Description, "example"> {
   const { history, lastUpgradeAt, moments, programs, timers } = result;
   const { injections, settings, steps } = result.plan;
-  const { members, seed, snapshotEntries } = settings;
+  const { members, snapshotEntries } = settings;
   const all = [...steps, ...programs.calls, ...timers.keys()];
   const count = (kind: Step["kind"]) => all.filter((step) => step.kind === kind).length;
   const snapshots =
@@ -51,7 +51,6 @@ export function describeCluster(result: RunResult): Description {
     setting: plural(members, "member") + (members === 1 ? snapshots.replace("take", "takes") : snapshots),
     timeline: [...listed, ...moments].sort((one, other) => one.at - other.at),
     change: { subject: "The last command", before: stateAt(position - 1), after: stateAt(position) },
-    example: `{ seed: ${seed} }`,
   };
 }
 

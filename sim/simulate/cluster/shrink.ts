@@ -10,11 +10,13 @@ import { findCause } from "../checks/cause.js";
 import type { Finding } from "../checks/finding.js";
 import { findSharedObject, SHARING_RULE } from "../checks/shared-objects.js";
 import { EPOCH } from "../environment/environment.js";
+import { sourceOf } from "../examples.js";
 import { InputShrinker } from "../input-shrinker.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
 import { audit, explainSolo } from "../solo/shrink.js";
 import { SETUP_INDEX, type SoloStep } from "../solo/steps.js";
+import { exampleOfPlan, planOfExample } from "./example.js";
 import { type ClientCall, FIRST_CALL, isCall, msOf, type Plan, type Step } from "./plan.js";
 import { describeCluster } from "./report.js";
 import { type RunResult, runPlan } from "./run.js";
@@ -63,8 +65,20 @@ export async function explainCluster(simulation: Simulation, failed: RunResult):
   if (alone !== undefined && alone.finding?.rule === failed.finding?.rule)
     return (await explainSolo(simulation, alone, "audit")) as FailedRun;
   const { isCutShort, result } = await shrinkWithLessOvertime(simulation, failed);
+  return reportCluster(simulation, result, isCutShort);
+}
+
+export async function reportCluster(simulation: Simulation, result: RunResult, isCutShort = false): Promise<FailedRun> {
   const finding = await findCause(simulation, result.finding as Finding, (varied) => runPlan(varied, result.plan));
-  return { ...describeCluster(result), finding, isCutShort };
+  return { ...describeCluster(result), finding, isCutShort, example: await printExample(simulation, result) };
+}
+
+/** The shrunk run, if its entry fails in the same way. Otherwise the seed, which gives the run before it was shrunk. */
+async function printExample(simulation: Simulation, { finding, plan }: RunResult): Promise<string> {
+  const example = exampleOfPlan(plan);
+  const read = planOfExample("the example", example, simulation.machine);
+  const again = await runPlan(simulation, { ...read, overtimes: plan.overtimes });
+  return sourceOf(again.finding?.rule === finding?.rule ? example : { seed: example.seed });
 }
 
 /** The calls in the order in which they took effect. */

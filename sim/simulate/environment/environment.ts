@@ -81,7 +81,7 @@ const PROFILES: readonly Profile[] = [
   {
     timeZone: "Pacific/Chatham",
     locale: "tr-TR",
-    rowOrder: "usual",
+    rowOrder: "ascending ties",
     skew: 100.3 * YEAR,
     tick: 36e5,
     bias: (fraction) => TINY * fraction,

@@ -15,17 +15,24 @@ export function captureTrace(): Error {
   return trace;
 }
 
-export function isInLibrary(trace: Error): boolean {
-  return framesOf(trace).includes("node_modules");
+/** The name of the package that has the innermost frame; undefined for the user's own code. */
+export function libraryOf(trace: Error | undefined): string | undefined {
+  return /.*node_modules[\\/]((?:@[^\\/]+[\\/])?[^\\/]+)/.exec(stackOf(trace)[0] ?? "")?.[1];
 }
 
 /** The innermost frame of the simulated code, and if that is a library's, the frame that called the library. Each begins a new line. */
 export function framesOf(error: unknown): string {
+  const frames = stackOf(error);
+  return [...new Set([frames[0], frames.find((frame) => !frame.includes("node_modules"))])].join("");
+}
+
+/** All frames of the simulated code, innermost first. */
+export function stackOf(error: unknown): string[] {
   const frames: string[] = [];
   for (const line of String((error as Error | undefined)?.stack).split("\n")) {
     if (!FRAME_IN_FILE.test(line) || WRAPPER.test(line)) continue;
     if (!SIMULATOR.test(line)) frames.push(`\n  ${line.trim()}`);
     else if (frames.length > 0) break;
   }
-  return [...new Set([frames[0], frames.find((frame) => !frame.includes("node_modules"))])].join("");
+  return frames;
 }

@@ -17,6 +17,11 @@ export function isAsync(code: object): boolean {
   return Symbol.toStringTag in code && code[Symbol.toStringTag] === "AsyncFunction";
 }
 
+/** The cheapest way to run a function in an environment. */
+export function enterFor(code: object): typeof within {
+  return isAsync(code) ? withinAsync : within;
+}
+
 /** Runs a command or a query that the machine has. The outcome is no copy. */
 export function invoke(
   machine: Machine,
@@ -30,9 +35,8 @@ export function invoke(
   const db = isConnection(state) ? state : undefined;
   if (db !== undefined) overrideFunctions(db);
   const resetRowOrder = db && setRowOrder(db, environment);
-  const enter = isAsync(handler) ? withinAsync : within;
   return settle(
-    () => enter(environment, () => handler.apply(handlers, args)),
+    () => enterFor(handler)(environment, () => handler.apply(handlers, args)),
     (outcome) => {
       resetRowOrder?.();
       return outcome;

@@ -5,6 +5,7 @@
 
 import { zoneOf } from "./dates.js";
 import { currentEnvironment, type Environment } from "./environment.js";
+import { withTieBreaker } from "./sql-ties.js";
 import { offsetAt } from "./time-zones.js";
 
 interface Statement {
@@ -16,7 +17,7 @@ interface Statement {
 export interface Connection {
   close(): unknown;
   exec(sql: string): unknown;
-  prepare(sql: string): Statement;
+  prepare(sql: string, ...options: unknown[]): Statement;
   function(name: string, options: object, implementation: (...args: unknown[]) => unknown): unknown;
 }
 
@@ -31,6 +32,10 @@ const TIME_FUNCTIONS = {
   timediff: [0, 1],
 };
 const KEYWORDS = { current_date: "date", current_time: "time", current_timestamp: "datetime" };
+/** By order of rows. The usual order of ties may be either, depending on the indexes. */
+const TIE_BREAKERS: Readonly<Record<string, string>> = { reversed: "_rowid_ DESC", "ascending ties": "_rowid_" };
+/** Not a view or a trigger, whose text would stay in the schema. */
+const ORDERED_QUERY = /^(?!.*\bcreate\s).*\border\s+by\b/is;
 
 type Evaluate = (name: string, args: readonly unknown[]) => unknown;
 
@@ -52,6 +57,7 @@ export function openInMemory(db: Connection): Connection {
 export function overrideFunctions(db: Connection): void {
   if (overridden.has(db)) return;
   overridden.add(db);
+  varyTies(db);
   // Otherwise defaults, indexes and triggers could not call them.
   if (Number(db.prepare("PRAGMA trusted_schema").get()["trusted_schema"]) === 0) return;
   const listed = db.prepare("SELECT name FROM pragma_function_list GROUP BY name HAVING min(builtin) = 1").all();
@@ -75,6 +81,21 @@ export function overrideFunctions(db: Connection): void {
       Buffer.alloc(Math.max(1, Number(length))).map(() => more.below(256)),
     ),
   );
+}
+
+/** Gives the statements that simulated code prepares the member's order of ties. */
+function varyTies(db: Connection): void {
+  const prepare = db.prepare.bind(db);
+  db.prepare = (sql, ...options) => {
+    const environment = ORDERED_QUERY.test(sql) ? currentEnvironment() : undefined;
+    const term = TIE_BREAKERS[environment?.setting("the order of rows that tie in an ORDER BY", "rowOrder") ?? ""];
+    try {
+      if (term !== undefined) return prepare(withTieBreaker(sql, term), ...options);
+    } catch {
+      // The rows have no rowid, as in a join.
+    }
+    return prepare(sql, ...options);
+  };
 }
 
 /**

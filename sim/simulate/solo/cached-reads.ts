@@ -1,221 +1,218 @@
 /**
  * Checks a read whose value the module caches, as in `salt ??= Math.random()`. Simulated members share the module, so they would agree, and
- * its variables cannot be reset. But during the first read the cache is still empty. So a *trial* runs inside that read, on a state of its own:
+ * its variables cannot be reset. But during the first read the cache is still empty. So a *trial* makes the same call inside that read, on
+ * nested copies of the machine. As they return, each overwrites the cache, and a *round* of scripts runs with its value:
  *
- *   the call    finds no salt, reads ........................................ stores B
- *   the trial                        finds no salt, stores A, makes its calls
- *   a replay                                                                           makes the same calls with B
+ *   the call   reads ............................................................................ stores A
+ *   copy 1           reads ...................................................... stores A, round
+ *   copy 2                 reads ................................ stores C, round
+ *   copy 3                       reads .......... stores B, round
+ *   copy 4                       stores A, round
  *
- * If the trial and the replay differ, the cached value has an effect. The interrupted call is discarded, because its code need not be reentrant.
+ * The last round is the control. If it agrees with the first and another round does not, the value is the cause, and not the nesting.
+ * The interrupted calls are not checked, because their code need not be reentrant. No trial can show that a value has no effect, so a
+ * read that does not happen again in a replay always gives at least a warning.
  */
 
-import { validateInput } from "../../../host/machine/inputs.js";
-import { isPromise, type Machine } from "../../../host/machine/machine.js";
-import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
-import { Random } from "../../base/random.js";
-import { copyValue, lazyRandom, subjectOf } from "../calls.js";
-import { checkAgreement, type Execution } from "../checks/agreement.js";
+import { subjectOf } from "../calls.js";
+import { checkAgreement } from "../checks/agreement.js";
 import { blameCachedRead, checkCachedReads } from "../checks/cause.js";
+import { noteCachedRead } from "../checks/coverage.js";
 import type { Finding } from "../checks/finding.js";
-import { copyState } from "../checks/states.js";
-import { CallEnvironment, EPOCH, type Read, type ReadListener } from "../environment/environment.js";
-import { captureTrace, isInLibrary } from "../environment/frames.js";
-import { handlersOf, invoke, invokeSetup, isAsync } from "../environment/invoke.js";
-import { dumpTables, isConnection, openInMemory } from "../environment/sqlite.js";
-import { Inputs } from "../inputs.js";
-import { settle } from "../maybe-async.js";
+import { isSetting, type Read } from "../environment/environment.js";
+import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
-import { SETUP_INDEX, type SoloCall } from "./steps.js";
+import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
+import { ListedSteps } from "./sources.js";
+import {
+  isCustomStore,
+  type Observation,
+  type Prefix,
+  type PrefixListener,
+  type Script,
+  TrialCopies,
+} from "./trial-copies.js";
 
-/** A trial goes on for so many calls, because another command may use the value. */
-const FURTHER_CALLS = 60;
-/** Later reads of a call get no trial. */
-const MAX_READS = 8;
-/** These members' values lie at opposite ends. */
-const [TRIAL_MEMBER, OPPOSITE_MEMBER] = [2, 3];
+/** The member whose value each round has. */
+const ROUNDS = [1, 2, 3, 1];
+/** The calls after the one that reads, because another command may use the value. */
+const FURTHER_CALLS = 100;
+/** A trial cannot be repeated to shrink it, so it also has short scripts. */
+const SHORT_SCRIPTS = [1, 1, 1, 1, 2, 2, 2, 2, 4, 4, 4, 4, 8, 8, 16];
+/** A stack trace takes longer than most commands. So many are taken for each caller, source and position. */
+const MAX_TRACES = 32;
+/** Later reads of a call count as one position. */
+const MAX_POSITION = 8;
+/** A cache of a library reads these while it relinks its entries, and might not survive a reentrant call. */
+const STOPWATCH = /^(performance\.now|process\.hrtime)/;
+/** These return no value, and a lazy setup that logs a line should run only once. */
+const LOGGER = /pino|winston|bunyan|consola|debug|log/;
 
-/** A run up to the call that reads. Without calls, `initial` reads. */
-export interface Prefix {
-  readonly code: Machine;
-  /** Undefined for a state in memory. */
-  readonly store: unknown;
-  readonly calls: readonly SoloCall[];
-}
-
-/** A step from the last one of a prefix on, with the calls up to it. */
-interface Observation extends Omit<Execution, "runner">, Pick<Prefix, "calls"> {}
+type Observations = readonly Observation[];
 
 interface Trial {
   readonly read: Read;
   readonly prefix: Prefix;
-  readonly observations: readonly Observation[];
-  /** How often it has read the source. */
-  readonly count: number;
-  /** By the trial of another read. */
-  readonly wasInterrupted?: boolean;
+  /** Of the innermost copy, which is the first to end the call. Undefined if another trial has interrupted it. */
+  first?: Observations | undefined;
+  /** By round and script. */
+  readonly rounds: Observations[][];
 }
 
 export interface Verdict extends Pick<Prefix, "calls"> {
   readonly finding: Finding;
 }
 
-export class CachedReads {
-  readonly #known = new Set<string>();
+export class CachedReads implements ReadWatcher {
+  readonly copies: TrialCopies;
+  readonly #traces = new Map<string, number>();
+  readonly #sites = new Set<string>();
   readonly #trials: Trial[] = [];
 
-  constructor(private readonly simulation: Simulation) {}
+  constructor(private readonly simulation: Simulation) {
+    this.copies = new TrialCopies(simulation);
+  }
 
-  /** Whether a trial has interrupted a call since the last {@link check}. */
+  /** Since the last {@link check}. */
   get hasInterrupted(): boolean {
     return this.#trials.length > 0;
   }
 
-  /**
-   * Runs a trial if the read is the first at its place.
-   * @returns the member whose value the read then gets
-   */
-  onRead(read: Read, prefixOf: () => Prefix): number | undefined {
-    const place = placeOf(read);
-    if (read.position >= MAX_READS || this.#known.has(place)) return undefined;
-    this.#known.add(place);
-    read.trace ??= captureTrace();
+  /** Runs a trial if the read is the first at its site. */
+  readonly onRead: PrefixListener = (read, prefixOf) => {
+    const place = `${read.caller} ${read.source} ${Math.min(read.position, MAX_POSITION)}`;
+    const traces = this.#traces.get(place) ?? 0;
+    if (traces === MAX_TRACES) return undefined;
+    this.#traces.set(place, traces + 1);
+    const site = siteOf(read);
+    if (this.#sites.has(site)) return undefined;
+    this.#sites.add(site);
     const prefix = prefixOf();
-    // A library's structures might not survive a reentrant call, and no other durable store opens synchronously.
-    if (isInLibrary(read.trace) || (prefix.store !== undefined && !isConnection(prefix.store))) return undefined;
-    const before = this.#trials.length;
-    const trial = this.#try(read, prefix, (inner, innerPrefixOf) => this.onRead(inner, innerPrefixOf));
-    this.#trials.push({ ...trial, wasInterrupted: this.#trials.length > before });
-    return read.aspect === "random" ? OPPOSITE_MEMBER : undefined;
+    const library = libraryOf(read.trace);
+    const isSpared = library !== undefined && (STOPWATCH.test(read.source) || LOGGER.test(library));
+    this.#trials.push(isSpared ? { read, prefix, rounds: [] } : this.#try(read, prefix));
+    return undefined;
+  };
+
+  /** Call it when the interrupted run has ended. */
+  async check(): Promise<Verdict | undefined> {
+    let verdict: Verdict | undefined;
+    for (const trial of this.#trials) verdict ??= checkRounds(trial);
+    for (const trial of this.#trials) verdict ??= await this.#checkByReplay(trial);
+    this.#trials.length = 0;
+    // The next run opens a full set.
+    await this.copies.close();
+    return verdict;
   }
 
-  /** Call it when the interrupted call has ended. */
-  check(): Verdict | undefined {
-    return this.#trials.splice(0).reduce<Verdict | undefined>((found, trial) => found ?? this.#check(trial), undefined);
-  }
-
-  #check(trial: Trial): Verdict | undefined {
-    const { prefix, read } = trial;
-    const replay = this.#try(read, prefix);
-    const verdict = compare(replay, trial);
-    // Solo members find a variable that goes on changing, and a read that has an effect without a cache.
-    if (
-      verdict === undefined ||
-      compare(
-        replay,
-        this.#try(read, prefix, () => OPPOSITE_MEMBER),
-      ) !== undefined
-    )
-      return undefined;
-    if (replay.count < trial.count) return { ...verdict, finding: blameCachedRead(read, verdict.finding) };
-    // Either a variable has changed for good, or the interruption has disturbed the trial. Only that would happen again.
-    let again: Trial | undefined;
-    this.#try(read, prefix, (inner) => {
-      if (placeOf(inner) === placeOf(read)) again ??= this.#try(read, prefix);
-      return undefined;
-    });
-    if (again !== undefined) return !trial.wasInterrupted && compare(replay, again) === undefined ? verdict : undefined;
-    // The module had marked its cache as filled before the read.
-    const finding = checkCachedReads(
-      [read],
-      replay.observations.map(({ outcome, state }) => [outcome, state]),
-    );
-    return finding && { ...verdict, finding };
-  }
-
-  #try(read: Read, prefix: Prefix, onRead?: CachedReads["onRead"]): Trial {
-    const calls: SoloCall[] = [];
-    const observations: Observation[] = [];
-    let count = 0;
-    const listener: ReadListener = (inner) => {
-      if (inner.source === read.source) count++;
-      const member = onRead?.(inner, () => ({ ...prefix, calls: [...calls] }));
-      return member ?? (placeOf(inner) === placeOf(read) ? TRIAL_MEMBER : undefined);
-    };
-    try {
-      for (const observation of runDetached(this.simulation, prefix, calls, listener)) observations.push(observation);
-    } catch {
-      // Solo runs report the errors of `initial` and of generators, and results that are no plain data.
+  /** Notes the cached reads that had no trial, given two runs of the same steps. */
+  compareReads(run: SoloResult, replay: SoloResult): void {
+    for (const [at, { effect }] of replay.taken.entries()) {
+      const reads = run.taken[at]?.effect.reads ?? [];
+      if (reads.length <= effect.reads.length) continue;
+      const count = (list: readonly Read[], { source }: Read) => list.filter((read) => read.source === source).length;
+      for (const read of reads)
+        if (!isSetting(read.aspect) && count(reads, read) > count(effect.reads, read))
+          noteCachedRead(this.simulation.coverage, read);
     }
-    return { read, prefix, observations, count };
+  }
+
+  #try(read: Read, prefix: Prefix): Trial {
+    const trial: Trial = { read, prefix, rounds: [] };
+    const before = this.#trials.length;
+    let scripts = scriptsOf(prefix);
+    const nest = (round: number) => {
+      const observations = this.#interrupt(trial, () => round > 0 && nest(round - 1), ROUNDS[round]);
+      if (round === 0) {
+        trial.first = this.#trials.length === before ? observations : undefined;
+        // Members check a read that happens again.
+        this.#interrupt(trial, () => (scripts = []));
+      }
+      if (round === trial.rounds.length)
+        trial.rounds.push(scripts.map((script) => this.copies.play(script, this.onRead)));
+    };
+    nest(ROUNDS.length - 1);
+    return trial;
+  }
+
+  /** Plays the prefix of a trial. If that reaches the read without waiting, it does some work there, and gets a member's value. */
+  #interrupt({ prefix, read }: Trial, work: () => unknown, member?: number): Observations {
+    let pending: typeof work | undefined = work;
+    const observations = this.copies.play(prefix, (inner, prefixOf) => {
+      const isInLastCall = inner.source === read.source && prefixOf().calls.at(-1) === prefix.calls.at(-1);
+      if (!isInLastCall || siteOf(inner) !== siteOf(read)) return this.onRead(inner, prefixOf);
+      pending?.();
+      pending = undefined;
+      return member;
+    });
+    pending = undefined;
+    return observations;
+  }
+
+  async #checkByReplay(trial: Trial): Promise<Verdict | undefined> {
+    const { prefix, read } = trial;
+    const alone = { ...this.simulation, machine: prefix.code, previous: undefined, invariants: [], sometimes: [] };
+    const last = (await runSolo(alone, new ListedSteps(prefix.calls), "traced")).taken.at(-1);
+    if (last === undefined) return undefined;
+    if (last.effect.reads.some((again) => again.source === read.source && siteOf(again) === siteOf(read)))
+      return this.#checkFirstCall(trial);
+    noteCachedRead(this.simulation.coverage, read);
+    const finding = checkCachedReads([read], [last.state, last.effect.outcome]);
+    return finding && { calls: prefix.calls, finding };
+  }
+
+  /** The call may have changed a variable of the module for good, which no member would now see. */
+  async #checkFirstCall(trial: Trial): Promise<Verdict | undefined> {
+    const { first = [], prefix, read } = trial;
+    const replay = this.copies.play(prefix, this.onRead);
+    await this.copies.settle();
+    const verdict = compare(first, replay, 2);
+    if (verdict === undefined) return undefined;
+    // If the nesting is the cause, it differs again.
+    let again: Observations = [];
+    this.#interrupt(trial, () => (again = this.#try(read, prefix).first ?? []));
+    await this.copies.settle();
+    return again.length > 0 && compare(again, replay, 2) === undefined ? verdict : undefined;
   }
 }
 
-/** A stack trace would be exact, but takes longer than most commands. */
-function placeOf({ caller, position, source }: Read): string {
-  return `${caller} ${source} ${position}`;
+/** A read without a trace must be in progress. */
+function siteOf(read: Read): string {
+  read.trace ??= captureTrace();
+  // Neither recursion nor the code that awaits the call makes a new site.
+  const frames = stackOf(read.trace).filter((frame) => !frame.includes(" at async "));
+  return [read.caller, read.source, ...new Set(frames)].join();
 }
 
-function compare(one: Trial, other: Trial): Verdict | undefined {
-  const on = (member: number, seen: Observation) => ({
-    ...seen,
-    runner: { name: `member ${member}`, origin: undefined },
+function scriptsOf(prefix: Prefix): Script[] {
+  const { calls, store } = prefix;
+  const seed = calls.at(-1)?.seed ?? 0;
+  const long = { ...prefix, further: { count: FURTHER_CALLS, seed } };
+  // Each script takes a spare store.
+  if (isCustomStore(store)) return [long, prefix];
+  const short = SHORT_SCRIPTS.flatMap((count, at) =>
+    [1, count + 1].map((kept) => ({ ...prefix, calls: calls.slice(-kept), further: { count, seed: seed + at } })),
+  );
+  return [long, ...short];
+}
+
+/** The shortest script in which the value has an effect. */
+function checkRounds({ read, rounds }: Trial): Verdict | undefined {
+  const verdicts = (rounds[ROUNDS.length - 1] ?? []).flatMap((control, script) => {
+    const [noise, ...effects] = rounds.map((round, at) => compare(control, round[script] ?? [], at + 1));
+    return effects.flatMap((effect) => (effect && effect.step < (noise?.step ?? control.length) ? effect : []));
   });
-  for (const [at, first] of one.observations.entries()) {
-    const [last, second = first] = [first.calls.at(-1), other.observations[at]];
-    const finding = checkAgreement(last ? subjectOf(last) : "initial()", on(1, first), on(TRIAL_MEMBER, second));
-    if (finding !== undefined) return { calls: first.calls, finding };
+  const [shortest] = verdicts.sort((one, other) => one.calls.length - other.calls.length);
+  return shortest && { calls: shortest.calls, finding: blameCachedRead(read, shortest.finding) };
+}
+
+/** The first difference between member 1 and another. */
+function compare(one: Observations, other: Observations, member: number): (Verdict & { step: number }) | undefined {
+  const on = (id: number, seen: Observation) => ({ ...seen, runner: { name: `member ${id}`, origin: undefined } });
+  for (const [step, first] of one.entries()) {
+    const [last, second = first] = [first.calls.at(-1), other[step]];
+    const finding = checkAgreement(last ? subjectOf(last) : "initial()", on(1, first), on(member, second));
+    if (finding !== undefined) return { calls: first.calls, finding, step };
   }
   return undefined;
-}
-
-/**
- * Runs a prefix and further calls synchronously, so without a store, and without the calls that are async.
- * @param calls receives each call before it runs
- */
-function* runDetached(
-  simulation: Simulation,
-  prefix: Prefix,
-  calls: SoloCall[],
-  onRead: ReadListener,
-): Generator<Observation> {
-  const { code, store } = prefix;
-  const inputs = new Inputs(simulation);
-  const db = isConnection(store) ? openInMemory(store) : undefined;
-  const environmentOf = (caller: string, now: number, seed: number) =>
-    new CallEnvironment(simulation, { member: 1, caller, now, seed, onRead });
-  try {
-    const initial = invokeSetup(environmentOf("initial()", EPOCH, 0), db, () => code.initial?.(db));
-    if (isPromise(initial)) return void initial.then(undefined, () => undefined);
-    const observe = (outcome: Outcome) => ({
-      code,
-      outcome,
-      calls: [...calls],
-      state: db ? dumpTables(db) : copyState(initial),
-    });
-    if (prefix.calls.length === 0) yield observe({ result: undefined });
-    for (const call of extended(simulation, prefix.calls, inputs)) {
-      const { index, kind, name, now, seed } = call;
-      const handler = handlersOf(code, kind)[name];
-      const input = settle(
-        () => (call.isTimer ? undefined : validateInput(code, name, call.input)),
-        (validation) => validation,
-      );
-      calls.push(call);
-      if (handler === undefined || isAsync(handler) || !("result" in input)) continue;
-      const context = kind === "command" ? { index, now, random: lazyRandom(seed) } : undefined;
-      const ending = invoke(code, call, environmentOf(subjectOf(call), now, seed), [
-        db ?? initial,
-        copyValue(input.result),
-        context,
-      ]);
-      if (isPromise(ending)) return;
-      const outcome = "error" in ending ? { error: detachError(ending.error) } : { result: copyValue(ending.result) };
-      inputs.completed(call, outcome);
-      if (calls.length >= prefix.calls.length) yield observe(outcome);
-    }
-  } finally {
-    db?.close();
-  }
-}
-
-function* extended({ generated }: Simulation, calls: readonly SoloCall[], inputs: Inputs): Generator<SoloCall> {
-  yield* calls;
-  const { id = 0, index = SETUP_INDEX, now = EPOCH, seed = 0 } = calls.at(-1) ?? {};
-  const random = new Random(seed);
-  for (let more = 1; more <= FURTHER_CALLS && generated.length > 0; more++) {
-    const { kind, name } = random.pick(generated);
-    const drawn = inputs.draw(name, random, now);
-    if (drawn !== undefined)
-      yield { kind, name, input: drawn.input, id: id + more, index: index + more, now, seed: random.next() };
-  }
 }

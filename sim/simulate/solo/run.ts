@@ -8,9 +8,10 @@ import { hashOf } from "../../../host/machine/equality.js";
 import { validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { copyValue, subjectOf } from "../calls.js";
-import { checkAgreement, lacksCommand } from "../checks/agreement.js";
+import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
 import { checkCachedReads, checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
+import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
 import { checkOutcome } from "../checks/outcomes.js";
@@ -22,18 +23,26 @@ import { handlersOf } from "../environment/invoke.js";
 import { GeneratorError, Inputs } from "../inputs.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
-import type { CachedReads } from "./cached-reads.js";
 import { type Effect, REPLAYING_MEMBER, RESTORING_MEMBER, SoloMember, versionsOf } from "./member.js";
 import type { StepSource } from "./sources.js";
-import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep, type Upgrade } from "./steps.js";
+import type { Prefix, PrefixListener, TrialCopies } from "./trial-copies.js";
 
 /**
  *              members   states are copied and compared    conditions get
  *   fast       one       at the end, and for some queries  the state itself
+ *   traced     one       at the end                        nothing
  *   compared   several   as often as their size allows     nothing
  *   audit      several   after every step                  a copy
  */
-export type Mode = "fast" | "compared" | "audit";
+export type Mode = "fast" | "traced" | "compared" | "audit";
+
+/** Hears the reads of the first member, and may interrupt a call for a trial. The run then ends before that call. */
+export interface ReadWatcher {
+  readonly copies: TrialCopies;
+  readonly onRead: PrefixListener;
+  readonly hasInterrupted: boolean;
+}
 
 /** A step, as the first member took it. */
 export interface Taken {
@@ -71,14 +80,13 @@ const QUERIES_PER_CHECK = 64;
 const FUTURE_MEMBER = 3;
 const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
 
-/** @param cachedReads if it interrupts a call, the run ends before that call */
 export function runSolo(
   simulation: Simulation,
   source: StepSource,
   mode: Mode,
-  cachedReads?: CachedReads,
+  watcher?: ReadWatcher,
 ): Promise<SoloResult> {
-  return new SoloRun(simulation, source, mode, cachedReads).execute();
+  return new SoloRun(simulation, source, mode, watcher).execute();
 }
 
 /** Such as `command "push"`. */
@@ -96,6 +104,8 @@ class SoloRun {
   readonly #inputs: Inputs;
   readonly #taken: Taken[] = [];
   readonly #liveStates: unknown[] = [];
+  /** By member, all that its durable store holds at the end. */
+  readonly #contents = new Map<number, unknown>();
   #finding: Finding | undefined;
   #dissenter: SoloResult["dissenter"];
   /** The step that the first member has begun and not ended. */
@@ -108,16 +118,11 @@ class SoloRun {
     private readonly simulation: Simulation,
     private readonly source: StepSource,
     private readonly mode: Mode,
-    private readonly cachedReads: CachedReads | undefined,
+    private readonly watcher: ReadWatcher | undefined,
   ) {
     const { machine, previous = machine } = simulation;
-    const prefixOf = () => ({
-      code: this.#first.code,
-      store: this.#first.store.isDurable ? this.#first.store.state : undefined,
-      calls: this.#steps().filter((step) => step.kind !== "upgrade"),
-    });
-    const onRead = (read: Read) =>
-      this.#inFlight?.kind === "upgrade" ? undefined : cachedReads?.onRead(read, prefixOf);
+    const prefixOf = () => this.#prefix();
+    const onRead = (read: Read) => (this.#inFlight?.kind === "upgrade" ? undefined : watcher?.onRead(read, prefixOf));
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
   }
@@ -125,10 +130,12 @@ class SoloRun {
   async execute(): Promise<SoloResult> {
     const { code, store } = this.#first;
     await this.#use(this.#first, () => this.#lead());
+    await this.watcher?.copies.settle();
     // A disagreement may be the cause of a broken condition or an error, and then replaces it.
     const isSymptom = this.#finding === undefined || /^(invariant|errors)/.test(this.#finding.rule);
-    for (const member of this.mode !== "fast" && isSymptom ? this.#others(code) : [])
+    for (const member of this.#comparesMembers && isSymptom ? this.#others(code) : [])
       if (this.#dissenter === undefined) await this.#use(member, () => this.#follow(member));
+    this.#finding ??= checkContents(this.#contents, RESTORING_MEMBER);
     return {
       finding: this.#finding,
       taken: this.#taken,
@@ -140,8 +147,18 @@ class SoloRun {
     };
   }
 
+  #prefix(): Prefix {
+    const { code, store } = this.#first;
+    const calls = this.#steps().filter((step) => step.kind !== "upgrade");
+    return { code, store: store.isDurable ? store.state : undefined, calls };
+  }
+
+  get #comparesMembers(): boolean {
+    return this.mode === "compared" || this.mode === "audit";
+  }
+
   get #isInterrupted(): boolean {
-    return this.cachedReads?.hasInterrupted === true;
+    return this.watcher?.hasInterrupted === true;
   }
 
   async #use(member: SoloMember, work: () => Promise<void>): Promise<void> {
@@ -166,7 +183,8 @@ class SoloRun {
     const member = this.#first;
     const started = await member.start();
     if (this.#isInterrupted) return;
-    if (this.mode !== "fast" && !member.store.isDurable) this.#finding = checkInitial(member.code);
+    await this.watcher?.copies.prepare(this.#prefix());
+    if (this.#comparesMembers && !member.store.isDurable) this.#finding = checkInitial(member.code);
     await this.#record(undefined, undefined, started);
     const take = (step: SoloStep | undefined) => this.#take(step);
     while (this.#finding === undefined && !this.source.isOver(member)) {
@@ -177,12 +195,20 @@ class SoloRun {
     const last = this.#taken.at(-1) as Taken;
     const isWanted = this.mode !== "fast" || (this.#finding === undefined && !member.store.isDurable);
     if (isWanted && last.state === undefined) await this.#capture(last);
+    await this.#keepContents(member);
+  }
+
+  /** A view or a query may not show what a read has left in a store. */
+  async #keepContents(member: SoloMember): Promise<void> {
+    if (!this.#comparesMembers || !member.store.isDurable || this.#finding !== undefined) return;
+    if (this.#taken.some(({ effect }) => effect.reads.some(({ value }) => value !== undefined)))
+      this.#contents.set(member.id, await member.contents());
   }
 
   #take(step: SoloStep | undefined): unknown {
     const member = this.#first;
     this.#inFlight = step;
-    if (step?.kind === "upgrade") return member.upgrade(step).then((effect) => this.#record(step, undefined, effect));
+    if (step?.kind === "upgrade") return this.#upgrade(step);
     // An older version may lack it.
     if (step === undefined || !Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return this.#skip();
     if (member.code.inputs === undefined || step.isTimer === true) return this.#call(step, step.input);
@@ -196,6 +222,11 @@ class SoloRun {
         return this.#skip();
       },
     );
+  }
+
+  async #upgrade(step: Upgrade): Promise<void> {
+    await this.#record(step, undefined, await this.#first.upgrade(step));
+    await this.watcher?.copies.prepare(this.#prefix());
   }
 
   #skip(): void {
@@ -230,6 +261,23 @@ class SoloRun {
     const taken: Taken = { step, input, effect, code: this.#first.code, state: undefined };
     this.#taken.push(taken);
     this.#inFlight = undefined;
+    const { code, store } = this.#first;
+    if (
+      !this.#comparesMembers ||
+      code.due === undefined ||
+      code !== this.simulation.machine ||
+      this.#finding !== undefined
+    )
+      return this.#check(taken);
+    return andThen(checkDueTimes(this.simulation, code, store.state, step?.now ?? EPOCH), (finding) => {
+      this.#finding = finding;
+      return this.#check(taken);
+    });
+  }
+
+  #check(taken: Taken): unknown {
+    const { effect, step } = taken;
+    if (this.mode === "traced") return undefined;
     if (this.mode === "audit" || this.#isSampled(step))
       return andThen(this.#capture(taken), () => this.#checkConditions(taken));
     if (this.mode === "fast") return this.#checkConditions(taken);
@@ -304,8 +352,9 @@ class SoloRun {
       this.#dissenter = { id: member.id, state: copyState(await member.view()) };
       this.#taken.length = at + 1;
     }
-    if (member.id === FUTURE_MEMBER && member.store.isDurable && reads.some(({ value }) => value !== undefined))
-      this.#finding ??= checkStoredReads(reads, await member.contents());
+    if (member.id !== REPLAYING_MEMBER) await this.#keepContents(member);
+    if (member.id === FUTURE_MEMBER && this.#contents.has(member.id))
+      this.#finding ??= checkStoredReads(reads, this.#contents.get(member.id));
   }
 
   /** @param reads receives those of the step */

@@ -36,6 +36,11 @@ export class SoloSearch {
     this.#cachedReads = new CachedReads(simulation);
   }
 
+  /** Closes the stores that trials keep open. Further runs may follow. */
+  close(): Promise<void> {
+    return this.#cachedReads.copies.close();
+  }
+
   async runExample(steps: readonly SoloStep[]): Promise<FailedRun | undefined> {
     const result = await this.#runWithTrials(() => new ListedSteps(steps), "audit");
     return "timeline" in result ? result : result.finding && reportSolo(this.simulation, result);
@@ -70,7 +75,9 @@ export class SoloSearch {
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
       mode = mode === "fast" ? "compared" : "fast";
-      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
+      const replay = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
+      this.#cachedReads.compareReads(result, replay);
+      result = replay;
       this.#charge(result, mode);
     }
     if (result.finding === undefined) return undefined;
@@ -79,19 +86,19 @@ export class SoloSearch {
     return failed;
   }
 
-  /** Starts a run again until no trial interrupts it. The failure of a trial does not repeat, so it is not shrunk. */
+  /** Starts a run again until no trial interrupts it. The failure of a trial does not repeat, so it cannot be shrunk further. */
   async #runWithTrials(sourceOf: () => StepSource, mode: Mode): Promise<SoloResult | FailedRun> {
     const { simulation } = this;
     for (;;) {
       const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
       if (!this.#cachedReads.hasInterrupted) return result;
-      const verdict = this.#cachedReads.check();
-      if (result.finding !== undefined) return result;
+      const verdict = await this.#cachedReads.check();
+      if (verdict === undefined && result.finding !== undefined) return result;
       if (verdict === undefined) continue;
       return {
         ...describeSolo(simulation, await audit(simulation, verdict.calls)),
         finding: verdict.finding,
-        isCutShort: false,
+        isCutShort: verdict.calls.length > 2,
       };
     }
   }

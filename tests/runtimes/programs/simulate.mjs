@@ -40,6 +40,7 @@ for (const [machine, message] of [
     running("INSERT INTO visits DEFAULT VALUES"),
     /reads the clock in SQLite's CURRENT_TIMESTAMP.*state\.visits\[0\]\.at/s,
   ],
+  [notes((db) => db.prepare("SELECT id FROM owners ORDER BY id > 0").get().id), /rows that tie in an ORDER BY/],
   [storing("missing"), /throws .*no such column: missing/],
   [storing("1, 2"), /throws .*2 values for 1 columns/],
   [notes(() => (prefix ??= Math.random().toString(36))), /reads Math\.random\(\).*The module keeps the value/s],
@@ -61,6 +62,9 @@ await assert.rejects(simulate(hidden, { ...options, view: () => "nothing" }), /r
 const note = (db, owner, { now }) => {
   const day = DateTime.fromISO(new Date(now).toISOString(), { zone: "utc" }).toISODate();
   db.prepare("INSERT INTO notes VALUES (unixepoch(?) || '', ?)").run(day, owner);
+  db.prepare("CREATE VIEW IF NOT EXISTS pairs AS SELECT a.id FROM owners a, owners b ORDER BY 1").run();
+  db.prepare("SELECT 1 FROM pairs, owners a, owners b ORDER BY a.id").get();
+  db.exec("DROP VIEW pairs");
   return db.prepare("SELECT value FROM notes ORDER BY rowid DESC").get().value;
 };
 const previous = notes(note);

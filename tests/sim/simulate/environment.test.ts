@@ -4,10 +4,11 @@ import { execFileSync } from "node:child_process";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { CommandContext } from "../../../host/index.js";
+import { type CommandContext, defineMachine } from "../../../host/index.js";
 import { simulate } from "../../../sim/index.js";
 import { CallEnvironment, within } from "../../../sim/simulate/environment/environment.js";
 import { intercepted } from "../../../sim/simulate/environment/sources.js";
+import { withTieBreaker } from "../../../sim/simulate/environment/sql-ties.js";
 import { BRIEF, exampleOf, failureOf, keeper, none } from "./support.js";
 
 type Compute = (context: CommandContext) => unknown;
@@ -124,6 +125,29 @@ it.each([
   });
   const environment = new CallEnvironment({ alike: [] }, { member, caller: "", now: 0, seed: 0 });
   expect(await intercepted(async () => within(environment, () => sample(days)))).toEqual(JSON.parse(String(real)));
+});
+
+it("a timer in local time fails, unless members share their zone", async () => {
+  const closing = (setHours: "setHours" | "setUTCHours") =>
+    defineMachine({
+      name: "till",
+      initial: () => ({ opened: Date.UTC(2030, 0) }),
+      commands: { close: (state, _: undefined, { now }) => (state.opened = now) },
+      due: { close: ({ opened }) => new Date(opened)[setHours](24, 0, 0, 0) },
+    });
+  const { message } = await failureOf(simulate(closing("setHours"), BRIEF));
+  expect(message).toMatch(/due\.close reads the time zone in setHours\(\).*\n {2}at .*environment\.test\.ts/);
+  await simulate(closing("setHours"), { ...BRIEF, alike: ["timeZone"] });
+  await simulate(closing("setUTCHours"), BRIEF);
+});
+
+it.each([
+  "SELECT a FROM t ORDER BY max(a, b) DESC -- limit^",
+  "select 'order by', a from t order by :limit, [limit] ^limit 1;",
+  "DELETE FROM t WHERE a = (SELECT a FROM t ORDER BY b^) RETURNING (SELECT a FROM t ORDER BY b)",
+  "SELECT rank() OVER (ORDER BY a), (SELECT a FROM t ORDER BY b) FROM t WINDOW w AS (ORDER BY b) ORDER BY 1^;",
+])("ties are broken at the mark: %s", (sql) => {
+  expect(withTieBreaker(sql.replace("^", ""), "id")).toBe(sql.replace("^", "\n, id "));
 });
 
 it("fake timers stop neither a run nor a budget, and stay as they were", async () => {

@@ -4,12 +4,12 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
-import { simulate } from "../../../sim/index.js";
+import { type Generator, Random, type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
-import { BRIEF, failureOf } from "./support.js";
+import { BRIEF, exampleOf, failureOf } from "./support.js";
 
 const TIMEOUT = { timeout: 180_000 };
 
@@ -33,7 +33,14 @@ describe("a bug", TIMEOUT, () => {
   it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
     "is found and explained: %s",
     async (name, subject, message) => {
-      expect((await failureOf(subject()(!TAKES_ALL && IN_MODEL.test(name) ? BRIEF : {}))).message).toMatch(message);
+      const failure = await failureOf(subject()(!TAKES_ALL && IN_MODEL.test(name) ? BRIEF : {}));
+      expect(failure.message).toMatch(message);
+      const example = exampleOf(failure);
+      if (Array.isArray(example)) return;
+      // The entry of a cluster run needs no generator.
+      const onlyExample = { runs: 1, generate: {}, examples: [example] };
+      const again = await failureOf(subject()(onlyExample));
+      expect(again).toMatchObject({ rule: failure.rule, message: expect.stringContaining("in examples[0]") });
     },
   );
 
@@ -158,6 +165,16 @@ describe("a correct machine", TIMEOUT, () => {
     });
     expect((await failureOf(small)).message).toMatch(/expected \d+ to be less than 9/);
   });
+});
+
+it("a test can call the functions of its options without past and step", () => {
+  const options: SimulateOptions<{ count: number }, typeof counter.commands, object> = {
+    generate: { add: (random) => random.below(1) },
+    invariants: { "it is zero": ({ count }) => count === 0 },
+  };
+  const add = options.generate.add satisfies Generator<number> | undefined;
+  const count = typeof add === "function" ? add(new Random(1)) : 1;
+  expect(options.invariants?.["it is zero"]?.({ count })).toBe(true);
 });
 
 it.each<[object, string]>([

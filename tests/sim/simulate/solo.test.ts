@@ -350,6 +350,7 @@ it.each<[object, string]>([
   [{ examples: [{ name: "pop" }] }, "examples[0] is"],
   [{ examples: [[{ name: "pup" }]] }, "examples[0][0].name"],
   [{ examples: [[{ name: "pop", now: "noon" }]] }, "examples[0][0].now"],
+  [{ examples: [{ seed: 1, steps: [], cluster: { members: 9 } }] }, "examples[0].cluster.members"],
   [{ examples: [["upgrade"]] }, "give upgradeFrom"],
   [{ alike: ["clock"] }, "timeZone, locale, rowOrder"],
   [{ sometimes: { a: true } }, '"a" of sometimes'],

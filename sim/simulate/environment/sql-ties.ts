@@ -1,0 +1,26 @@
+/** Rewrites SQL so that rows that tie in an `ORDER BY` come in a chosen order. No setting of SQLite does that. */
+
+/** Comments, quoted texts and names, words and parameters, and punctuation. The empty token is the end. */
+const TOKEN = /--.*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[\w:@$]+|[();]|$/g;
+const CLAUSES = new Set(["SELECT", "FROM", "RETURNING", "LIMIT", ";"]);
+const ENDS_OF_ORDER = new Set(["LIMIT", "RETURNING", "ON", ")", ";", ""]);
+
+/**
+ * Adds a last term to the `ORDER BY` of each query. That of a window stays, because its ties have a meaning. So does one inside a result
+ * column, whose text may be the column's name.
+ */
+export function withTieBreaker(sql: string, term: string): string {
+  /** The clauses around the open parentheses. */
+  const outer: string[] = [];
+  let clause = "";
+  return sql.replace(TOKEN, (token) => {
+    const word = token.toUpperCase();
+    const endsOrder = clause === "ORDER" && ENDS_OF_ORDER.has(word);
+    const isInColumn = outer.includes("SELECT") || outer.includes("RETURNING");
+    if (word === "(") outer.push(clause);
+    if (word === ")") clause = outer.pop() ?? "";
+    else if (word === "(" || endsOrder || CLAUSES.has(word) || (word === "ORDER" && clause === "FROM")) clause = word;
+    // The line may end with a comment.
+    return endsOrder && !isInColumn ? `\n, ${term} ${token}` : token;
+  });
+}
