@@ -3,6 +3,7 @@
  */
 
 import type { MemberInfo } from "../core/configuration.js";
+import { beginLogAfter } from "../storage/offline-writes.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
@@ -27,9 +28,7 @@ export async function foundDirectory(
   snapshot: BootstrapState,
   disk: Pick<WalOptions, "fileSystem" | "random"> = {},
 ): Promise<WrittenConfiguration> {
-  const log = new WalStorage({ ...disk, directory });
-  await log.open({ durable: () => undefined, failed: () => undefined });
-  await log.close();
+  await beginLogAfter(new WalStorage({ ...disk, directory }), snapshot.info);
   const location = { directory, ...(disk.fileSystem && { fileSystem: disk.fileSystem }) };
   const node = new StoppedNode({
     ...location,

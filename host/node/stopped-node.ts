@@ -20,6 +20,7 @@ import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { DirectoryLock, FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { snapshotIndex } from "../storage/fs/snapshot-names.js";
+import { writeOffline } from "../storage/offline-writes.js";
 import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
 import type { SnapshotStore } from "../storage/snapshot/store.js";
 import { getInteger } from "../storage/wal/format.js";
@@ -222,28 +223,14 @@ export class StoppedNode {
     const index = lastIndex + 1;
     const entry = encodeEntry(term, EntryKind.CONFIGURATION, encodeConfiguration(members));
     const storage = this.#storage(this.#lock);
-    let settle: (error?: Error) => void = () => undefined;
-    const written = new Promise<void>((resolve, reject) => {
-      settle = (error) => (error === undefined ? resolve() : reject(error));
-    });
-    // Handled below, unless something else failed first.
-    written.catch(() => undefined);
-    const durable = (sequence: number) => {
-      if (sequence === storage.written) settle();
-    };
-    try {
-      const { lastIndex: end } = await storage.open({ durable, failed: settle });
+    await writeOffline(storage, ({ lastIndex: end }) => {
       storage.writeHardState({ term, vote: 0 });
       if (isLogSuperseded) {
         if (end >= lastIndex) storage.truncate(lastIndex);
         storage.compact(lastIndex);
       }
       storage.append(index, entry);
-      storage.sync();
-      await written;
-    } finally {
-      await storage.close();
-    }
+    });
     return { term, index };
   }
 

@@ -13,6 +13,7 @@ import { decodeData, encodeData } from "../../machine/codec.js";
 import { decodeLabel } from "../../member/backup-label.js";
 import { RESTORE_HINT } from "../../member/restore-guard.js";
 import { TERM_LEAP } from "../../node/recovery.js";
+import { beginLogAfter } from "../../storage/offline-writes.js";
 import { splitImage } from "../../storage/snapshot/image.js";
 import { StorageError } from "../../traits/storage.js";
 import { drawIdentity, provisionalIdentity } from "../../transport/cluster-identity.js";
@@ -73,7 +74,7 @@ async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
 }
 
 async function write(parts: ReplicaParts, backup: BackupContents): Promise<void> {
-  const { members, record, snapshots } = parts;
+  const { members, record, snapshots, storage } = parts;
   const { index, term } = backup.info;
   const pieces = backup.pieces();
   const first: Uint8Array = pieces.next().value ?? new Uint8Array(0);
@@ -91,11 +92,13 @@ async function write(parts: ReplicaParts, backup: BackupContents): Promise<void>
   await record.keepIdentity(fields.identity);
   await snapshots.open();
   // Terms are fencing tokens, and the old cluster has gone on since the backup.
-  const writer = snapshots.begin({ index, term: term + TERM_LEAP });
+  const position = { index, term: term + TERM_LEAP };
+  const writer = snapshots.begin(position);
   await writer.write(encodeConfiguration(members));
   await writer.write(head.finish());
   for await (const piece of reader.rest()) await writer.write(piece);
   await writer.commit();
+  await beginLogAfter(storage, position);
 }
 
 /** A file's pieces share one buffer. */

@@ -1,13 +1,17 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { encodeConfiguration } from "../../../../host/core/configuration.js";
 import {
+  DiskSnapshotStore,
   defineMachine,
   type Machine,
   MemoryNetwork,
   type ReplicaOptions,
+  StorageError,
   startReplica,
 } from "../../../../host/index.js";
+import { foundDirectory } from "../../../../host/node/initial-directory.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { startServer } from "../../../../host/server/index.js";
 import { compileMachine } from "../../../../host/wasm-machine/compile.js";
@@ -39,6 +43,12 @@ async function backUp(machine = journal) {
   await replica.backup(path("backup"));
   await replica.commands.add("later");
   return replica;
+}
+
+function failNextSnapshotRead(): void {
+  const error = new StorageError("the disk fails", undefined, undefined, { cause: new Error("EIO") });
+  const spy = vi.spyOn(DiskSnapshotStore.prototype, "info").mockRejectedValueOnce(error);
+  onTestFinished(() => spy.mockRestore());
 }
 
 async function tcpMembers() {
@@ -157,6 +167,14 @@ describe("a replica's backup", () => {
     expect([text.includes("saved"), text.includes("newer"), snapshots().length]).toEqual([true, false, 2]);
   });
 
+  it("founds no empty cluster if its snapshot cannot be read at the first start", async () => {
+    await (await backUp()).stop();
+    const options = { data: path("new"), restore: path("backup") };
+    failNextSnapshotRead();
+    await expect(start(journal, options)).rejects.toThrow("cannot be read");
+    expect(await (await start(journal, options)).queries.lines()).toEqual(["saved"]);
+  });
+
   it("overwrites no file, and needs a leader", async () => {
     const replica = await backUp();
     await expect(replica.backup(path("backup"))).rejects.toThrow("is there already");
@@ -212,4 +230,12 @@ describe("a replica's backup", () => {
     expect(await again.queries.lines()).toEqual(["saved", "later"]);
     expect(kinds).toContain("restore-ignored");
   });
+});
+
+it("a server's restore fails if its snapshot cannot be read back", async () => {
+  const members = [{ id: 1 }];
+  const image = encodeConfiguration(members);
+  const backup = { info: { index: 9, term: 1, bytes: image.length }, pieces: () => [image] };
+  failNextSnapshotRead();
+  await expect(foundDirectory(root, 1, members, backup)).rejects.toThrow("cannot be read");
 });
