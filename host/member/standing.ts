@@ -10,6 +10,7 @@
 import { BadConfigurationError } from "../node/errors.js";
 import type { NodeId } from "../traits/transport.js";
 import { RequestKind } from "../transport/requests/peer-requests.js";
+import { AddressExchange } from "./address-exchange.js";
 import { ask, type ClusterContext, serve } from "./context.js";
 import type { Listing } from "./removal-monitor.js";
 import { sleep } from "./runtime.js";
@@ -38,7 +39,10 @@ interface Response {
 }
 
 export class Standing {
+  readonly #exchange: AddressExchange;
+
   constructor(private readonly context: ClusterContext) {
+    this.#exchange = new AddressExchange(context);
     serve<Request, Response>(context, RequestKind.STANDING, (request, from) => this.#respond(request, from));
   }
 
@@ -70,6 +74,7 @@ export class Standing {
     let base: number | undefined;
     for (let ms = heartbeat; !signal.aborted; ms = Math.min(2 * ms, electionTimeout)) {
       const { leader } = node.status;
+      if (hasMoved && leader === 0) this.#exchange.round(address);
       const response = await this.#askLeader(leader, { address, base });
       if (signal.aborted) return;
       if (response?.error !== undefined) return notice({ kind: "wrong-address", message: response.error });

@@ -74,6 +74,8 @@ export const RequestKind = {
   STATE: 26,
   /** Whether the sender is a member, and at which address. */
   STANDING: 28,
+  /** The addresses of members that have moved. */
+  ADDRESSES: 29,
   /** Kinds from 32 to 47 are those of boards. */
   BOARD: 32,
   /** Kinds from here on are free for applications. */

@@ -71,6 +71,22 @@ test("after a move of all, members that have a leader without their founder stil
   expect(await (await start(1, moved[0])).commands.add("after")).toBe(5);
 });
 
+test("after a move of all, members find each other through a contact that cannot be elected", async () => {
+  const start = starter();
+  const startAll = async () => {
+    const [first, ...rest] = await freePorts(4);
+    const founder = await start(1, first);
+    const joined = [];
+    for (const [at, port] of rest.entries()) joined.push(await start(at + 2, port, { join: addressAt(first) }));
+    return { founder, joined };
+  };
+  const { founder, joined } = await startAll();
+  await founder.stop();
+  for (const replica of joined) await replica.commands.add("without the founder");
+  for (const replica of joined) await replica.stop();
+  expect(await (await startAll()).founder.commands.add("after")).toBe(4);
+});
+
 test.each([
   ["0.0.0.0:7001", ["exposed"]],
   ["127.0.0.1:7001", []],
