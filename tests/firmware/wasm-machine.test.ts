@@ -219,51 +219,47 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
   });
 });
 
-it.skipIf(whyNoBoards() !== undefined)(
-  "metalraft boards runs the thermostat on three boards and in Node",
-  { timeout: 180_000 },
-  async () => {
-    const child = spawn(process.execPath, [
-      CLI,
-      "boards",
-      "--machine",
-      THERMOSTAT,
-      "--data",
-      join(temporaryDirectory(), "my boards"),
-    ]);
-    const ended = new Promise((resolve) => child.once("close", resolve));
-    onTestFinished(async () => {
-      child.kill("SIGTERM");
-      await ended;
-    });
-    child.stderr.resume();
-    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-    const next = async (): Promise<string> => (await lines.next()).value ?? Promise.reject(new Error("it has ended"));
-    while (!(await next()).startsWith("Ctrl-C"));
-    const type = (line: string) => {
-      child.stdin.write(`${line}\n`);
-      return next();
-    };
-    const member = (id: number): Console => ({ ask: async (line) => (await type(`${id} ${line}`)).slice(3) });
-    const turnAt = async (ids: readonly number[], base: number) => {
-      for (const id of ids) {
-        await until(member(id), `propose set ${base + id}.5`, /^ok .*set \d+\.5/);
-        for (const other of ids)
-          expect(await until(member(other), "query", /^value/)).toMatch(`value set ${base + id}.5,`);
-      }
-    };
-    const all = [1, 2, 3, 4];
-    await turnAt(all, 20);
-    const { leader } = JSON.parse(await until(member(4), "status", /"leader":[123]/));
-    expect(await type(`off ${leader}`)).toBe(`board ${leader} is off`);
-    const others = all.filter((id) => id !== leader);
-    for (const id of others) expect(await until(member(id), "query", /^value/)).toMatch("value set 24.5,");
-    await turnAt(others, 10);
-    expect(await type(`on ${leader}`)).toBe(`board ${leader} is on`);
-    await agree(async () => {
-      const digests: string[] = [];
-      for (const id of all) digests.push(await digestOf(member(id)));
-      return digests;
-    });
-  },
-);
+it.skipIf(whyNoBoards() !== undefined)("metalraft boards runs the thermostat on three boards and in Node", async () => {
+  const child = spawn(process.execPath, [
+    CLI,
+    "boards",
+    "--machine",
+    THERMOSTAT,
+    "--data",
+    join(temporaryDirectory(), "my boards"),
+  ]);
+  const ended = new Promise((resolve) => child.once("close", resolve));
+  onTestFinished(async () => {
+    child.kill("SIGTERM");
+    await ended;
+  });
+  child.stderr.resume();
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const next = async (): Promise<string> => (await lines.next()).value ?? Promise.reject(new Error("it has ended"));
+  while (!(await next()).startsWith("Ctrl-C"));
+  const type = (line: string) => {
+    child.stdin.write(`${line}\n`);
+    return next();
+  };
+  const member = (id: number): Console => ({ ask: async (line) => (await type(`${id} ${line}`)).slice(3) });
+  const turnAt = async (ids: readonly number[], base: number) => {
+    for (const id of ids) {
+      await until(member(id), `propose set ${base + id}.5`, /^ok .*set \d+\.5/);
+      for (const other of ids)
+        expect(await until(member(other), "query", /^value/)).toMatch(`value set ${base + id}.5,`);
+    }
+  };
+  const all = [1, 2, 3, 4];
+  await turnAt(all, 20);
+  const { leader } = JSON.parse(await until(member(4), "status", /"leader":[123]/));
+  expect(await type(`off ${leader}`)).toBe(`board ${leader} is off`);
+  const others = all.filter((id) => id !== leader);
+  for (const id of others) expect(await until(member(id), "query", /^value/)).toMatch("value set 24.5,");
+  await turnAt(others, 10);
+  expect(await type(`on ${leader}`)).toBe(`board ${leader} is on`);
+  await agree(async () => {
+    const digests: string[] = [];
+    for (const id of all) digests.push(await digestOf(member(id)));
+    return digests;
+  });
+});

@@ -213,7 +213,7 @@ function chooseWrite(model: LogModel, kind: number, size: number): Write {
 }
 
 describe("crashes", () => {
-  test("each group finds a prefix of its writes with all durable ones in it", { timeout: 120_000 }, async () => {
+  test("each group finds a prefix of its writes with all durable ones in it", async () => {
     const steps = fc.array(step, { minLength: 10, maxLength: 80, size: "max" });
     const sizes = [fc.integer({ min: 256, max: 900 }), fc.integer({ min: 1, max: 1500 })] as const;
     const property = fc.asyncProperty(steps, ...sizes, async (chosen, segmentBytes, garbageBytes) => {

@@ -11,8 +11,6 @@ import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
 import { BRIEF, exampleOf, failureOf } from "./support.js";
 
-const TIMEOUT = { timeout: 180_000 };
-
 /** These bugs need a compiler, files, or many cluster runs. */
 const SLOW = /^a (store|restoration|digest|program|constant|\.wasm)/;
 /** The model of any cluster run finds these, so the smallest one does. */
@@ -29,7 +27,7 @@ const counter = defineMachine({
   },
 });
 
-describe("a bug", TIMEOUT, () => {
+describe("a bug", () => {
   it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
     "is found and explained: %s",
     async (name, subject, message) => {
@@ -106,7 +104,7 @@ describe("a bug", TIMEOUT, () => {
   });
 });
 
-describe("a correct machine", TIMEOUT, () => {
+describe("a correct machine", () => {
   it.each(Object.entries(CORRECT).filter(([name]) => TAKES_ALL || QUICK_CORRECT.includes(name)))(
     "raises no alarm: %s",
     async (_, subject) => {

@@ -71,7 +71,7 @@ describe("a replica's backup", () => {
     expect(await (await start(machine, options)).queries.lines()).toEqual(["saved", "new"]);
   });
 
-  longTest("of a .wasm machine is restored and inspected", { timeout: 120_000 }, async () => {
+  longTest("of a .wasm machine is restored and inspected", async () => {
     const source =
       "let n: u32 = 0;\nexport function add(by: u32): u32 { return (n += by); }\n/** @query */\nexport function total(): u32 { return n; }";
     writeFileSync(path("counter.ts"), source);

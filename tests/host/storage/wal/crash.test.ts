@@ -226,7 +226,7 @@ class World {
 }
 
 describe("crashes", () => {
-  test("recovery finds a prefix of the writes with all durable ones in it", { timeout: 120_000 }, async () => {
+  test("recovery finds a prefix of the writes with all durable ones in it", async () => {
     const steps = fc.array(step, { minLength: 10, maxLength: 60, size: "max" });
     const property = fc.asyncProperty(steps, fc.integer({ min: 256, max: 900 }), async (chosen, segmentBytes) => {
       await new World(segmentBytes).run(chosen);

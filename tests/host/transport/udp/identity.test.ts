@@ -203,7 +203,7 @@ class Cluster extends InProcessCluster<Member, VirtualClock> {
   }
 }
 
-describe("nodes among boards", { timeout: 60_000 }, () => {
+describe("nodes among boards", () => {
   it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))(
     "agree on one identity, and refuse a node of another founding (seed %i)",
     async (seed) => {
