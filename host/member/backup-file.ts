@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
+import type { FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { SnapshotFile } from "../storage/snapshot/file.js";
 import { BLOCK_BYTES } from "../storage/snapshot/format.js";
@@ -60,8 +61,12 @@ export async function writeBackup(
  * @param owner undefined for the key-value server
  * @throws {StorageError} if its start is damaged, or it is of another kind of member or another machine
  */
-export function openBackup(file: string, owner: BackupOwner | undefined): SnapshotFile {
-  const backup = SnapshotFile.open(new CheckedFileSystem(new NodeFileSystem()), file);
+export function openBackup(
+  file: string,
+  owner: BackupOwner | undefined,
+  fileSystem: FileSystem = new NodeFileSystem(),
+): SnapshotFile {
+  const backup = SnapshotFile.open(new CheckedFileSystem(fileSystem), file);
   try {
     const start = new Uint8Array(BLOCK_BYTES);
     const found = decodeLabel(start.subarray(0, backup.read(0, start)), file);

@@ -59,6 +59,10 @@ const SERVER_PROBES: readonly string[] = [
   "members replaced",
   "backups restored",
   "servers recovered",
+  "servers recovered with a loss",
+  "mix-ups refused",
+  "second clusters noticed",
+  "old pods returned after a restore",
   "servers moved",
   "single servers moved",
   "pods recovered",
@@ -75,6 +79,7 @@ const SERVER_PROBES: readonly string[] = [
 /** The same for worlds of replicas. */
 const REPLICA_PROBES: readonly string[] = [
   "emptied replicas refused",
+  "mix-ups refused",
   "replicas recovered",
   "replicas recovered with a loss",
   "replicas restored",

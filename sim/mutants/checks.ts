@@ -68,13 +68,13 @@ export async function checkCore(
 export async function checkHost(
   check: HostCheck,
   directory: string,
-  { replicas = false, servers = false, tests }: Pick<HostMutant, "replicas" | "servers" | "tests">,
+  { replicas = false, servers = false, tests, title }: Pick<HostMutant, "replicas" | "servers" | "tests" | "title">,
   { worlds }: CheckRuns,
 ): Promise<Finding> {
   if (check === "tests") {
     // The test of a rule may be a long one.
     const env = { METALRAFT_TESTS: "all" };
-    return runTests({ root: directory, directory, env, files: tests, together: false, limit: LIMITS.tests });
+    return runTests({ root: directory, directory, env, files: tests, title, together: false, limit: LIMITS.tests });
   }
   const module = join(directory, "build/metalraft.wasm");
   if (replicas) return runCheck(check, directory, module, REPLICA_RUNS, "replicas");

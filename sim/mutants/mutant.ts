@@ -26,6 +26,8 @@ export interface Mutant extends Edit {
 export interface HostMutant extends Mutant {
   /** The test files that must catch the mutant if no world does, as paths from the root. */
   readonly tests: readonly string[];
+  /** For slow files: only the tests with this text in their title run. */
+  readonly title?: string;
   /** Whether it is tested in worlds of whole servers, in place of worlds of nodes. */
   readonly servers?: boolean;
   /** The same for worlds of replicas. */

@@ -13,6 +13,8 @@ export interface TestRun {
   readonly directory: string;
   /** Files, or parts of their paths. */
   readonly files: readonly string[];
+  /** A part of the titles of the tests to run. */
+  readonly title?: string | undefined;
   readonly env?: Readonly<Record<string, string>>;
   /** Whether the files share one process: quicker, for tests that open nothing. */
   readonly together: boolean;
@@ -40,10 +42,11 @@ const APART = ["--pool=forks", "--maxWorkers=1"];
  * Runs tests until the first one fails. A runner that dies, and a failure that is no test's, is undecided.
  * @throws {Error} when there are no tests, or when they cannot be loaded
  */
-export async function runTests({ env, files, directory, limit, root, together }: TestRun): Promise<Finding> {
+export async function runTests({ env, files, directory, limit, root, title, together }: TestRun): Promise<Finding> {
   const report = join(directory, "report.json");
   const vitest = join(rootOfSources(), "node_modules/vitest/vitest.mjs");
   const args = ["run", ...files, "--bail=1", "--reporter=json", `--outputFile=${report}`];
+  if (title !== undefined) args.push(`--testNamePattern=${title}`);
   const options = { cwd: root, limit, ...(env === undefined ? {} : { env }) };
   const ending = await runProgram([vitest, ...args, ...(together ? SHARED : APART)], options);
   if (!ending.ended) return { ms: ending.ms, outcome: "undecided", by: `no end within ${limit} ms` };

@@ -4,16 +4,9 @@
  */
 
 import { type CoreModule, shippedCore } from "../../host/core/module.js";
-import {
-  drawNodeSwarm,
-  drawReplicaSwarm,
-  drawServerSwarm,
-  type HostRunResult,
-  parseHostFaults,
-  runHostWorld,
-  Watchdog,
-} from "../host-world/index.js";
+import { drawNodeSwarm, type HostRunResult, parseHostFaults, runHostWorld, Watchdog } from "../host-world/index.js";
 import { HOST_CAPACITY, type HostSettings } from "../host-world/settings.js";
+import { SWARMS } from "../host-world/swarm.js";
 
 /** The common settings of short runs: small segments, and frequent events. */
 const SHORT = { nodes: 3, steps: 3000, chaos: 100, segmentBytes: 1024 } as const;
@@ -107,7 +100,7 @@ export function* namedWorlds(count: number): Generator<NamedWorld> {
 
 /** The first runs of `metalraft sim --host --replicas --campaign`. */
 export function* replicaWorlds(count: number): Generator<NamedWorld> {
-  for (let seed = 1; seed <= count; seed++) yield { name: `replicas, seed ${seed}`, settings: drawReplicaSwarm(seed) };
+  for (let seed = 1; seed <= count; seed++) yield { name: `replicas, seed ${seed}`, settings: SWARMS.replicas(seed) };
 }
 
 /**
@@ -132,7 +125,7 @@ export async function findInWorlds(
 export async function findInServers(runs: number, core: CoreModule): Promise<string | undefined> {
   const watchdog = new Watchdog(core);
   for (let seed = 1; seed <= runs; seed++) {
-    const result = await watchdog.run(drawServerSwarm(seed));
+    const result = await watchdog.run(SWARMS.servers(seed));
     if (result.rule !== null) return `${ruleOf(result)} (servers, seed ${seed})`;
   }
   return undefined;

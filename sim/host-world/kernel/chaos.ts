@@ -85,6 +85,8 @@ export interface ChaosOperator {
   /** Left out in a world whose members keep no record. */
   loseLog?(): void;
   emptyVolume?(): void;
+  mixUp?(): void;
+  editList?(): void;
   /** Left out in a world whose addresses are fixed. */
   move?(): void;
   /** Left out in a world whose program is fixed. */
@@ -235,6 +237,12 @@ export class Chaos {
         return;
       case "empty-volume":
         operator.emptyVolume?.();
+        return;
+      case "mix-up":
+        operator.mixUp?.();
+        return;
+      case "edited-list":
+        operator.editList?.();
         return;
       case "log-loss":
         operator.loseLog?.();

@@ -62,6 +62,10 @@ export const SERVER_FAULTS = [
   "move",
   /** A member returns with an empty volume, and later with its own. */
   "empty-volume",
+  /** A directory or a backup is given to another kind of member, another machine or another member. */
+  "mix-up",
+  /** The list of members of a cluster of one is edited to three. */
+  "edited-list",
 ] as const;
 /** `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while. */
 export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile"] as const;
@@ -89,6 +93,8 @@ export const CHAOS = [
   "deploy",
   "empty-volume",
   "emfile",
+  "mix-up",
+  "edited-list",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

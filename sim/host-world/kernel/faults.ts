@@ -47,6 +47,8 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   "empty-volume": 20,
   deploy: 20,
   emfile: 20,
+  "mix-up": 20,
+  "edited-list": 20,
 };
 
 export * from "./fault-kinds.js";

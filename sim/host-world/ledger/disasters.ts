@@ -10,6 +10,7 @@ import { EntryKind, encodeEntry } from "../../../host/replica/state/entry.js";
 import type { IndexRange } from "../../../host/traits/repair.js";
 import { isFinal } from "../../../host/transport/cluster-identity.js";
 import { DIRECTORY } from "../disk/directory.js";
+import { damageEntry } from "../disk/log-damage.js";
 import { Mount } from "../disk/mount.js";
 import type { Rng } from "../kernel/rng.js";
 import { History } from "./history.js";
@@ -23,8 +24,15 @@ const DRAIN_MS = 6500;
 /** The beginning of an entry, up to its kind. */
 const ENTRY_PREFIX_BYTES = 3;
 const ROTTING_KINDS = [EntryKind.REGISTER, EntryKind.COMMAND, EntryKind.COMMAND, EntryKind.ACTIVATE];
-/** Damage hits one of the last entries of its kind, because a snapshot covers most others. */
-const RECENT_ENTRIES = 8;
+/** With a client over HTTP. */
+const ROTTING_APPLICATION_KINDS = [
+  ...ROTTING_KINDS,
+  EntryKind.CLIENT_SESSION,
+  EntryKind.CLIENT_SESSION,
+  EntryKind.CLIENT_SESSION,
+  EntryKind.CLIENT_COMMAND,
+  EntryKind.CLUSTER_VERSION,
+];
 
 export class Disasters {
   constructor(
@@ -45,6 +53,7 @@ export class Disasters {
     const dropped: IndexRange[] = [];
     await this.#found([survivor], [], () => {
       const isDamaged = !random.oneIn(3) && this.#damageEntry(survivor);
+      survivor.mayBeAhead = true;
       survivor.tool = async (process) => {
         const fileSystem = new Mount(survivor.volume, process);
         const stopped = new StoppedMember({
@@ -135,19 +144,10 @@ export class Disasters {
 
   /** @returns whether the log had an entry of the drawn kind */
   #damageEntry({ volume }: LedgerHost): boolean {
-    const { random } = this;
-    const kind = ROTTING_KINDS[random.below(ROTTING_KINDS.length)] as number;
-    const prefix = encodeEntry(kind, new Uint8Array(0)).subarray(0, ENTRY_PREFIX_BYTES);
-    volume.settle();
-    const sites = [...volume.names].flatMap(([name, inode]) => {
-      const bytes = Buffer.from(name.endsWith(".log") ? inode.durable.bytes : []);
-      const found = [];
-      for (let at = bytes.indexOf(prefix); at >= 0; at = bytes.indexOf(prefix, at + 1)) found.push({ inode, at });
-      return found;
-    });
-    const site = sites.at(-1 - random.below(Math.min(RECENT_ENTRIES, Math.max(1, sites.length))));
-    site?.inode.rot({ at: site.at, before: prefix.slice(0, 1), bytes: prefix.slice(0, 1).map((byte) => byte ^ 1) });
-    return site !== undefined;
+    const { random, world } = this;
+    const kinds = world.settings.replicas.isApplication === true ? ROTTING_APPLICATION_KINDS : ROTTING_KINDS;
+    const entry = encodeEntry(kinds[random.below(kinds.length)] as number, new Uint8Array(0));
+    return damageEntry(volume, DIRECTORY, entry.subarray(0, ENTRY_PREFIX_BYTES), random);
   }
 }
 
@@ -158,7 +158,7 @@ function start(hosts: readonly LedgerHost[], state: LedgerHost["state"]): void {
   }
 }
 
-function takeBackup({ up }: LedgerHost): Promise<BackupContents> | undefined {
+export function takeBackup({ up }: LedgerHost): Promise<BackupContents> | undefined {
   return up?.operations.backup(async ({ index, term }, stream) => {
     const parts: Uint8Array[] = [];
     for await (const piece of stream) parts.push(piece);

@@ -39,14 +39,14 @@ export class LedgerHost extends ReplicaHost {
   tool: ((process: Incarnation) => Promise<void>) | undefined;
   /** It has lost its volume, and must stay out. */
   isEmptied = false;
+  /** Its store may have entries that a recovery has dropped. */
+  mayBeAhead = false;
   /** Its program, while that is not the world's. */
   code: LedgerCode | undefined;
   /** Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands to replay. */
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
-  /** Its store may have entries that a recovery has dropped. */
-  #mayBeAhead = false;
   #file: LedgerFile = { index: 0, items: [] };
 
   get history(): History {
@@ -82,7 +82,6 @@ export class LedgerHost extends ReplicaHost {
 
   protected override async prepare(process: Incarnation): Promise<void> {
     if (this.tool === undefined) return;
-    this.#mayBeAhead = true;
     await this.tool(process);
     if (process.alive) this.tool = undefined;
   }
@@ -110,9 +109,9 @@ export class LedgerHost extends ReplicaHost {
   }
 
   protected override isExpected(error: unknown): boolean {
-    if (this.#mayBeAhead && error instanceof StoreAheadError) {
+    if (this.mayBeAhead && error instanceof StoreAheadError) {
       this.world.probe("stores ahead of their log refused");
-      this.#mayBeAhead = false;
+      this.mayBeAhead = false;
       this.#file = { index: 0, items: [] };
       return true;
     }

@@ -1,11 +1,15 @@
 /** The operator of the ledger. Besides the routine of any cluster of replicas, it has tasks that begin and end with a settled cluster. */
 
 import { isFinal } from "../../../host/transport/cluster-identity.js";
+import { DIRECTORY } from "../disk/directory.js";
+import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
+import { Mount } from "../disk/mount.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
 import { Deployments } from "./deployments.js";
-import { Disasters } from "./disasters.js";
+import { Disasters, takeBackup } from "./disasters.js";
 import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
+import { plainLedger } from "./machine.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -64,6 +68,31 @@ export class LedgerOperator extends ReplicaOperator {
         host.end("kill");
       }
       world.probe(hosts.length > 1 ? "clusters of replicas moved" : "replicas moved");
+    });
+  }
+
+  /** A member is stopped, and other programs get its directory and its backup. */
+  mixUp(): void {
+    const { world } = this;
+    this.#run("a mix-up", async (random) => {
+      const host = this.#pick(random);
+      const taken = await world.within(VISIT_MS, async () => takeBackup(host));
+      const [ledger, { isDurable }] = [plainLedger(world.code), world.settings.replicas];
+      const owners = [
+        undefined,
+        { machine: OTHER_MACHINE.name, isDurable },
+        { machine: ledger.name, isDurable: !isDurable },
+      ];
+      world.faults.count("mix-up", () => `other programs get the directory and a backup of member ${host.id}`);
+      host.end("kill");
+      host.tool = async (incarnation) => {
+        const mixUps = new MixUps(world, host.volume, { incarnation, fileSystem: new Mount(host.volume, incarnation) });
+        await mixUps.startReplica(DIRECTORY, OTHER_MACHINE, host.id);
+        await mixUps.startReplica(DIRECTORY, ledger, OTHER_ID);
+        await mixUps.recoverAsAnother(DIRECTORY);
+        if (taken.kind === "ok" && taken.value !== undefined)
+          await mixUps.restore(taken.value.info, taken.value.pieces(), owners);
+      };
     });
   }
 

@@ -43,7 +43,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   if (random.oneIn(2)) faults.set("deploy", pick([3, 10]));
   // Only then is a clean stop held to its promise.
   if (faults.has("deploy") && random.oneIn(2)) for (const fault of SNAPSHOT_FAULTS) faults.delete(fault);
-  return {
+  const settings = {
     seed,
     faults,
     steps: 4000 + random.below(12_000),
@@ -54,4 +54,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
     snapshotEntries: pick([0, 0, 20, 100]),
     replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2), keyBytes: pick([2000, 1 << 20, 1 << 20]) },
   };
+  // This draw comes last, so that it changes no other setting of a seed.
+  if (random.oneIn(6)) faults.set("mix-up", 3);
+  return settings;
 }

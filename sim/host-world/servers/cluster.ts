@@ -20,6 +20,7 @@ import type { ServerContext } from "./context.js";
 import { type Program, ServerHost } from "./host.js";
 import { NameService } from "./name-service.js";
 import { Observations } from "./observations.js";
+import { mixUpsOf, recoveryOf } from "./tools.js";
 
 /** ms between two checks of the operator. */
 const POLL_MS = 200;
@@ -143,6 +144,19 @@ export abstract class SimCluster {
     });
   }
 
+  /** A member is stopped, and other programs get its directory and a backup, unless the operator is busy. */
+  mixUp(): void {
+    this.#work("a mix-up", async () => {
+      const { root, world } = this;
+      const backup = await takeBackup(root);
+      await this.settled();
+      const host = this.wanted[root.random.below(this.wanted.length)] as ServerHost;
+      world.faults.count("mix-up", () => `other programs get the directory of node ${host.id}, and a backup`);
+      host.tool = mixUpsOf(world, host, backup);
+      host.end("kill");
+    });
+  }
+
   /** Asks a member for a snapshot or a transfer of leadership. */
   async administer(action: "snapshot" | "transfer", host = this.leader): Promise<void> {
     if (host === undefined) return;
@@ -208,12 +222,10 @@ export abstract class SimCluster {
   protected abstract recover(survivor: ServerHost): Promise<void>;
 
   /** Ends the cluster before a restore. */
-  protected abandon(): void {
-    for (const host of this.hosts) {
-      host.retire();
-      host.loseVolume();
-    }
-  }
+  protected abstract abandon(): void;
+
+  /** Runs when a restored cluster has settled, and before its clients begin. */
+  protected afterRestore?(): Promise<void>;
 
   /** Whether a machine without its data keeps its id and waits for other members. A pod draws a new id. */
   protected asksWhenEmpty(_host: ServerHost): boolean {
@@ -378,7 +390,7 @@ export abstract class SimCluster {
     const survivor = this.leader as ServerHost;
     world.faults.count("disaster", () => `a cluster is recovered from node ${survivor.id}`);
     const { identity } = survivor;
-    survivor.recoverAtNextStart();
+    survivor.tool = recoveryOf(world, survivor, this.root.random);
     await this.recover(survivor);
     if (survivor.identity === identity)
       world.violate("isolation", `node ${survivor.id} has kept the identity of its former cluster in a recovery`);
@@ -400,6 +412,7 @@ export abstract class SimCluster {
     await world.sleep(DRAIN_MS);
     this.deploy(length, backup);
     await this.settled();
+    await this.afterRestore?.();
     const { revision, values } = await this.#list();
     const restored = new Set(reads.map((read) => old.history.operations[read]));
     const withResult = (one: Operation) => (restored.has(one) ? { ...one, result: values.get(one.key) ?? null } : one);

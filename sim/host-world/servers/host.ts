@@ -1,8 +1,6 @@
 /** A machine with a volume, and a supervisor that starts its program again whenever that ends. */
 
-import type { MemberInfo } from "../../../host/core/configuration.js";
 import { LostDataError } from "../../../host/member/roster.js";
-import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import type { Server } from "../../../host/server/server.js";
 import { NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
 import { describeError, isSimulated } from "../disk/errors.js";
@@ -21,19 +19,19 @@ import { MAX_DRIFT } from "./settings.js";
 export type Program = (process: ServerProcess) => Promise<void>;
 
 export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget, Addressee {
-  /** The supervisor runs the program of a "member". */
-  state: "member" | "retired" = "retired";
+  /** The supervisor runs the program unless it is "retired". Chaos leaves the process of a "bystander" alone. */
+  state: "member" | "bystander" | "retired" = "retired";
   volume: Volume;
   /** The error of its time of day, in ms. */
   skew = 0;
   process: ServerProcess | undefined;
   /** How often its process has ended without being done. */
   crashes = 0;
+  /** A command of the operator. It runs in place of the program, under the same faults, until it has succeeded. */
+  tool: Program | undefined;
   readonly #rate: number;
   #identity = NO_IDENTITY;
   #isUnmounted = false;
-  /** Set until `metalraft recover` has succeeded. */
-  #recovery: { readonly directory: string; readonly own: MemberInfo } | undefined;
 
   constructor(
     world: ServerContext,
@@ -63,8 +61,8 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   }
 
   /** Keeps the program running from now on. */
-  start(): void {
-    this.state = "member";
+  start(state: "member" | "bystander" = "member"): void {
+    this.state = state;
     this.boot();
   }
 
@@ -116,14 +114,6 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
     volume.settle();
   }
 
-  /** The next process first makes the node that runs now the only member. */
-  recoverAtNextStart(): void {
-    const directory = this.process?.data;
-    const own = this.up?.node.members().find(({ id }) => id === this.up?.status.id);
-    if (directory === undefined || own === undefined) throw new Error(`node ${this.id} is no running member`);
-    this.#recovery = { directory, own };
-  }
-
   stop(): void {
     const { process } = this;
     process?.incarnation.enter(EventLabel.SUPERVISOR, () => process.requestStop());
@@ -134,7 +124,7 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   }
 
   protected launch(): void {
-    if (this.state !== "member") return;
+    if (this.state === "retired") return;
     const { id, names, volume, world } = this;
     const incarnation = new Incarnation({
       id,
@@ -177,14 +167,9 @@ export class ServerHost extends Supervisor<ServerContext> implements ChaosTarget
   }
 
   async #run(process: ServerProcess): Promise<void> {
-    if (this.#recovery !== undefined) {
-      const { directory, own } = this.#recovery;
-      const { fileSystem, incarnation } = process;
-      const stopped = new StoppedMember({ id: own.id, directory, fileSystem, random: () => incarnation.random() });
-      await stopped.write([own]).finally(() => stopped.release());
-      if (incarnation.alive) this.#recovery = undefined;
-    }
-    await this.program(process);
+    if (this.tool === undefined) return await this.program(process);
+    await this.tool(process);
+    if (process.incarnation.alive) this.tool = undefined;
   }
 
   /** Synced data never rots here: the worlds of nodes cover that. */

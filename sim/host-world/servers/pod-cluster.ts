@@ -11,6 +11,7 @@ import { StatefulSet } from "../../../host/server/pod/stateful-set.js";
 import { PodVolume } from "../../../host/server/pod/volume.js";
 import type { Server } from "../../../host/server/server.js";
 import { formatCluster, NO_IDENTITY } from "../../../host/transport/cluster-identity.js";
+import type { Volume } from "../disk/volume.js";
 import { type Backup, deleteTree, restoreBackup } from "./backup.js";
 import { DRAIN_MS, SimCluster } from "./cluster.js";
 import type { ServerHost } from "./host.js";
@@ -33,6 +34,8 @@ export class PodCluster extends SimCluster {
   #backup: Backup | undefined;
   /** The pod that belongs to another cluster, which clients are kept away from. */
   #impostor: ServerHost | undefined;
+  /** The volumes of the cluster that the last restore has replaced, by ordinal. */
+  #abandoned: readonly Volume[] = [];
   /** The text of the cluster marker. */
   #marker = "";
   /** The ordinals of the pods that have a volume claim. */
@@ -83,6 +86,30 @@ export class PodCluster extends SimCluster {
     this.#impostor = undefined;
     await this.settled();
     world.probe("pods recovered");
+  }
+
+  protected abandon(): void {
+    this.#abandoned = this.wanted.map(({ volume }) => volume);
+    for (const host of this.hosts) {
+      host.retire();
+      host.loseVolume();
+    }
+  }
+
+  /** One pod returns with its volume from before the restore, until the operator deletes that. */
+  protected override async afterRestore(): Promise<void> {
+    const { root, world } = this;
+    if (this.#replicas < 3) return;
+    const ordinal = root.random.below(this.#replicas);
+    const host = this.hosts[ordinal] as ServerHost;
+    host.loseVolume();
+    host.volume = this.#abandoned[ordinal] as Volume;
+    this.#impostor = host;
+    await world.sleep(root.random.below(MAX_RIVALRY_MS));
+    host.loseVolume();
+    this.#impostor = undefined;
+    await this.settled();
+    world.probe("old pods returned after a restore");
   }
 
   protected override targets(): ServerHost[] {

@@ -90,7 +90,7 @@ export class ServerProcess {
   }
 
   /** Runs a server until the process is asked to stop, or the sidecar ends it. Rejects if the node fails. */
-  async serve(config: NodeConfig, accompany?: (server: Server) => Sidecar): Promise<void> {
+  async serve(config: NodeConfig, accompany?: (server: Server) => Sidecar | undefined): Promise<void> {
     const server = this.#listen(config);
     this.data = config.data;
     try {
@@ -107,6 +107,13 @@ export class ServerProcess {
     } finally {
       this.closeEndpoint();
     }
+  }
+
+  /** Starts a server that no client or peer can call. */
+  startUnreachable(config: NodeConfig): Promise<void> {
+    const server = this.#listen(config);
+    this.closeEndpoint();
+    return server.start();
   }
 
   #listen(config: NodeConfig): Server {

@@ -9,10 +9,12 @@ import { EventLabel } from "../kernel/event-queue.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import type { Addressee, Endpoint, RaftEndpoint, Resolver, ServerContext } from "./context.js";
 
-/** A connection lasts as long as the server at its other end. */
 interface Connection {
   readonly host: Addressee;
   readonly endpoint: Endpoint;
+  /** The ids that each end had when it connected. */
+  readonly ownHello: ClusterIds;
+  readonly peerHello: ClusterIds;
 }
 
 export class SimRaftTransport implements Transport, RaftEndpoint {
@@ -41,7 +43,7 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
   }
 
   accept(peer: NodeId, host: Addressee): void {
-    if (host.endpoint !== undefined) this.#connections.set(peer, { host, endpoint: host.endpoint });
+    if (host.endpoint !== undefined) this.#connections.set(peer, this.#open(host, host.endpoint));
   }
 
   async start(events: TransportEvents): Promise<void> {
@@ -76,25 +78,38 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
 
   #connectionTo(peer: NodeId): Connection | undefined {
     const open = this.#connections.get(peer);
-    if (open !== undefined && open.host.endpoint === open.endpoint && this.#accepts(peer, open)) return open;
-    if (this.#connections.delete(peer)) {
-      const report = () => this.#events?.unreachable(peer, "the connection was closed");
-      this.incarnation.at(this.world.queue.now, EventLabel.HINT, report);
-    }
+    if (open !== undefined && this.#lasts(open)) return open;
+    if (this.#connections.delete(peer)) this.#report(peer, "the connection was closed");
     const name = this.#names.get(peer);
     const host = name === undefined ? undefined : this.resolve(name);
     if (host?.endpoint === undefined || this.world.network.isCut(this.host.id, host.id)) return undefined;
-    const dialed = { host, endpoint: host.endpoint };
+    const dialed = this.#open(host, host.endpoint);
     if (!this.#accepts(peer, dialed)) return undefined;
     this.#connections.set(peer, dialed);
     dialed.endpoint.raft.accept(this.id, this.host);
     return dialed;
   }
 
+  #open(host: Addressee, endpoint: Endpoint): Connection {
+    return { host, endpoint, ownHello: this.ids(), peerHello: endpoint.raft.ids() };
+  }
+
+  /** As with TCP, each end compares its present identity with the other's hello. So two ends that connect without one notice nothing. */
+  #lasts({ endpoint, host, ownHello, peerHello }: Connection): boolean {
+    if (host.endpoint !== endpoint) return false;
+    return (checkCluster(this.ids(), peerHello) ?? checkCluster(endpoint.raft.ids(), ownHello)) === undefined;
+  }
+
   /** The check of TCP's hello. */
   #accepts(peer: NodeId, { endpoint: { raft } }: Connection): boolean {
-    if (checkCluster(this.ids(), raft.ids()) === undefined) return raft.id === peer;
+    const mismatch = checkCluster(this.ids(), raft.ids());
+    if (mismatch === undefined) return raft.id === peer;
     this.world.probe("connections to another cluster refused");
+    this.#report(peer, mismatch);
     return false;
+  }
+
+  #report(peer: NodeId, reason: string): void {
+    this.incarnation.at(this.world.queue.now, EventLabel.HINT, () => this.#events?.unreachable(peer, reason));
   }
 }

@@ -15,7 +15,7 @@ import type { ServerHost } from "./host.js";
 import { simulatedMemberClient } from "./http.js";
 import type { NodeConfig } from "./process.js";
 import { simulatedRuntime } from "./runtime.js";
-import { HTTP_PORT, RAFT_PORT, VOLUME_PATH } from "./settings.js";
+import { HTTP_PORT, memberSpecOf, RAFT_PORT, VOLUME_PATH } from "./settings.js";
 
 /** Seconds after which the operator gives a command again. */
 const COMMAND_TIMEOUT_S = 30;
@@ -112,7 +112,7 @@ export class ServeCluster extends SimCluster {
     return Object.assign(member, { raft: `${host.name}:${RAFT_PORT}`, http: `${host.name}:${HTTP_PORT}` });
   }
 
-  protected override abandon(): void {
+  protected abandon(): void {
     this.#abandoned = this.wanted;
     for (const host of this.hosts.splice(0)) {
       host.retire();
@@ -185,8 +185,7 @@ export class ServeCluster extends SimCluster {
   }
 
   #newMember(witness: boolean): Member {
-    const id = ++this.#lastId;
-    return { id, raft: `node-${id}:${RAFT_PORT}`, http: `node-${id}:${HTTP_PORT}`, witness, priority: 0 };
+    return memberSpecOf(++this.#lastId, witness);
   }
 
   /** Starts a node that waits to be added. */

@@ -13,6 +13,7 @@ import type { Script } from "../kernel/script.js";
 import { World, type WorldTotals } from "../kernel/world.js";
 import type { ClusterPlan, Registry, SimCluster } from "./cluster.js";
 import type { Addressee, ServerContext } from "./context.js";
+import { EditedList } from "./edited-list.js";
 import type { ServerHost } from "./host.js";
 import { PodCluster } from "./pod-cluster.js";
 import { ServeCluster } from "./serve-cluster.js";
@@ -44,6 +45,8 @@ export class ServerWorld extends World implements ServerContext, Registry {
     move: () => this.clusters[0].moveMembers(),
     emptyVolume: () => this.clusters[0].emptyVolume(),
     loseLog: () => this.clusters[0].loseLog(),
+    mixUp: () => this.clusters[0].mixUp(),
+    editList: () => this.#editList(),
     misroute: () => this.#misroute(),
     stepClock: (host) => this.#stepClock(host),
   };
@@ -51,6 +54,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
   /** The leader of each term, by the cluster's identity and the term. */
   readonly #leaders = new Map<string, number>();
   readonly #lines: string[] = [];
+  #editedList: EditedList | undefined;
   #clients = 0;
   #commits = 0;
 
@@ -110,7 +114,7 @@ export class ServerWorld extends World implements ServerContext, Registry {
     this.calm();
     for (const host of this.hosts) host.spare();
     for (const { names } of this.clusters) names.correctAll();
-    if (!(await this.#settle((cluster) => cluster.pending()))) return undefined;
+    if (!(await this.#settle((cluster) => cluster.pending() ?? this.#editedList?.pending))) return undefined;
     const recovery = (this.queue.now - begun) / MICROSECONDS / (capacity.electionTimeout + capacity.electionJitter);
     const unfinished = new Set(this.clusters);
     for (const cluster of unfinished) this.spawn(cluster.finish().then(() => unfinished.delete(cluster)));
@@ -194,6 +198,17 @@ export class ServerWorld extends World implements ServerContext, Registry {
     const duration = random.below(MAX_MISROUTE_MS);
     this.faults.count("misroute", () => `the name of node ${right.id} leads to node ${wrong.id} for ${duration} ms`);
     queue.at(queue.now + duration * MICROSECONDS, EventLabel.CHAOS, 0, main.names.misroute(right.name, wrong));
+  }
+
+  /** At most once in a run. */
+  #editList(): void {
+    if (this.#editedList !== undefined) return;
+    this.faults.count(
+      "edited-list",
+      () => `node ${this.hosts.length + 1} founds a cluster, and then lists three members`,
+    );
+    this.#editedList = new EditedList(this, this);
+    this.spawn(this.#editedList.run());
   }
 
   #stepClock({ id }: ChaosTarget): void {

@@ -1,6 +1,7 @@
 /** The settings of a world of servers. */
 
 import type { Capacity } from "../../../host/core/plan.js";
+import type { MemberSpec } from "../../../host/server/lifecycle/cluster-spec.js";
 import type { WorldSettings } from "../kernel/world.js";
 
 /** How the servers are started: as `metalraft serve` with an operator, or as the pods of a StatefulSet. */
@@ -47,6 +48,10 @@ export const HTTP_PORT = 8101;
 export const CLUSTER_NAME = 0x4d52n;
 /** Where a machine's volume is mounted. */
 export const VOLUME_PATH = "/data";
+
+export function memberSpecOf(id: number, witness: boolean): MemberSpec & { readonly http: string } {
+  return { id, raft: `node-${id}:${RAFT_PORT}`, http: `node-${id}:${HTTP_PORT}`, witness, priority: 0 };
+}
 
 /** Whether a node runs with `--no-status-without-quorum`. Clusters have nodes of both kinds. */
 export function isStrict(id: number): boolean {

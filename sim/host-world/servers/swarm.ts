@@ -74,5 +74,11 @@ export function drawServerSwarm(seed: number): ServerWorldSettings & { readonly 
   if (random.oneIn(6)) faults.set("log-loss", pick([1, 3]));
   if (random.oneIn(2)) faults.set("empty-volume", pick([3, 10]));
   if (random.oneIn(4)) faults.set("move", pick([1, 3]));
+  // Pods have many kinds of changes, which take the whole run.
+  if (settings.servers.deployment === "pods" && faults.has("membership")) return settings;
+  if (random.oneIn(6)) faults.set("mix-up", 3);
+  if (random.oneIn(6)) faults.set("edited-list", 1);
+  // Without snapshots, a recovery depends on the first entries of the log.
+  if (settings.snapshotEntries === 0 && !faults.has("membership") && random.oneIn(2)) faults.set("disaster", 30);
   return settings;
 }

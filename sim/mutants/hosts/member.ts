@@ -4,6 +4,8 @@ import type { HostMutant } from "../mutant.js";
 
 const TABLE = { tests: ["tests/host/member/rules.long.test.ts"] } as const;
 const REPLICAS = { tests: ["tests/host/member/replicas.test.ts"] } as const;
+const SERVER_WORLDS = { servers: true, tests: ["tests/sim/host-world/servers.test.ts"] } as const;
+const REPLICA_WORLDS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
 const RECOVERY = { tests: ["tests/host/recovery/stopped-member.test.ts"] } as const;
 
 export const MEMBER_MUTANTS: readonly HostMutant[] = [
@@ -13,8 +15,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/member/roster.ts",
     text: "transport.isOpen = !isNew && !this.#restore.isActive;",
     instead: "transport.isOpen = true;",
-    servers: true,
-    tests: ["tests/sim/host-world/servers.test.ts"],
+    ...SERVER_WORLDS,
   },
   {
     name: "member-founds-a-second-cluster",
@@ -22,6 +23,8 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/member/roster.ts",
     text: "this.#requireIndex(1)",
     instead: "this.#requireIndex(0)",
+    servers: true,
+    title: "a list that grows",
     ...TABLE,
   },
   {
@@ -30,6 +33,8 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/member/list-check.ts",
     text: "throw new RangeError(message);",
     instead: "",
+    servers: true,
+    title: "a list that grows",
     ...TABLE,
   },
   {
@@ -38,7 +43,57 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/storage/fs/directory-kind.ts",
     text: "kinds.includes(kind)",
     instead: "kinds.includes(found)",
+    servers: true,
+    title: "every other kind",
     ...TABLE,
+  },
+  {
+    name: "member-opens-another-machine",
+    rule: "A replica refuses the directory of another machine before it opens its store.",
+    file: "host/member/directory/replica-record.ts",
+    text: "(found.machine || machine) !== machine || ",
+    instead: "",
+    ...REPLICA_WORLDS,
+  },
+  {
+    name: "member-opens-another-replica",
+    rule: "A replica refuses the directory of another member before it opens its store.",
+    file: "host/member/directory/replica-record.ts",
+    text: " || found.id !== id",
+    instead: "",
+    ...REPLICA_WORLDS,
+  },
+  {
+    name: "member-opens-another-server",
+    rule: "A server refuses the directory of another node.",
+    file: "host/member/directory/node-record.ts",
+    text: "found.id !== own.id",
+    instead: "found.id === 0",
+    ...SERVER_WORLDS,
+  },
+  {
+    name: "member-restores-another-machine",
+    rule: "A backup of another machine is refused.",
+    file: "host/member/backup-file.ts",
+    text: "found?.machine !== owner?.machine || ",
+    instead: "",
+    ...REPLICA_WORLDS,
+  },
+  {
+    name: "member-restores-another-kind",
+    rule: "A replica refuses the backup of a server.",
+    file: "host/member/backup-file.ts",
+    text: "backup.read(0, start)), file);",
+    instead: "backup.read(0, start)), file) ?? owner;",
+    ...SERVER_WORLDS,
+  },
+  {
+    name: "member-misses-a-second-cluster",
+    rule: "A member stops if a tolerated stranger gets another identity after it has connected.",
+    file: "host/member/list-check.ts",
+    text: "if (await roster.isForeign(peer)) return this.#foundForeign(peer);",
+    instead: "await roster.isForeign(peer);",
+    ...SERVER_WORLDS,
   },
   {
     name: "member-ignores-options",
@@ -46,6 +101,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/base/warning.ts",
     text: "known.includes(name)",
     instead: "known.length > 0",
+    title: "a misspelt option",
     ...TABLE,
   },
   {
@@ -54,6 +110,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/replica/data-directory.ts",
     text: "listener(TORN_TAIL)",
     instead: "void [listener, TORN_TAIL]",
+    title: "a torn tail",
     ...TABLE,
   },
   {
@@ -62,6 +119,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/node/membership/transfers.ts",
     text: "this.#transfer(target, true)",
     instead: "this.#transfer(0, true)",
+    title: "a stopping leader",
     ...TABLE,
   },
   {
@@ -102,6 +160,8 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/stopped-member.ts",
     text: "(record.id ?? id) !== id",
     instead: "record.id === 0",
+    replicas: true,
+    title: "recover refuses",
     ...TABLE,
   },
   {
@@ -119,6 +179,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/records.ts",
     text: "otherBoardIdentity(file.boardIdentity, renewal)",
     instead: "file.boardIdentity",
+    title: "recover keeps the old members out",
     ...TABLE,
   },
   {
@@ -127,6 +188,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/records.ts",
     text: "{ [own.id]: storage }",
     instead: "storages",
+    title: "recover lets the other members",
     ...TABLE,
   },
   {
@@ -143,6 +205,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/replica-stand-ins.ts",
     text: "if (sessions.length === 0) continue;",
     instead: "if (sessions.length >= 0) continue;",
+    replicas: true,
     ...RECOVERY,
   },
   {
@@ -159,6 +222,24 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
     file: "host/recovery/replica-stand-ins.ts",
     text: "if (log.isDropped(index)) standIns.set(index, entry);",
     instead: "",
+    replicas: true,
+    ...RECOVERY,
+  },
+  {
+    name: "recovery-drops-the-cluster-version",
+    rule: "A recovery keeps a server's requests if it drops the entry that raises the cluster version.",
+    file: "host/recovery/store-stand-ins.ts",
+    text: "if (free !== undefined)",
+    instead: "if (free === 0)",
+    servers: true,
+    ...RECOVERY,
+  },
+  {
+    name: "recovery-drops-a-node-session",
+    rule: "A recovery opens the session of a SessionMachine again.",
+    file: "host/session/stand-ins.ts",
+    text: "!log.isDropped(envelope.session)",
+    instead: "!log.isDropped(-envelope.session)",
     ...RECOVERY,
   },
 ];

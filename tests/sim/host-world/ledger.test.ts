@@ -28,6 +28,7 @@ describe("a world of replicas", () => {
       ],
     ],
     ["move", ["replicas moved", "clusters of replicas moved"]],
+    ["mix-up", ["mix-ups refused"]],
     ["clock:10", ["notice: clock-ahead"]],
   ])("survives the fault %s", async (fault, probes) => {
     const missed = new Set(probes);

@@ -37,12 +37,12 @@ function settingsOf(faults: string, servers: Partial<ServerScenario>, seed = 1):
   return { ...common, seed, faults: parseHostFaults(faults), servers: { ...PLAIN, ...servers } };
 }
 
-type Reach = [probes: string[], faults: string, servers: Partial<ServerScenario>];
+type Reach = [probes: string[], faults: string, servers: Partial<ServerScenario>, more?: Partial<HostSettings>];
 
-async function expectToReach(...[probes, faults, servers]: Reach): Promise<void> {
+async function expectToReach(...[probes, faults, servers, more]: Reach): Promise<void> {
   const missed = new Set(probes);
   for (let seed = 1; seed <= MAX_SEEDS && missed.size > 0; seed++) {
-    const result = await runHostWorld(settingsOf(faults, servers, seed));
+    const result = await runHostWorld({ ...settingsOf(faults, servers, seed), ...more });
     expect(result.detail, `seed ${seed}`).toBeNull();
     for (const probe of Object.keys(result.probes)) missed.delete(probe);
   }
@@ -62,7 +62,10 @@ describe("no rule is broken in runs that reach", () => {
     [["connections to another cluster refused"], "misroute:3,kill", { neighbours: 1 }],
     [["empty volumes refused"], "empty-volume:10,kill,partition", {}],
     [["backups restored", "servers recovered"], "disaster:5,kill", { users: true }],
-    [["pods recovered"], "disaster:5,kill", { deployment: "pods" }],
+    [["servers recovered with a loss"], "disaster:5", {}, { snapshotEntries: 0 }],
+    [["mix-ups refused"], "mix-up,power,lost", {}],
+    [["second clusters noticed"], "edited-list", {}],
+    [["pods recovered", "old pods returned after a restore"], "disaster:5,kill", { deployment: "pods" }],
     [["servers moved", "single servers moved"], "move,snapshot,membership,kill", {}],
     [["lost logs repaired"], "log-loss:5,kill,partition", { deployment: "pods", users: true }],
     [
