@@ -66,7 +66,10 @@ export class PodCluster extends SimCluster {
     else if (choice === 3) await this.#loseVolume(random.oneIn(2) ? 0 : random.below(this.#replicas));
     else if (choice === 4) await this.#foundByMistake();
     // The rest, because this change has several outcomes.
-    else await this.#scaleDownWithoutFirstPod();
+    else {
+      await this.#scaleDownWithoutFirstPod(true);
+      if (this.#replicas >= 3) await this.#scaleDownWithoutFirstPod(false);
+    }
   }
 
   /** As docs/guide/kubernetes.md says, except that one old volume may be deleted too late. */
@@ -146,10 +149,9 @@ export class PodCluster extends SimCluster {
    * One or two pods remain, which have no majority without pod 0. So the surplus pods must stay until it is back, or revert the
    * scale-down before their grace ends. If they are killed earlier, a remaining pod must revert it.
    */
-  async #scaleDownWithoutFirstPod(): Promise<void> {
+  async #scaleDownWithoutFirstPod(outlastsGrace: boolean): Promise<void> {
     const { random } = this.root;
     const before = this.#replicas;
-    const outlastsGrace = random.oneIn(2);
     // Two remaining pods can pass for a majority during the grace. One is left without a leader when the surplus pods are killed.
     const harder = outlastsGrace ? 2 : 1;
     const replicas = random.oneIn(3) ? 1 + random.below(2) : harder;
