@@ -4,6 +4,8 @@ import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../host/kv/request
 import { StoppedMember } from "../../../host/recovery/stopped-member.js";
 import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { backupOwnerOf } from "../../../host/replica/parts.js";
+import type { FileSystem } from "../../../host/storage/fs/file-system.js";
+import { recover } from "../../../host/storage/wal/recovery.js";
 import { damageEntry } from "../disk/log-damage.js";
 import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
 import type { Rng } from "../kernel/rng.js";
@@ -20,13 +22,27 @@ export function recoveryOf(world: ServerContext, host: ServerHost, random: Rng):
   const { directory, own } = nodeOf(host);
   let acceptsLoss: boolean | undefined;
   return async ({ fileSystem, incarnation }) => {
-    acceptsLoss ??= !random.oneIn(4) && damageEntry(host.volume, directory, VERSION_ENTRY, random);
+    acceptsLoss ??= !random.oneIn(4) && (await loseVersion(host, directory, fileSystem, random));
     const options = { id: own.id, directory, fileSystem, acceptsLoss, random: () => incarnation.random() };
     const stopped = new StoppedMember(options);
     const { loss } = await stopped.read();
     await stopped.write([own]);
     if (loss !== undefined && loss.dropped.length > 0) world.probe("servers recovered with a loss");
   };
+}
+
+/**
+ * A node takes a snapshot when the version rises. So its snapshots are lost too, if the log still has all their entries.
+ * @returns whether the log had the entry
+ */
+async function loseVersion({ volume }: ServerHost, directory: string, files: FileSystem, random: Rng) {
+  const isWhole = (await recover(files, directory))?.replay.state.compacted === 0;
+  if (!damageEntry(volume, directory, VERSION_ENTRY, random)) return false;
+  for (const { name } of isWhole ? volume.snapshots() : []) {
+    if (name.startsWith(`${directory}/`)) volume.changeName({ remove: name });
+  }
+  volume.settle();
+  return true;
 }
 
 export function mixUpsOf(world: ServerContext, host: ServerHost, backup: Backup): Program {
