@@ -42,8 +42,10 @@ export function noteCachedRead({ cachedReads }: Coverage, { caller, source, trac
 /** Notes the sources that only the first of two members has read in a call. */
 export function noteSkippedReads(coverage: Coverage, first: readonly Read[], second: readonly Read[]): void {
   for (const read of first) {
-    // It may depend on the read before, as the time of a sampled log line does.
-    const isOptional = isSetting(read.aspect) || (read.aspect === "clock" && read.position > 0);
+    // It may depend on an earlier read, as the time and the id of a sampled log line do.
+    const mayDepend =
+      read.aspect === "clock" ? read.position > 0 : first.find(({ aspect }) => aspect === read.aspect) !== read;
+    const isOptional = isSetting(read.aspect) || mayDepend;
     if (!isOptional && second.every(({ source }) => source !== read.source)) noteCachedRead(coverage, read);
   }
 }

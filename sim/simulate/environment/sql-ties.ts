@@ -1,7 +1,7 @@
 /** Rewrites SQL so that rows that tie in an `ORDER BY` come in a chosen order. No setting of SQLite does that. */
 
-/** Comments, quoted texts and names, words and parameters, and punctuation. The empty token is the end. */
-const TOKEN = /--.*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|[\w:@$]+|[();]|$/g;
+/** Comments, quoted texts and names, an operator that looks like a clause, words and parameters, and punctuation. The empty token is the end. */
+const TOKEN = /--.*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|DISTINCT\s+FROM\b|[\w:@$]+|[();]|$/gi;
 const CLAUSES = new Set(["SELECT", "FROM", "RETURNING", "LIMIT", ";"]);
 const ENDS_OF_ORDER = new Set(["LIMIT", "RETURNING", "ON", ")", ";", ""]);
 
@@ -10,6 +10,8 @@ const ENDS_OF_ORDER = new Set(["LIMIT", "RETURNING", "ON", ")", ";", ""]);
  * column, whose text may be the column's name.
  */
 export function withTieBreaker(sql: string, term: string): string {
+  // The text of a view or a trigger would stay in the schema.
+  if (sql.match(TOKEN)?.some((token) => token.toUpperCase() === "CREATE")) return sql;
   /** The clauses around the open parentheses. */
   const outer: string[] = [];
   let clause = "";

@@ -34,8 +34,7 @@ const TIME_FUNCTIONS = {
 const KEYWORDS = { current_date: "date", current_time: "time", current_timestamp: "datetime" };
 /** By order of rows. The usual order of ties may be either, depending on the indexes. */
 const TIE_BREAKERS: Readonly<Record<string, string>> = { reversed: "_rowid_ DESC", "ascending ties": "_rowid_" };
-/** Not a view or a trigger, whose text would stay in the schema. */
-const ORDERED_QUERY = /^(?!.*\bcreate\s).*\border\s+by\b/is;
+const ORDERED_QUERY = /\border\s+by\b/i;
 
 type Evaluate = (name: string, args: readonly unknown[]) => unknown;
 

@@ -19,7 +19,7 @@ import { checkAgreement } from "../checks/agreement.js";
 import { blameCachedRead, checkCachedReads } from "../checks/cause.js";
 import { noteCachedRead } from "../checks/coverage.js";
 import type { Finding } from "../checks/finding.js";
-import { isSetting, type Read } from "../environment/environment.js";
+import { isSetting, PROFILE_COUNT, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
@@ -68,6 +68,8 @@ export class CachedReads implements ReadWatcher {
   readonly #traces = new Map<string, number>();
   readonly #sites = new Set<string>();
   readonly #trials: Trial[] = [];
+  /** Reads that came after another member's value. Member 1 may never reach them, as with the log line of a slow call. */
+  readonly #conditionalReads = new WeakSet<Read>();
 
   constructor(private readonly simulation: Simulation) {
     this.copies = new TrialCopies(simulation);
@@ -138,11 +140,14 @@ export class CachedReads implements ReadWatcher {
   /** Plays the prefix of a trial. If that reaches the read without waiting, it does some work there, and gets a member's value. */
   #interrupt({ prefix, read }: Trial, work: () => unknown, member?: number): Observations {
     let pending: typeof work | undefined = work;
+    let isVaried = false;
     const observations = this.copies.play(prefix, (inner, prefixOf) => {
+      if (isVaried) this.#conditionalReads.add(inner);
       const isInLastCall = inner.source === read.source && prefixOf().calls.at(-1) === prefix.calls.at(-1);
       if (!isInLastCall || siteOf(inner) !== siteOf(read)) return this.onRead(inner, prefixOf);
       pending?.();
       pending = undefined;
+      isVaried = member !== undefined && member !== 1;
       return member;
     });
     pending = undefined;
@@ -156,9 +161,21 @@ export class CachedReads implements ReadWatcher {
     if (last === undefined) return undefined;
     if (last.effect.reads.some((again) => again.source === read.source && siteOf(again) === siteOf(read)))
       return this.#checkFirstCall(trial);
+    if (this.#conditionalReads.has(read) && (await this.#repeatsOnAnotherMember(trial))) return undefined;
     noteCachedRead(this.simulation.coverage, read);
     const finding = checkCachedReads([read], [last.state, last.effect.outcome]);
     return finding && { calls: prefix.calls, finding };
+  }
+
+  async #repeatsOnAnotherMember({ prefix, read }: Trial): Promise<boolean> {
+    let repeats = false;
+    for (let member = 2; member <= PROFILE_COUNT; member++)
+      this.copies.play(prefix, (again) => {
+        repeats ||= again.source === read.source && siteOf(again) === siteOf(read);
+        return member;
+      });
+    await this.copies.settle();
+    return repeats;
   }
 
   /** The call may have changed a variable of the module for good, which no member would now see. */

@@ -1,5 +1,6 @@
 /** Reads whose values a module keeps, and values that only a store holds. */
 
+import { randomUUID } from "node:crypto";
 import { json } from "node:stream/consumers";
 import { runInThisContext } from "node:vm";
 import { beforeEach, expect, it, vi } from "vitest";
@@ -90,6 +91,19 @@ it("a cached read in a command that only a program calls warns", async () => {
     program: ({ commands }) => commands.keep(undefined),
   });
   expect(warnings).toEqual([expect.stringMatching(FRAME)]);
+});
+
+it.each<[string, () => boolean]>([
+  ["slow", () => -performance.now() + performance.now() > 5],
+  ["sampled", () => Math.random() < 0.01 && randomUUID().length > 0],
+])("a read in %s calls warns only if it is cached", async (_, isLogged) => {
+  const run = (read: () => number) =>
+    simulate(
+      keeper(() => void (isLogged() && read())),
+      { ...OPTIONS, members: 3 },
+    );
+  expect((await run(inLibrary("pino", "() => Date.now()"))).warnings).toEqual([]);
+  expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(FRAME)]);
 });
 
 it("the nesting of a trial raises no alarm", async () => {

@@ -146,6 +146,9 @@ it.each([
   "select 'order by', a from t order by :limit, [limit] ^limit 1;",
   "DELETE FROM t WHERE a = (SELECT a FROM t ORDER BY b^) RETURNING (SELECT a FROM t ORDER BY b)",
   "SELECT rank() OVER (ORDER BY a), (SELECT a FROM t ORDER BY b) FROM t WINDOW w AS (ORDER BY b) ORDER BY 1^;",
+  "SELECT a IS DISTINCT FROM b, (SELECT a FROM t ORDER BY b) FROM t ORDER BY a IS NOT DISTINCT FROM b^",
+  "SELECT a FROM t WHERE b = 'create user' ORDER BY a^",
+  "/* No mark. */ create view v AS SELECT a FROM t ORDER BY a",
 ])("ties are broken at the mark: %s", (sql) => {
   expect(withTieBreaker(sql.replace("^", ""), "id")).toBe(sql.replace("^", "\n, id "));
 });
