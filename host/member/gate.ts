@@ -19,6 +19,8 @@ export interface GateListener {
 
 export class GatedTransport implements Transport {
   isOpen = false;
+  /** No Raft message comes in, whether the gate is open or not, until the configuration has a peer. */
+  isAlone = false;
   listener: GateListener | undefined;
   readonly addresses: AddressBook;
   readonly #inner: Transport;
@@ -45,6 +47,7 @@ export class GatedTransport implements Transport {
     return this.#inner.start({
       message: (bytes) => {
         if (this.#isFromUnfitCandidate(bytes)) return;
+        if (this.isAlone && !isPacket(bytes)) return;
         if (this.isOpen || isPacket(bytes)) events.message(bytes);
         else if (bytes.length >= Header.size)
           this.listener?.dropped(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
@@ -58,6 +61,7 @@ export class GatedTransport implements Transport {
   }
 
   addPeer(peer: NodeId, address: string): void {
+    this.isAlone = false;
     this.addresses.add(peer, address);
     this.listener?.added();
   }

@@ -52,6 +52,8 @@ export class ListCheck {
     if (mayBeNewer || isHarmless) return notice({ kind: "members-ignored", message });
     if (couldFound) for (const { address = "", id } of strangers) transport.addresses.suggest(id, address);
     if (mayBeOutdated && (await this.#tolerates(idsOf(strangers)))) {
+      // A directory of 0.1.0 has no identity yet that would keep their leader from overwriting its log.
+      transport.isAlone = node.members().length === 1;
       for (const { id } of strangers) this.#watch(id, roster).catch(this.options.onFailure);
       return notice({ kind: "members-ignored", message });
     }
