@@ -11,6 +11,19 @@ import type { Storages } from "./storage-ids.js";
 export const RESTORE_HINT =
   "stop all members, then start each with an empty directory, the same members and the same file as restore";
 
+/** A restored member has found that a majority of its peers belong to another cluster. */
+export class ForeignMajorityError extends Error {
+  override readonly name = "ForeignMajorityError";
+  constructor(id: NodeId, foreign: readonly NodeId[]) {
+    const others = foreign.length === 1 ? `member ${foreign[0]} runs` : `members ${foreign.join(", ")} run`;
+    super(
+      `member ${id} has restored a backup, but ${others} another cluster, which may serve clients without that state. To keep that ` +
+        "cluster, let this member join it under a new id, with an empty directory and without restore. " +
+        `To go back to the backup, ${RESTORE_HINT}`,
+    );
+  }
+}
+
 export class RestoreGuard {
   /** The peers that belonged to another cluster at the last contact. */
   readonly #foreign = new Set<NodeId>();
@@ -36,15 +49,10 @@ export class RestoreGuard {
     return !this.#foreign.has(peer);
   }
 
-  /** @throws {Error} if the other peers are too few for a majority with this member */
+  /** @throws {ForeignMajorityError} if the other peers are too few for a majority with this member */
   check(peers: readonly NodeId[]): void {
     const foreign = peers.filter((peer) => this.#foreign.has(peer));
-    if (!this.isActive || 2 * foreign.length <= peers.length) return;
-    const others = foreign.length === 1 ? `member ${foreign[0]} runs` : `members ${foreign.join(", ")} run`;
-    throw new Error(
-      `member ${this.context.id} has restored a backup, but ${others} another cluster, which may serve clients without that state. ` +
-        `To restore, ${RESTORE_HINT}`,
-    );
+    if (this.isActive && 2 * foreign.length > peers.length) throw new ForeignMajorityError(this.context.id, foreign);
   }
 
   #note(peer: NodeId, isForeign: boolean): void {

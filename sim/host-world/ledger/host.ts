@@ -1,6 +1,7 @@
 /** A machine that runs the ledger, with the settings that its operator has given it. */
 
 import type { CoreModule } from "../../../host/core/module.js";
+import { ForeignMajorityError } from "../../../host/member/restore-guard.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
@@ -119,7 +120,9 @@ export class LedgerHost extends ReplicaHost {
       this.world.probe("edited replays stopped");
       return true;
     }
-    if (!this.isEmptied || !(error instanceof LostDataError)) return super.isExpected(error);
+    // With `restore` and a list that has changed since, it derives another identity.
+    const isRefusal = error instanceof LostDataError || error instanceof ForeignMajorityError;
+    if (!this.isEmptied || !isRefusal) return super.isExpected(error);
     this.world.probe("emptied replicas refused");
     return true;
   }

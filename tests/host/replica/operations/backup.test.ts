@@ -125,7 +125,7 @@ describe("a replica's backup", () => {
       const shared = { members: await tcpMembers(), network, onNotice() {} };
       await identified(await Promise.all([2, 3].map((id) => start(journal, { ...shared, id }))));
       await expect(start(journal, { ...shared, id: 1, restore: path("backup") })).rejects.toThrow(
-        "members 2, 3 run another cluster",
+        /members 2, 3 run another cluster.*join it under a new id/,
       );
     });
   }
