@@ -35,6 +35,7 @@ const SMALL_BATCHES = [2, 3, 4, 5];
 /** Numbers of overtimes that are tried before all of them. */
 const SHORT_OVERTIMES = [0, 3];
 const FIRST_PLACES = 4;
+const FIRST_CALLS = 3;
 /** The precision with which the end of a run is moved, in ms. */
 const MIN_CUT = 10;
 
@@ -145,6 +146,7 @@ class Shrinker extends InputShrinker<Candidate, Part> {
     do yield* this.leaveOutPieces();
     while (!this.isSpent && ((yield* this.leaveOutNeedless()) || (yield* this.leaveOutPairs())));
     yield* this.#withoutFaults();
+    yield* this.#withFaultAfterFirstCalls();
     yield* this.leaveOutNeedless();
     if (this.trace.plan.settings.snapshotEntries > 0) yield* this.#withSnapshots(0);
     yield* this.#withFewerMembers();
@@ -205,10 +207,25 @@ class Shrinker extends InputShrinker<Candidate, Part> {
   *#withOneAimedFault(): Search<Candidate> {
     const { steps } = this.trace.plan;
     const others = steps.filter(({ kind }) => kind !== "aimed");
+    yield* this.#withFaultAimedFrom(0, others);
+  }
+
+  /** Calls may only keep a program busy until a fault ends. A fault right after the first ones needs no others. */
+  *#withFaultAfterFirstCalls(): Search<Candidate> {
+    const calls = this.trace.plan.steps.filter(isCall);
+    for (const [last, { at }] of calls.slice(0, Math.min(FIRST_CALLS, calls.length - 1)).entries())
+      if (yield* this.#withFaultAimedFrom(at, calls.slice(0, last + 1))) return;
+  }
+
+  *#withFaultAimedFrom(at: number, others: readonly Step[]): Search<Candidate, boolean> {
+    const { steps } = this.trace.plan;
     const byKind = new Map(steps.filter((step) => step.kind === "aimed").map((aimed) => [aimed.fault, aimed]));
     for (const aimed of byKind.values())
-      for (let skip = 0; skip < FIRST_PLACES; skip++)
-        if (yield* this.accepts(this.withParts([{ ...aimed, at: 0, skip }, ...others]))) return;
+      for (let skip = 0; skip < FIRST_PLACES; skip++) {
+        const parts = [{ ...aimed, at, skip }, ...others].sort((one, other) => one.at - other.at);
+        if (yield* this.accepts(this.withParts(parts))) return true;
+      }
+    return false;
   }
 
   *#withFewerMembers(): Search<Candidate> {

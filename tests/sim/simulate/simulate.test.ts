@@ -49,6 +49,35 @@ describe("a bug", () => {
     expect((await failureOf(bank("throws halfway")({ seed, runs: 1 }))).message).toBe(message);
   });
 
+  longTest("of a polling program is shown without the calls that only keep it busy", async () => {
+    const queue = defineMachine({
+      name: "queue",
+      initial: () => ({ added: 0, sent: 0 }),
+      commands: {
+        add: (state) => ++state.added,
+        done: (state, mail: number) => (state.sent = Math.max(state.sent, mail)),
+      },
+      queries: { next: ({ added, sent }) => (sent < added ? sent + 1 : undefined) },
+    });
+    const run = simulate(queue, {
+      seed: 235357767408953,
+      runs: 1,
+      generate: { add: () => undefined },
+      outside: (): number[] => [],
+      program: (replica, { outside, sleep }) =>
+        replica.whileLeader(async (signal) => {
+          for (; !signal.aborted; await sleep(50)) {
+            const mail = await replica.queries.next();
+            if (mail === undefined) continue;
+            outside.push(mail);
+            await replica.commands.done(mail);
+          }
+        }),
+      atEnd: { "no mail is sent twice": (_, mails) => new Set(mails).size === mails.length },
+    });
+    expect((await failureOf(run)).message).toContain("outside: [ 1, 1 ]");
+  });
+
   it("is listed with the results of its queries", async () => {
     const { message } = await failureOf(bank("query inserts")());
     expect(message).toMatch(/ms {2}member \d: balance\('\w+'\) → 0\n/);
