@@ -47,7 +47,11 @@ export class EditedList {
   async run(): Promise<void> {
     const owner = this.#owner;
     owner.start("bystander");
-    await this.#until(() => owner.identity !== NO_IDENTITY, "a cluster of one has no identity");
+    // Until its first start has written the roster, the directory looks like that of an earlier release.
+    await this.#until(
+      () => owner.up !== undefined && owner.identity !== NO_IDENTITY,
+      "a cluster of one does not start",
+    );
     await this.#edit();
     // The directory of an earlier release has no roster, and its list is tolerated.
     owner.end("kill");
