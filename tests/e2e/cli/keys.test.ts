@@ -168,7 +168,8 @@ longTest("a node that was removed leads to the others", async () => {
   expect(await run("put", "a", "1")).toMatchObject({
     code: 0,
     stdout: "OK\n",
-    stderr: expect.stringContaining("leader"),
+    // The node may have learned of its removal by now.
+    stderr: expect.stringMatching(/leader|was removed from the cluster/),
   });
   expect(await run("get", "a")).toMatchObject({ code: 0, stdout: "1" });
 });
