@@ -7,6 +7,7 @@ import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js
 import type { Example, GivenOptions, MachineStep, SimulateOptions } from "./api.js";
 import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
+import { KNOWN_HARMLESS } from "./checks/harmless-reads.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
 
@@ -43,6 +44,7 @@ export interface Simulation extends Variation {
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
   readonly faults: FaultMix<MachineFault>;
+  readonly harmlessReads: readonly string[];
   /** In replays: an object that no state may hold; see shared-objects.ts. */
   readonly sharedObject?: object;
 }
@@ -61,6 +63,7 @@ export const TEST_FIELDS = [
   "members",
   "faults",
   "alike",
+  "harmlessReads",
   "upgradeFrom",
 ];
 
@@ -109,7 +112,17 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     members,
     faults: parseFaults(faults),
     alike,
+    harmlessReads: checkHarmlessReads(options.harmlessReads),
   };
+}
+
+function checkHarmlessReads(reads: readonly string[] = []): readonly string[] {
+  const advice = `give the names that a warning or a failure prints, such as ["Date.now() in startTime"]`;
+  if (!Array.isArray(reads)) throw new TypeError(`harmlessReads is ${kindOf(reads)}: ${advice}`);
+  for (const [at, name] of reads.entries())
+    if (typeof name !== "string" || !name.includes(" in "))
+      throw new TypeError(`harmlessReads[${at}] is ${kindOf(name)}: ${advice}`);
+  return [...KNOWN_HARMLESS, ...reads];
 }
 
 function listConditions<Holds>(option: string, conditions: Readonly<Record<string, Holds>> = {}): [string, Holds][] {

@@ -8,12 +8,14 @@ import type { Aspect, Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
+import { harmlessAdvice } from "./harmless-reads.js";
 
 export const DISAGREEMENTS = ["agreement", "digests"];
 /** Each place takes a replay. */
 const MAX_PLACES = 16;
 /** A shorter value could be in a state by chance. */
 const MIN_DISTINCT_LENGTH = 7;
+const NEEDS_NEW_PROCESS = "Only a new process repeats this failure.";
 
 const HINTS: Readonly<Record<Aspect, string>> = {
   clock: "use context.now, or pass the time in the input",
@@ -61,9 +63,14 @@ export function checkCachedReads(reads: readonly Read[], effects: unknown): Find
 }
 
 export function blameCachedRead(read: Read, { text }: Pick<Finding, "text">): Finding {
-  const note =
-    "The module keeps the value, and the state or a result depends on it. Only a new process repeats this failure.";
+  const note = `The module keeps the value, and the state or a result depends on it. ${NEEDS_NEW_PROCESS}`;
   return blame(read, { text: `${text}\n  ${note}` });
+}
+
+/** @param obstacle to giving the read another value */
+export function suspectCachedRead(read: Read, obstacle: string): Finding {
+  const note = `The module may keep the value. Simulated members share it, and cannot try another, because ${obstacle}.`;
+  return blame(read, { text: `\n  ${note}${harmlessAdvice(read)}\n  ${NEEDS_NEW_PROCESS}` });
 }
 
 /** A durable store may have no view, or one that hides a part. Equal stores may differ in their bytes, but none may hold a value that was read. */

@@ -3,6 +3,7 @@
 import { isSetting, type Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Finding } from "./finding.js";
+import { harmlessAdvice, nameOfRead } from "./harmless-reads.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
 export interface Coverage {
@@ -10,8 +11,13 @@ export interface Coverage {
   readonly sometimes: Map<string, string>;
   /** Generated calls and timers that never returned. */
   readonly calls: Map<string, string>;
-  /** Reads whose effect members could not show, each with its frames. */
+  /** Reads whose effect members could not show, each with its warning. */
   readonly cachedReads: Map<string, string>;
+}
+
+interface Checked {
+  readonly coverage: Coverage;
+  readonly harmlessReads: readonly string[];
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -34,19 +40,24 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
 }
 
 /** A read has not happened again when its call was repeated. */
-export function noteCachedRead({ cachedReads }: Coverage, { caller, source, trace }: Read): void {
-  const subject = `${caller} reads ${source}`;
-  if (!cachedReads.get(subject)) cachedReads.set(subject, framesOf(trace));
+export function noteCachedRead({ coverage, harmlessReads }: Checked, read: Read): void {
+  const name = nameOfRead(read);
+  if (coverage.cachedReads.has(name) || harmlessReads.includes(name)) return;
+  coverage.cachedReads.set(
+    name,
+    `${read.caller} reads ${read.source}, but not when the call is repeated, so a module may keep the value. Simulated members ` +
+      `share it, and real ones do not.${framesOf(read.trace)}${harmlessAdvice(read)}`,
+  );
 }
 
 /** Notes the sources that only the first of two members has read in a call. */
-export function noteSkippedReads(coverage: Coverage, first: readonly Read[], second: readonly Read[]): void {
+export function noteSkippedReads(simulation: Checked, first: readonly Read[], second: readonly Read[]): void {
   for (const read of first) {
     // It may depend on an earlier read, as the time and the id of a sampled log line do.
     const mayDepend =
       read.aspect === "clock" ? read.position > 0 : first.find(({ aspect }) => aspect === read.aspect) !== read;
     const isOptional = isSetting(read.aspect) || mayDepend;
-    if (!isOptional && second.every(({ source }) => source !== read.source)) noteCachedRead(coverage, read);
+    if (!isOptional && second.every(({ source }) => source !== read.source)) noteCachedRead(simulation, read);
   }
 }
 
@@ -56,12 +67,7 @@ export function warningsOf({ cachedReads, calls }: Coverage): { code: string; te
       code: "never-succeeded",
       text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
     })),
-    ...[...cachedReads].map(([subject, frames]) => ({
-      code: "cached-read",
-      text:
-        `${subject}, but not when the call is repeated, so a module may keep the value. Simulated members share it, and real ` +
-        `ones do not: make sure that no state or result depends on it.${frames}`,
-    })),
+    ...[...cachedReads.values()].map((text) => ({ code: "cached-read", text })),
   ];
 }
 

@@ -246,7 +246,7 @@ export class ObservedMachine {
   #applied(executed: Executed, arrival: Arrival, { index, now }: CommandContext): unknown {
     const from = this.#position++;
     const first = this.run.history.commands[from];
-    if (first?.code === executed.code) noteSkippedReads(this.run.simulation.coverage, first.reads, executed.reads);
+    if (first?.code === executed.code) noteSkippedReads(this.run.simulation, first.reads, executed.reads);
     return this.#observe(arrival, `applies "${executed.call.name}" at index ${index}`, (view) =>
       this.run.history.apply(from, { ...executed, index, now }, view),
     );

@@ -1,6 +1,7 @@
 /** `Date` with a member's clock and time zone. The zone is emulated, because `process.env.TZ` has no effect in a worker thread. */
 
 import type { Environment } from "./environment.js";
+import { captureOrigin } from "./frames.js";
 import type { Patches } from "./patches.js";
 import { RealDate } from "./real-time.js";
 import { fromLocal, offsetAt } from "./time-zones.js";
@@ -10,11 +11,13 @@ const FIELDS = ["FullYear", "Month", "Date", "Day", "Hours", "Minutes", "Seconds
 const ISO_DAY = /^([+-]\d\d)?\d{4}(-\d\d){0,2}$/;
 const WITH_ZONE = /(?<![a-z])(Z|UTC?|GMT|[ECMP][SD]T)\b|:\d\d(\.\d+)?\s*[+-]\d/i;
 const MINUTE = 60_000;
+/** The window of prom-client's `Summary` follows the clock bucket by bucket, which takes minutes for a leap of years. */
+const METRICS_WINDOW = /[\\/]lib[\\/]timeWindowQuantiles\.js:/;
 const { parse } = RealDate;
 
 export function patchDates(patches: Patches): void {
   patchLocalMethods(patches);
-  patches.method(Date, "now", (environment) => environment.timeOfDay("Date.now()"));
+  patches.method(Date, "now", now);
   patches.method(Date, "parse", (environment, [text]) => parseIn(environment, "Date.parse()", String(text)));
   patches.class(
     globalThis,
@@ -29,6 +32,11 @@ export function patchDates(patches: Patches): void {
     },
     (environment) => String(new RealDate(environment.timeOfDay("Date()"))),
   );
+}
+
+function now(environment: Environment, _: unknown[], real: () => unknown): unknown {
+  // The first caller is the proxy of `Date.now`.
+  return METRICS_WINDOW.test(captureOrigin(now, 2)) ? real() : environment.timeOfDay("Date.now()");
 }
 
 export function zoneOf(environment: Environment, source: string): string | undefined {

@@ -5,7 +5,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { Random } from "../../base/random.js";
-import { captureTrace } from "./frames.js";
+import { captureOrigin, captureTrace } from "./frames.js";
 
 /** An operator can make these the same on all members. */
 export const SETTINGS = ["timeZone", "locale", "rowOrder"] as const;
@@ -20,6 +20,9 @@ export interface Read {
   readonly caller: string;
   /** The number of values that the call has read before. */
   readonly position: number;
+  readonly isAfterAwait: boolean;
+  /** For a listener: tells places in the code apart, without a trace. */
+  readonly origin: string;
   trace: Error | undefined;
   /** The value that a clock, a source of randomness or the process gave. */
   value?: unknown;
@@ -95,6 +98,8 @@ export const EPOCH = Date.UTC(2030, 0, 1);
 const CLOCK_ERROR = 1009;
 /** Later reads of a call are not kept. Nor are they biased, so a loop that draws until it likes a number ends. */
 const MAX_READS = 64;
+/** Up to three frames of the simulator, the code that reads, and its caller. */
+const ORIGIN_DEPTH = 5;
 
 /** The environment of one call of a machine's code. */
 export class CallEnvironment implements Environment {
@@ -139,18 +144,24 @@ export class CallEnvironment implements Environment {
   }
 
   #read<Value>(source: string, aspect: Aspect, valueFor: (member: number) => Value): Value {
-    const read = this.#note(source, aspect);
+    const { onRead } = this.occasion;
+    const read = this.#note(
+      source,
+      aspect,
+      onRead && this.#count < MAX_READS ? captureOrigin(this.#read, ORIGIN_DEPTH) : "",
+    );
     this.#count++;
-    const value = valueFor(within(undefined, () => this.occasion.onRead?.(read)) ?? this.#memberFor(read));
+    const value = valueFor(within(undefined, () => onRead?.(read)) ?? this.#memberFor(read));
     read.value = value;
     return value;
   }
 
-  #note(source: string, aspect: Aspect): Read {
+  #note(source: string, aspect: Aspect, origin = ""): Read {
     const { caller, isTraced = false } = this.occasion;
     const isKept = this.reads.length < MAX_READS;
     const needsTrace = this.variation.varies !== undefined || (isTraced && isKept && !isSetting(aspect));
-    const read = { source, aspect, caller, position: this.#count, trace: needsTrace ? captureTrace() : undefined };
+    const trace = needsTrace ? captureTrace() : undefined;
+    const read = { source, aspect, caller, position: this.#count, isAfterAwait: synchronous !== this, origin, trace };
     if (isKept) this.reads.push(read);
     return read;
   }

@@ -6,6 +6,8 @@ const SIMULATOR = /sim[\\/]simulate[\\/]((checks|cluster|environment|solo)[\\/]|
 /** Wrappers around the user's functions and connections. */
 const WRAPPER = /host[\\/](machine|wasm-machine)[\\/]/;
 const FRAME_IN_FILE = /^\s+at (?!(.* \()?node:).*:\d+:\d+\)?$/;
+const FUNCTION_NAME = /^\s+at [^(\\/]*?([^\s.<>[\]]+)(?: \[as .*?\])? \(/;
+const FILE_NAME = /([^\\/(?]+)(?:\?[^\\/]*)?:\d+:\d+\)?$/;
 
 export function captureTrace(): Error {
   const { stackTraceLimit } = Error;
@@ -13,6 +15,27 @@ export function captureTrace(): Error {
   const trace = new Error();
   Error.stackTraceLimit = stackTraceLimit;
   return trace;
+}
+
+/** The files and positions of the nearest callers of a function. It skips source maps, so it is cheap enough for every read. */
+export function captureOrigin(callee: CallableFunction, depth: number): string {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  const origin = { stack: "" };
+  try {
+    Error.stackTraceLimit = depth;
+    Error.prepareStackTrace = (_, sites) =>
+      sites.map((site) => `${site.getFileName()}:${site.getLineNumber()}:${site.getColumnNumber()}`).join();
+    Error.captureStackTrace(origin, callee);
+    return origin.stack;
+  } finally {
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  }
+}
+
+/** The package of the innermost frame, or else its function, or its file. Unlike a line, that outlasts an edit. */
+export function ownerOf(trace: Error | undefined): string | undefined {
+  const [frame = ""] = stackOf(trace);
+  return libraryOf(trace) ?? (FUNCTION_NAME.exec(frame) ?? FILE_NAME.exec(frame))?.[1];
 }
 
 /** The name of the package that has the innermost frame; undefined for the user's own code. */

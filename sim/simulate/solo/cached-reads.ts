@@ -10,63 +10,51 @@
  *   copy 4                       stores A, round
  *
  * The last round is the control. If it agrees with the first and another round does not, the value is the cause, and not the nesting.
- * The interrupted calls are not checked, because their code need not be reentrant. No trial can show that a value has no effect, so a
- * read that does not happen again in a replay always gives at least a warning.
+ * The interrupted calls are not checked, because their code need not be reentrant. If the cache is marked as full before the read, no copy
+ * gets there. A *blank* round then runs without the value. No trial can show that a value has no effect, so a read that does not happen
+ * again in a replay always gives at least a warning.
  */
 
-import { subjectOf } from "../calls.js";
-import { checkAgreement } from "../checks/agreement.js";
-import { blameCachedRead, checkCachedReads } from "../checks/cause.js";
+import { checkCachedReads } from "../checks/cause.js";
 import { noteCachedRead } from "../checks/coverage.js";
-import type { Finding } from "../checks/finding.js";
+import { nameOfRead } from "../checks/harmless-reads.js";
 import { isSetting, PROFILE_COUNT, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
 import { ListedSteps } from "./sources.js";
+import { isCustomStore, type Prefix, type PrefixListener, type Script, TrialCopies } from "./trial-copies.js";
 import {
-  isCustomStore,
-  type Observation,
-  type Prefix,
-  type PrefixListener,
-  type Script,
-  TrialCopies,
-} from "./trial-copies.js";
+  checkBlank,
+  checkConclusive,
+  checkRounds,
+  compare,
+  type Observations,
+  ROUNDS,
+  type Round,
+  type Trial,
+  type Verdict,
+} from "./trial-verdict.js";
 
-/** The member whose value each round has. */
-const ROUNDS = [1, 2, 3, 1];
 /** The calls after the one that reads, because another command may use the value. */
 const FURTHER_CALLS = 100;
 /** A trial cannot be repeated to shrink it, so it also has short scripts. */
 const SHORT_SCRIPTS = [1, 1, 1, 1, 2, 2, 2, 2, 4, 4, 4, 4, 8, 8, 16];
-/** A stack trace takes longer than most commands. So many are taken for each caller, source and position. */
+/** A stack trace takes longer than most commands. So many are taken for each caller, origin and position. */
 const MAX_TRACES = 32;
 /** Later reads of a call count as one position. */
 const MAX_POSITION = 8;
 /** A cache of a library reads these while it relinks its entries, and might not survive a reentrant call. */
 const STOPWATCH = /^(performance\.now|process\.hrtime)/;
 /** These return no value, and a lazy setup that logs a line should run only once. */
-const LOGGER = /pino|winston|bunyan|consola|debug|log/;
-
-type Observations = readonly Observation[];
-
-interface Trial {
-  readonly read: Read;
-  readonly prefix: Prefix;
-  /** Of the innermost copy, which is the first to end the call. Undefined if another trial has interrupted it. */
-  first?: Observations | undefined;
-  /** By round and script. */
-  readonly rounds: Observations[][];
-}
-
-export interface Verdict extends Pick<Prefix, "calls"> {
-  readonly finding: Finding;
-}
+const LOGGER = /pino|winston|bunyan|consola|debug|tslog|\blog(\b|g|4js|form|level|tape)/;
 
 export class CachedReads implements ReadWatcher {
   readonly copies: TrialCopies;
   readonly #traces = new Map<string, number>();
   readonly #sites = new Set<string>();
+  /** For the warnings of fast runs, whose reads have no trace. */
+  readonly #tracesByOrigin = new Map<string, Error | undefined>();
   readonly #trials: Trial[] = [];
   /** Reads that came after another member's value. Member 1 may never reach them, as with the log line of a slow call. */
   readonly #conditionalReads = new WeakSet<Read>();
@@ -82,17 +70,17 @@ export class CachedReads implements ReadWatcher {
 
   /** Runs a trial if the read is the first at its site. */
   readonly onRead: PrefixListener = (read, prefixOf) => {
-    const place = `${read.caller} ${read.source} ${Math.min(read.position, MAX_POSITION)}`;
+    const place = `${read.caller} ${read.source} ${read.origin} ${Math.min(read.position, MAX_POSITION)}`;
     const traces = this.#traces.get(place) ?? 0;
     if (traces === MAX_TRACES) return undefined;
     this.#traces.set(place, traces + 1);
     const site = siteOf(read);
     if (this.#sites.has(site)) return undefined;
     this.#sites.add(site);
+    this.#tracesByOrigin.set(read.origin, read.trace);
+    if (this.simulation.harmlessReads.includes(nameOfRead(read))) return undefined;
     const prefix = prefixOf();
-    const library = libraryOf(read.trace);
-    const isSpared = library !== undefined && (STOPWATCH.test(read.source) || LOGGER.test(library));
-    this.#trials.push(isSpared ? { read, prefix, rounds: [] } : this.#try(read, prefix));
+    this.#trials.push(isSpared(read) ? { read, prefix, rounds: [] } : this.#try(read, prefix));
     return undefined;
   };
 
@@ -112,10 +100,10 @@ export class CachedReads implements ReadWatcher {
     for (const [at, { effect }] of replay.taken.entries()) {
       const reads = run.taken[at]?.effect.reads ?? [];
       if (reads.length <= effect.reads.length) continue;
-      const count = (list: readonly Read[], { source }: Read) => list.filter((read) => read.source === source).length;
+      const count = (list: readonly Read[], { origin }: Read) => list.filter((read) => read.origin === origin).length;
       for (const read of reads)
         if (!isSetting(read.aspect) && count(reads, read) > count(effect.reads, read))
-          noteCachedRead(this.simulation.coverage, read);
+          noteCachedRead(this.simulation, { ...read, trace: this.#tracesByOrigin.get(read.origin) ?? read.trace });
     }
   }
 
@@ -130,11 +118,15 @@ export class CachedReads implements ReadWatcher {
         // Members check a read that happens again.
         this.#interrupt(trial, () => (scripts = []));
       }
-      if (round === trial.rounds.length)
-        trial.rounds.push(scripts.map((script) => this.copies.play(script, this.onRead)));
+      if (round === trial.rounds.length) trial.rounds.push(this.#playRound(scripts));
     };
     nest(ROUNDS.length - 1);
+    if (trial.rounds.length === 0 && !this.#conditionalReads.has(read)) trial.blank = this.#playRound(scripts);
     return trial;
+  }
+
+  #playRound(scripts: readonly Script[]): Round {
+    return scripts.map((script) => this.copies.play(script, this.onRead));
   }
 
   /** Plays the prefix of a trial. If that reaches the read without waiting, it does some work there, and gets a member's value. */
@@ -156,15 +148,24 @@ export class CachedReads implements ReadWatcher {
 
   async #checkByReplay(trial: Trial): Promise<Verdict | undefined> {
     const { prefix, read } = trial;
-    const alone = { ...this.simulation, machine: prefix.code, previous: undefined, invariants: [], sometimes: [] };
-    const last = (await runSolo(alone, new ListedSteps(prefix.calls), "traced")).taken.at(-1);
+    const alone = { ...this.simulation, machine: prefix.code, invariants: [], sometimes: [] };
+    const replay = await runSolo(alone, new ListedSteps(prefix.steps ?? prefix.calls), "traced");
+    const last = replay.taken.at(-1);
     if (last === undefined) return undefined;
     if (last.effect.reads.some((again) => again.source === read.source && siteOf(again) === siteOf(read)))
       return this.#checkFirstCall(trial);
     if (this.#conditionalReads.has(read) && (await this.#repeatsOnAnotherMember(trial))) return undefined;
-    noteCachedRead(this.simulation.coverage, read);
+    noteCachedRead(this.simulation, read);
     const finding = checkCachedReads([read], [last.state, last.effect.outcome]);
-    return finding && { calls: prefix.calls, finding };
+    if (finding !== undefined) return { calls: prefix.calls, finding };
+    // A replay that fails may have ended before the read. Spare stores open only after `initial`.
+    if (replay.finding !== undefined || (prefix.store !== undefined && prefix.calls.length === 0)) return undefined;
+    const playRound = async () => {
+      const round = this.#playRound(scriptsOf(prefix));
+      await this.copies.settle();
+      return round;
+    };
+    return (await checkBlank(trial, playRound)) ?? checkConclusive(trial, last.effect.reads);
   }
 
   async #repeatsOnAnotherMember({ prefix, read }: Trial): Promise<boolean> {
@@ -193,6 +194,12 @@ export class CachedReads implements ReadWatcher {
   }
 }
 
+/** Whether a read gets no copies. They cannot wait, so they would not reach one after an `await`. */
+function isSpared({ isAfterAwait, source, trace }: Read): boolean {
+  const library = libraryOf(trace);
+  return isAfterAwait || (library !== undefined && (STOPWATCH.test(source) || LOGGER.test(library)));
+}
+
 /** A read without a trace must be in progress. */
 function siteOf(read: Read): string {
   read.trace ??= captureTrace();
@@ -211,25 +218,4 @@ function scriptsOf(prefix: Prefix): Script[] {
     [1, count + 1].map((kept) => ({ ...prefix, calls: calls.slice(-kept), further: { count, seed: seed + at } })),
   );
   return [long, ...short];
-}
-
-/** The shortest script in which the value has an effect. */
-function checkRounds({ read, rounds }: Trial): Verdict | undefined {
-  const verdicts = (rounds[ROUNDS.length - 1] ?? []).flatMap((control, script) => {
-    const [noise, ...effects] = rounds.map((round, at) => compare(control, round[script] ?? [], at + 1));
-    return effects.flatMap((effect) => (effect && effect.step < (noise?.step ?? control.length) ? effect : []));
-  });
-  const [shortest] = verdicts.sort((one, other) => one.calls.length - other.calls.length);
-  return shortest && { calls: shortest.calls, finding: blameCachedRead(read, shortest.finding) };
-}
-
-/** The first difference between member 1 and another. */
-function compare(one: Observations, other: Observations, member: number): (Verdict & { step: number }) | undefined {
-  const on = (id: number, seen: Observation) => ({ ...seen, runner: { name: `member ${id}`, origin: undefined } });
-  for (const [step, first] of one.entries()) {
-    const [last, second = first] = [first.calls.at(-1), other[step]];
-    const finding = checkAgreement(last ? subjectOf(last) : "initial()", on(1, first), on(member, second));
-    if (finding !== undefined) return { calls: first.calls, finding, step };
-  }
-  return undefined;
 }

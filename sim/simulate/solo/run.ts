@@ -150,7 +150,8 @@ class SoloRun {
   #prefix(): Prefix {
     const { code, store } = this.#first;
     const calls = this.#steps().filter((step) => step.kind !== "upgrade");
-    return { code, store: store.isDurable ? store.state : undefined, calls };
+    const steps = this.#taken.some(({ step }) => step?.kind === "upgrade") ? this.#steps() : undefined;
+    return { code, store: store.isDurable ? store.state : undefined, calls, steps };
   }
 
   get #comparesMembers(): boolean {

@@ -15,7 +15,7 @@ import { Inputs } from "../inputs.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import { SoloMember } from "./member.js";
-import { SETUP_INDEX, type SoloCall } from "./steps.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 /** Enough for a call with three reads, one of them cached. A store that opens slowly gets fewer. */
 const SPARES = { count: 24, ms: 1000 };
@@ -28,6 +28,8 @@ export interface Prefix {
   /** Undefined for a state in memory. */
   readonly store: unknown;
   readonly calls: readonly SoloCall[];
+  /** Of a run that has passed its upgrade. Copies make only the calls. */
+  readonly steps?: readonly SoloStep[] | undefined;
 }
 
 export interface Script extends Prefix {
@@ -36,7 +38,10 @@ export interface Script extends Prefix {
 }
 
 /** A step from the last one of a prefix on, with the calls up to it. */
-export interface Observation extends Omit<Execution, "runner">, Pick<Prefix, "calls"> {}
+export interface Observation extends Omit<Execution, "runner">, Pick<Prefix, "calls"> {
+  /** The script has waited before it, so a later round may have overwritten the cache. */
+  readonly isLate: boolean;
+}
 
 /** May name the member whose value the read gets. */
 export type PrefixListener = (read: Read, prefixOf: () => Prefix) => number | undefined;
@@ -100,6 +105,7 @@ class Playback {
   readonly observations: Observation[] = [];
   readonly #calls: SoloCall[] = [];
   readonly #inputs: Inputs;
+  #hasWaited = false;
 
   constructor(
     private readonly simulation: Simulation,
@@ -146,7 +152,9 @@ class Playback {
   #run(calls: Iterator<SoloCall>, state: unknown, view: () => unknown): MaybePromise<void> {
     for (let next = calls.next(); next.done !== true; next = calls.next()) {
       const ending = this.#call(next.value, state, view);
-      if (isPromise(ending)) return andThen(ending, () => this.#run(calls, state, view));
+      if (!isPromise(ending)) continue;
+      this.#hasWaited = true;
+      return andThen(ending, () => this.#run(calls, state, view));
     }
   }
 
@@ -187,7 +195,13 @@ class Playback {
   }
 
   #observe(outcome: Outcome, state: unknown): void {
-    this.observations.push({ code: this.script.code, outcome, calls: [...this.#calls], state: copyState(state) });
+    this.observations.push({
+      code: this.script.code,
+      outcome,
+      calls: [...this.#calls],
+      state: copyState(state),
+      isLate: this.#hasWaited,
+    });
   }
 
   #environment(caller: string, now: number, seed: number): CallEnvironment {

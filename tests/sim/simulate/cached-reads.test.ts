@@ -22,6 +22,17 @@ function lazyShard(): () => number {
   };
 }
 
+/** It marks its cache as full before it reads. */
+function once(read: () => number): () => number {
+  let [isDone, value] = [false, 0];
+  return () => {
+    if (isDone) return value;
+    isDone = true;
+    value = read();
+    return value;
+  };
+}
+
 /** It has no view, query or digest, and its transactions begin asynchronously. */
 function stored(keep: (store: { index: number; value: unknown }) => unknown) {
   const open = () => ({ index: 0, value: 0 as unknown });
@@ -52,12 +63,26 @@ const CACHES: Record<string, (use: (value: number) => unknown) => ReturnType<typ
       OPTIONS,
     );
   },
-  "an async command on a custom store"(use) {
+  "a command on a custom store"(use) {
     const shard = lazyShard();
-    const machine = stored(async (store) => {
-      store.value = await use(shard());
+    const machine = stored((store) => {
+      store.value = use(shard());
     });
     return simulate(machine, OPTIONS);
+  },
+  "a library whose name only resembles a logger's"(use) {
+    const shard = inLibrary("catalog", "{ let salt; () => Math.floor((salt ??= Math.random()) * 8) }");
+    return simulate(
+      keeper(() => use(shard())),
+      OPTIONS,
+    );
+  },
+  "a setup that sets its flag first"(use) {
+    const year = once(() => new Date(Date.now()).getUTCFullYear());
+    return simulate(
+      keeper(() => use(year())),
+      OPTIONS,
+    );
   },
   "a command with scratch data"(use) {
     const [shard, scratch] = [lazyShard(), [] as number[]];
@@ -106,13 +131,92 @@ it.each<[string, () => boolean]>([
   expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(FRAME)]);
 });
 
-it("the nesting of a trial raises no alarm", async () => {
+it("a cached read in an async command fails by its effect before the first await", async () => {
   const shard = lazyShard();
-  let depth = 0;
-  await simulate(
-    keeper(() => [depth++, shard(), depth--][2]),
-    OPTIONS,
-  );
+  const machine = stored(async (store) => {
+    store.value = await shard();
+  });
+  expect((await failureOf(simulate(machine, OPTIONS))).message).toContain("a result depends on it");
+});
+
+const OBSTACLES: Record<string, (more: { harmlessReads?: string[] }) => ReturnType<typeof simulate>> = {
+  "calls are asynchronous"(more) {
+    const shard = lazyShard();
+    return simulate(
+      stored(async () => [shard(), await null, shard()][2]),
+      { ...OPTIONS, ...more },
+    );
+  },
+  "a call skips the read"(more) {
+    const luck = once(() => Math.random());
+    return simulate(
+      keeper(() => luck() > 0.999),
+      { ...OPTIONS, ...more },
+    );
+  },
+  "a call that interrupts another"(more) {
+    const shard = lazyShard();
+    let depth = 0;
+    return simulate(
+      keeper(() => [depth++, shard(), depth--]),
+      { ...OPTIONS, ...more },
+    );
+  },
+};
+
+it.each(Object.entries(OBSTACLES))("a cached read fails until it is declared harmless, if %s", async (reason, run) => {
+  const { message, rule } = await failureOf(run({}));
+  expect(rule).toBe("determinism");
+  expect(message).toMatch(FRAME);
+  expect(message).toContain(`because ${reason}`);
+  expect(message).toContain('add to harmlessReads: "Math.random() in cached-reads.test.ts"');
+  expect((await run({ harmlessReads: ["Math.random() in cached-reads.test.ts"] })).warnings).toEqual([]);
+});
+
+it("a harmless read that each member repeats still fails by its effect", async () => {
+  const roll = () => Math.random();
+  const failure = await failureOf(simulate(keeper(roll), { ...OPTIONS, harmlessReads: ["Math.random() in roll"] }));
+  expect(failure.message).toMatch(FRAME);
+});
+
+it("a setup whose read is harmless runs once", async () => {
+  const rules: number[] = [];
+  const loadRules = () => rules.length || rules.push(Date.now());
+  await simulate(keeper(loadRules), { ...OPTIONS, harmlessReads: ["Date.now() in loadRules"] });
+  expect(rules).toHaveLength(1);
+});
+
+it("a kept time that an async command compares with the clock passes", async () => {
+  let logged = 0;
+  const machine = stored(async () => {
+    if (Date.now() - logged > 1000) logged = Date.now();
+  });
+  expect((await simulate(machine, OPTIONS)).runs).toBe(1);
+});
+
+it("a cached read on a rare path fails in front of a frequent one", async () => {
+  const log = inLibrary("pino", "() => Date.now()");
+  let start: number | undefined;
+  const machine = keeper(({ index }) => {
+    if (index === 200) start ??= Date.now();
+    log();
+    return index === 200 && new Date(start ?? 0).getUTCFullYear();
+  });
+  expect((await failureOf(simulate(machine, { ...OPTIONS, runs: 20 }))).message).toMatch(FRAME);
+});
+
+it("a read that only a migrated state causes is not cached", async () => {
+  const commands = { keep: (state: { isOld: boolean }) => void (state.isOld && Math.random()) };
+  const previous = defineMachine({ name: "aged", initial: () => ({ isOld: false }), commands });
+  const machine = defineMachine({
+    name: "aged",
+    version: 2,
+    previous,
+    initial: () => ({ isOld: false }),
+    migrate: () => ({ isOld: true }),
+    commands,
+  });
+  expect((await simulate(machine, { ...OPTIONS, upgradeFrom: previous })).warnings).toEqual([]);
 });
 
 it("a lazy setup that logs runs once", async () => {

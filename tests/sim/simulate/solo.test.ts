@@ -352,6 +352,8 @@ it.each<[object, string]>([
   [{ examples: [[{ name: "pop", now: "noon" }]] }, "examples[0][0].now"],
   [{ examples: [{ seed: 1, steps: [], cluster: { members: 9 } }] }, "examples[0].cluster.members"],
   [{ examples: [["upgrade"]] }, "give upgradeFrom"],
+  [{ harmlessReads: "pino" }, "harmlessReads is"],
+  [{ harmlessReads: ["pino"] }, "harmlessReads[0] is"],
   [{ alike: ["clock"] }, "timeZone, locale, rowOrder"],
   [{ sometimes: { a: true } }, '"a" of sometimes'],
   [{ generate: { pop: (_: Random, past: { input(name: string): unknown }) => past.input("pup") } }, "names no call"],
