@@ -138,6 +138,8 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly faults?: string | readonly string[];
   /** Settings that your real members all share, so that the simulated ones do too. */
   readonly alike?: readonly Setting[];
+  /** The module that exports the machine. Members also load it each in a thread, so a value that a module keeps fails by its effect. */
+  readonly machineFile?: string | URL;
   /** Cached reads on which no state or result depends, as a warning or a failure names them: "Date.now() in startTime". */
   readonly harmlessReads?: readonly string[];
   /** The machine before an upgrade or an edit. Runs start with it. Default: the one that a typed `.wasm` file carries. */

@@ -23,7 +23,8 @@ export async function loadSimulation(
 ): Promise<Simulation> {
   if (!existsSync(file)) throw new Error(`there is no file ${file}: ${FORM}`);
   try {
-    const module = await import(pathToFileURL(resolve(file)).href);
+    const url = pathToFileURL(resolve(file)).href;
+    const module = await import(url);
     const exported =
       module.default?.openStore === undefined
         ? { ...module.default, ...module }
@@ -38,7 +39,7 @@ export async function loadSimulation(
     );
     const simulation = checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
     readExamples(simulation);
-    return simulation;
+    return { ...simulation, machineFile: simulation.machineFile ?? { url, isImplied: true } };
   } catch (error) {
     const reason =
       codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);

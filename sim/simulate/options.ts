@@ -10,6 +10,7 @@ import { type Coverage, openGoals } from "./checks/coverage.js";
 import { KNOWN_HARMLESS } from "./checks/harmless-reads.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
+import { checkMachineFile, type MachineFile } from "./isolated/option.js";
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
@@ -44,6 +45,7 @@ export interface Simulation extends Variation {
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
   readonly faults: FaultMix<MachineFault>;
+  readonly machineFile: MachineFile | undefined;
   readonly harmlessReads: readonly string[];
   /** In replays: an object that no state may hold; see shared-objects.ts. */
   readonly sharedObject?: object;
@@ -63,6 +65,7 @@ export const TEST_FIELDS = [
   "members",
   "faults",
   "alike",
+  "machineFile",
   "harmlessReads",
   "upgradeFrom",
 ];
@@ -112,6 +115,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     members,
     faults: parseFaults(faults),
     alike,
+    machineFile: checkMachineFile(options.machineFile),
     harmlessReads: checkHarmlessReads(options.harmlessReads),
   };
 }

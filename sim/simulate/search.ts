@@ -31,7 +31,7 @@ export class Search {
     const { simulation } = this;
     for (const [at, example] of readExamples(simulation).entries()) {
       const run = await this.#inTurn(() => {
-        if (Array.isArray(example)) return this.#solo.runExample(example);
+        if (Array.isArray(example)) return this.#solo.runExample(example, seed);
         return this.#runCluster(typeof example === "number" ? drawPlan(simulation, example) : example, emptySummary());
       });
       if (run !== undefined)

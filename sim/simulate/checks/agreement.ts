@@ -77,7 +77,8 @@ export function differenceOfOutcomes(one: Outcome, other: Outcome): Difference |
   return difference && { ...difference, path: difference.path.slice(".".length) };
 }
 
-function comparable(outcome: Outcome): Outcome {
+/** Plain data, also for an error. */
+export function comparable(outcome: Outcome): Outcome {
   if ("result" in outcome) return outcome;
   const { error } = decodeOutcome(encodeError(outcome.error)) as { error: unknown };
   return { error: error instanceof Error ? { ...error, name: error.name, message: error.message } : error };

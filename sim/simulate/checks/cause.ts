@@ -69,8 +69,13 @@ export function blameCachedRead(read: Read, { text }: Pick<Finding, "text">): Fi
 
 /** @param obstacle to giving the read another value */
 export function suspectCachedRead(read: Read, obstacle: string): Finding {
-  const note = `The module may keep the value. Simulated members share it, and cannot try another, because ${obstacle}.`;
-  return blame(read, { text: `\n  ${note}${harmlessAdvice(read)}\n  ${NEEDS_NEW_PROCESS}` });
+  const { aspect, caller, source, trace } = read;
+  return {
+    rule: "determinism",
+    text:
+      `${caller} reads ${source} only once, so a module may keep the value. Its effect is unknown, because ${obstacle}.` +
+      `${framesOf(trace)}\n  To test the effect, give machineFile. If there is one, ${HINTS[aspect]}.${harmlessAdvice(read)}\n  ${NEEDS_NEW_PROCESS}`,
+  };
 }
 
 /** A durable store may have no view, or one that hides a part. Equal stores may differ in their bytes, but none may hold a value that was read. */
@@ -95,7 +100,7 @@ function findValue(reads: readonly Read[], data: unknown): Read | undefined {
   return distinct.find((each) => formsOf(each).some((form) => holds(form)));
 }
 
-function placeOf({ caller, source, trace }: Read): string {
+export function placeOf({ caller, source, trace }: Read): string {
   return `${caller} ${source}${framesOf(trace)}`;
 }
 

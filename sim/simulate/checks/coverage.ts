@@ -18,6 +18,7 @@ export interface Coverage {
 interface Checked {
   readonly coverage: Coverage;
   readonly harmlessReads: readonly string[];
+  readonly machineFile: object | undefined;
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -40,13 +41,13 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
 }
 
 /** A read has not happened again when its call was repeated. */
-export function noteCachedRead({ coverage, harmlessReads }: Checked, read: Read): void {
+export function noteCachedRead({ coverage, harmlessReads, machineFile }: Checked, read: Read): void {
   const name = nameOfRead(read);
   if (coverage.cachedReads.has(name) || harmlessReads.includes(name)) return;
   coverage.cachedReads.set(
     name,
     `${read.caller} reads ${read.source}, but not when the call is repeated, so a module may keep the value. Simulated members ` +
-      `share it, and real ones do not.${framesOf(read.trace)}${harmlessAdvice(read)}`,
+      `share it, and real ones do not${machineFile ? "" : ": to test the effect, give machineFile"}.${framesOf(read.trace)}${harmlessAdvice(read)}`,
   );
 }
 

@@ -23,6 +23,7 @@ import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
 import { ListedSteps } from "./sources.js";
+import type { SoloCall } from "./steps.js";
 import { isCustomStore, type Prefix, type PrefixListener, type Script, TrialCopies } from "./trial-copies.js";
 import {
   checkBlank,
@@ -55,6 +56,8 @@ export class CachedReads implements ReadWatcher {
   readonly #sites = new Set<string>();
   /** For the warnings of fast runs, whose reads have no trace. */
   readonly #tracesByOrigin = new Map<string, Error | undefined>();
+  /** The origins that only one call has reached. A second call clears a suspicion, as with the log line of every hundredth. */
+  readonly #loneReads = new Map<string, { readonly call: SoloCall | undefined; suspicion?: Verdict | undefined }>();
   readonly #trials: Trial[] = [];
   /** Reads that came after another member's value. Member 1 may never reach them, as with the log line of a slow call. */
   readonly #conditionalReads = new WeakSet<Read>();
@@ -68,8 +71,15 @@ export class CachedReads implements ReadWatcher {
     return this.#trials.length > 0;
   }
 
+  /** A read that has happened only once so far, and whose trial could not judge it. */
+  get suspicion(): Verdict | undefined {
+    return [...this.#loneReads.values()].find(({ suspicion }) => suspicion !== undefined)?.suspicion;
+  }
+
   /** Runs a trial if the read is the first at its site. */
   readonly onRead: PrefixListener = (read, prefixOf) => {
+    const lone = this.#loneReads.get(read.origin);
+    if (lone !== undefined && lone.call !== prefixOf().calls.at(-1)) this.#loneReads.delete(read.origin);
     const place = `${read.caller} ${read.source} ${read.origin} ${Math.min(read.position, MAX_POSITION)}`;
     const traces = this.#traces.get(place) ?? 0;
     if (traces === MAX_TRACES) return undefined;
@@ -77,9 +87,9 @@ export class CachedReads implements ReadWatcher {
     const site = siteOf(read);
     if (this.#sites.has(site)) return undefined;
     this.#sites.add(site);
-    this.#tracesByOrigin.set(read.origin, read.trace);
-    if (this.simulation.harmlessReads.includes(nameOfRead(read))) return undefined;
     const prefix = prefixOf();
+    if (!this.#tracesByOrigin.has(read.origin)) this.#loneReads.set(read.origin, { call: prefix.calls.at(-1) });
+    this.#tracesByOrigin.set(read.origin, read.trace);
     this.#trials.push(isSpared(read) ? { read, prefix, rounds: [] } : this.#try(read, prefix));
     return undefined;
   };
@@ -97,7 +107,9 @@ export class CachedReads implements ReadWatcher {
 
   /** Notes the cached reads that had no trial, given two runs of the same steps. */
   compareReads(run: SoloResult, replay: SoloResult): void {
-    for (const [at, { effect }] of replay.taken.entries()) {
+    for (const [at, { effect, step }] of replay.taken.entries()) {
+      // Isolated members check all other steps.
+      if (this.simulation.machineFile !== undefined && step?.kind !== "upgrade") continue;
       const reads = run.taken[at]?.effect.reads ?? [];
       if (reads.length <= effect.reads.length) continue;
       const count = (list: readonly Read[], { origin }: Read) => list.filter((read) => read.origin === origin).length;
@@ -153,19 +165,28 @@ export class CachedReads implements ReadWatcher {
     const last = replay.taken.at(-1);
     if (last === undefined) return undefined;
     if (last.effect.reads.some((again) => again.source === read.source && siteOf(again) === siteOf(read)))
-      return this.#checkFirstCall(trial);
+      return (await this.#checkFirstValue(trial)) ?? this.#checkFirstCall(trial);
     if (this.#conditionalReads.has(read) && (await this.#repeatsOnAnotherMember(trial))) return undefined;
     noteCachedRead(this.simulation, read);
     const finding = checkCachedReads([read], [last.state, last.effect.outcome]);
     if (finding !== undefined) return { calls: prefix.calls, finding };
-    // A replay that fails may have ended before the read. Spare stores open only after `initial`.
-    if (replay.finding !== undefined || (prefix.store !== undefined && prefix.calls.length === 0)) return undefined;
+    // A replay that fails may have ended before the read.
+    if (replay.finding === undefined) await this.#suspect(trial, last.effect.reads);
+    return undefined;
+  }
+
+  async #suspect(trial: Trial, repeated: readonly Read[]): Promise<void> {
+    const { prefix, read } = trial;
+    const lone = this.#loneReads.get(read.origin);
+    // Spare stores open only after `initial`.
+    const isStoreSetup = prefix.store !== undefined && prefix.calls.length === 0;
+    if (lone === undefined || isStoreSetup || this.simulation.harmlessReads.includes(nameOfRead(read))) return;
     const playRound = async () => {
       const round = this.#playRound(scriptsOf(prefix));
       await this.copies.settle();
       return round;
     };
-    return (await checkBlank(trial, playRound)) ?? checkConclusive(trial, last.effect.reads);
+    lone.suspicion ??= (await checkBlank(trial, playRound)) ?? checkConclusive(trial, repeated);
   }
 
   async #repeatsOnAnotherMember({ prefix, read }: Trial): Promise<boolean> {
@@ -177,6 +198,26 @@ export class CachedReads implements ReadWatcher {
       });
     await this.copies.settle();
     return repeats;
+  }
+
+  /** Each call may read, and only the first keep its value, as in `start ??= now`. Another member then shows member 1's value. */
+  async #checkFirstValue({ prefix, read }: Trial): Promise<Verdict | undefined> {
+    const findAfter = async (ms: number) => {
+      const calls = prefix.calls.map((call) => ({ ...call, now: call.now + ms }));
+      const other = this.copies.play({ ...prefix, calls }, (again, prefixOf) => {
+        this.#conditionalReads.add(again);
+        return this.onRead(again, prefixOf) ?? 2;
+      });
+      await this.copies.settle();
+      return checkCachedReads(
+        [read],
+        other.map(({ outcome, state }) => [state, outcome]),
+      );
+    };
+    // An input, or a deadline that follows from `context.now`, may equal the time by chance.
+    if (checkCachedReads([read], prefix.calls) !== undefined) return undefined;
+    const finding = (await findAfter(0)) && (await findAfter(1));
+    return finding && { calls: prefix.calls, finding };
   }
 
   /** The call may have changed a variable of the module for good, which no member would now see. */

@@ -52,7 +52,7 @@ export class SoloMember {
 
   /** @param isTraced whether its reads get stack traces */
   constructor(
-    private readonly simulation: Simulation,
+    private readonly simulation: Pick<Simulation, "alike" | "machine" | "varies" | "view">,
     readonly id: number,
     public code: Machine,
     private readonly isTraced: boolean,

@@ -2,6 +2,7 @@
 
 import { Random } from "../../base/random.js";
 import { startStopwatch } from "../environment/real-time.js";
+import { IsolatedMembers } from "../isolated/members.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
 import { CachedReads } from "./cached-reads.js";
@@ -10,6 +11,7 @@ import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { audit, explainSolo, reportSolo } from "./shrink.js";
 import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
 import type { SoloStep } from "./steps.js";
+import type { Verdict } from "./trial-verdict.js";
 
 /** The first runs are all compared, up to this cost. Later, a variable of the module may have stopped changing. */
 const EARLY_COST = 20_000;
@@ -29,11 +31,14 @@ export class SoloSearch {
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #cachedReads: CachedReads;
+  /** They take the place of trials. */
+  readonly #isolated: IsolatedMembers | undefined;
   #cost = 0;
   #comparedCost = 0;
 
   constructor(private readonly simulation: Simulation) {
     this.#cachedReads = new CachedReads(simulation);
+    this.#isolated = simulation.machineFile && new IsolatedMembers(simulation, simulation.machineFile);
   }
 
   /** Closes the stores that trials keep open. Further runs may follow. */
@@ -41,9 +46,11 @@ export class SoloSearch {
     return this.#cachedReads.copies.close();
   }
 
-  async runExample(steps: readonly SoloStep[]): Promise<FailedRun | undefined> {
+  async runExample(steps: readonly SoloStep[], seed: number): Promise<FailedRun | undefined> {
     const result = await this.#runWithTrials(() => new ListedSteps(steps), "audit");
-    return "timeline" in result ? result : result.finding && reportSolo(this.simulation, result);
+    if ("timeline" in result) return result;
+    this.#isolated?.add(seed, result);
+    return result.finding && reportSolo(this.simulation, result);
   }
 
   /**
@@ -58,19 +65,25 @@ export class SoloSearch {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
     const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
+    let suspected = { seed, verdict: this.#cachedReads.suspicion };
     for (let next = seed; ; next = seeds.next()) {
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
-      const run = await this.#try(() => new DrawnSteps(this.simulation, next, () => exceeds(limit)), totals);
+      const run = await this.#try(next, () => exceeds(limit), totals);
       if (run !== undefined) return { seed: next, run };
-      if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) return undefined;
+      const verdict = this.#cachedReads.suspicion;
+      if (verdict !== suspected.verdict) suspected = { seed: next, verdict };
+      if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) break;
     }
+    const found = (await this.#isolated?.check()) ?? suspected;
+    return found.verdict && { seed: found.seed, run: await this.#report(found.verdict) };
   }
 
-  async #try(draw: () => DrawnSteps, totals: SoloTotals): Promise<FailedRun | undefined> {
+  async #try(seed: number, isLate: () => boolean, totals: SoloTotals): Promise<FailedRun | undefined> {
     let mode: Mode = this.#needsAudits ? "audit" : this.#cost < EARLY_COST ? "compared" : "fast";
-    let result = await this.#runWithTrials(draw, mode);
+    let result = await this.#runWithTrials(() => new DrawnSteps(this.simulation, seed, isLate), mode);
     if ("timeline" in result) return result;
     this.#charge(result, mode);
+    this.#isolated?.add(seed, result);
     totals.soloRuns++;
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
@@ -90,17 +103,20 @@ export class SoloSearch {
   async #runWithTrials(sourceOf: () => StepSource, mode: Mode): Promise<SoloResult | FailedRun> {
     const { simulation } = this;
     for (;;) {
-      const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
+      const result = await runSolo(simulation, sourceOf(), mode, this.#isolated ? undefined : this.#cachedReads);
       if (!this.#cachedReads.hasInterrupted) return result;
       const verdict = await this.#cachedReads.check();
       if (verdict === undefined && result.finding !== undefined) return result;
-      if (verdict === undefined) continue;
-      return {
-        ...describeSolo(simulation, await audit(simulation, verdict.calls)),
-        finding: verdict.finding,
-        isCutShort: verdict.calls.length > 2,
-      };
+      if (verdict !== undefined) return this.#report(verdict);
     }
+  }
+
+  async #report({ calls, finding }: Verdict): Promise<FailedRun> {
+    return {
+      ...describeSolo(this.simulation, await audit(this.simulation, calls)),
+      finding,
+      isCutShort: calls.length > 2,
+    };
   }
 
   #charge({ cost }: SoloResult, mode: Mode): void {

@@ -5,14 +5,14 @@ import { checkAgreement } from "../checks/agreement.js";
 import { blameCachedRead, suspectCachedRead } from "../checks/cause.js";
 import type { Finding } from "../checks/finding.js";
 import type { Read } from "../environment/environment.js";
-import { libraryOf } from "../environment/frames.js";
+import { libraryOf, ownerOf } from "../environment/frames.js";
 import type { Observation, Prefix } from "./trial-copies.js";
 
 /** The member whose value each round has. */
 export const ROUNDS = [1, 2, 3, 1];
 
 const OBSTACLES = {
-  marked: "a call skips the read once another has begun it",
+  marked: "the cache is marked as full before the read",
   waiting: "calls are asynchronous",
   nesting: "a call that interrupts another ends differently",
 };
@@ -42,31 +42,35 @@ export function checkRounds({ read, rounds }: Trial): Verdict | undefined {
 }
 
 /**
- * Fails a read if calls end differently before its value is stored.
+ * Suspects a read if calls end differently before its value is stored.
  * @param playRound runs with the stored value
  */
 export async function checkBlank(
   { blank, read }: Trial,
   playRound: () => Promise<Round>,
 ): Promise<Verdict | undefined> {
-  const effect = blank && findEffect(await playRound(), [await playRound(), blank]);
+  const effect = blank && findEffect(await playRound(), [await playRound(), blank.map(beforeTypeError)]);
   return effect && { calls: effect.calls, finding: suspectCachedRead(read, OBSTACLES.marked) };
 }
 
 /**
- * Fails a read in the user's own code whose trial could not have shown an effect.
+ * Suspects a read in the user's own code whose trial could not have shown an effect.
  * @param repeated the reads of the call once the cache is full
  */
 export function checkConclusive(trial: Trial, repeated: readonly Read[]): Verdict | undefined {
   const { prefix, read } = trial;
-  // The call compares the kept time with the clock, as for an expiry. Members differ in the result of that.
-  const isCompared = read.aspect === "clock" && repeated.some((again) => again.aspect === "clock" && isOwn(again));
-  const obstacle = isOwn(read) && !isCompared ? obstacleOf(trial) : undefined;
+  // A function that goes on reading the clock most likely checks an expiry. Members differ in the result of that.
+  const isCompared =
+    read.aspect === "clock" &&
+    repeated.some((again) => again.aspect === "clock" && ownerOf(again.trace) === ownerOf(read.trace));
+  const obstacle = libraryOf(read.trace) === undefined && !isCompared ? obstacleOf(trial) : undefined;
   return obstacle === undefined ? undefined : { calls: prefix.calls, finding: suspectCachedRead(read, obstacle) };
 }
 
-function isOwn({ trace }: Read): boolean {
-  return libraryOf(trace) === undefined;
+/** Such an error only shows that a setup is half done. */
+function beforeTypeError(script: Observations): Observations {
+  const at = script.findIndex(({ outcome }) => "error" in outcome && String(outcome.error).startsWith("TypeError"));
+  return at < 0 ? script : script.slice(0, at);
 }
 
 function obstacleOf({ blank, read, rounds }: Trial): string | undefined {

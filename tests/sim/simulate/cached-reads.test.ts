@@ -147,7 +147,7 @@ const OBSTACLES: Record<string, (more: { harmlessReads?: string[] }) => ReturnTy
       { ...OPTIONS, ...more },
     );
   },
-  "a call skips the read"(more) {
+  "the cache is marked"(more) {
     const luck = once(() => Math.random());
     return simulate(
       keeper(() => luck() > 0.999),
@@ -173,17 +173,42 @@ it.each(Object.entries(OBSTACLES))("a cached read fails until it is declared har
   expect((await run({ harmlessReads: ["Math.random() in cached-reads.test.ts"] })).warnings).toEqual([]);
 });
 
-it("a harmless read that each member repeats still fails by its effect", async () => {
-  const roll = () => Math.random();
-  const failure = await failureOf(simulate(keeper(roll), { ...OPTIONS, harmlessReads: ["Math.random() in roll"] }));
-  expect(failure.message).toMatch(FRAME);
+it("a read that is declared harmless still fails by its effect", async () => {
+  const harmlessReads = ["Math.random() in cached-reads.test.ts"];
+  for (const read of [() => Math.random(), lazyShard()])
+    expect((await failureOf(simulate(keeper(read), { ...OPTIONS, harmlessReads }))).message).toMatch(FRAME);
 });
 
-it("a setup whose read is harmless runs once", async () => {
-  const rules: number[] = [];
-  const loadRules = () => rules.length || rules.push(Date.now());
-  await simulate(keeper(loadRules), { ...OPTIONS, harmlessReads: ["Date.now() in loadRules"] });
-  expect(rules).toHaveLength(1);
+it("a value that each call reads, and only the first keeps, fails", async () => {
+  let start: number | undefined;
+  const machine = keeper(() => {
+    const now = Date.now();
+    start ??= now;
+    return start;
+  });
+  expect((await failureOf(simulate(machine, OPTIONS))).message).toMatch(FRAME);
+});
+
+it("a deadline that equals the time of a log line passes", async () => {
+  const machine = keeper(({ now }) => [Date.now(), now + 1009][1]);
+  expect((await simulate(machine, OPTIONS)).warnings).toEqual([]);
+});
+
+it("an occasional read in an async command only warns", async () => {
+  let count = 0;
+  const logProgress = () => Date.now();
+  const { warnings } = await simulate(
+    stored(async () => void (++count % 50 === 1 && logProgress())),
+    OPTIONS,
+  );
+  expect(warnings).toEqual([expect.stringContaining('"Date.now() in logProgress"')]);
+});
+
+it("a setup that a trial finds half done only warns", async () => {
+  const statistics: { start: number; calls: number }[] = [];
+  const setUp = once(() => statistics.push({ start: Date.now(), calls: 0 }));
+  const machine = keeper(() => void [setUp(), (statistics[0] as { calls: number }).calls++]);
+  expect((await simulate(machine, OPTIONS)).warnings).toHaveLength(1);
 });
 
 it("a kept time that an async command compares with the clock passes", async () => {

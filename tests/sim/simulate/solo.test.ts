@@ -354,6 +354,7 @@ it.each<[object, string]>([
   [{ examples: [["upgrade"]] }, "give upgradeFrom"],
   [{ harmlessReads: "pino" }, "harmlessReads is"],
   [{ harmlessReads: ["pino"] }, "harmlessReads[0] is"],
+  [{ machineFile: 7 }, "machineFile is"],
   [{ alike: ["clock"] }, "timeZone, locale, rowOrder"],
   [{ sometimes: { a: true } }, '"a" of sometimes'],
   [{ generate: { pop: (_: Random, past: { input(name: string): unknown }) => past.input("pup") } }, "names no call"],

@@ -1,0 +1,163 @@
+/**
+ * Repeats solo runs on members that each load the machine's file in a thread of their own, as real members do in their processes. A value
+ * that a module keeps then fails by its effect, however it is kept.
+ */
+
+import { fileURLToPath } from "node:url";
+import { Worker } from "node:worker_threads";
+import { reasonOf } from "../../../host/base/fs-errors.js";
+import { subjectOf } from "../calls.js";
+import { checkAgreement } from "../checks/agreement.js";
+import { findCause, placeOf } from "../checks/cause.js";
+import type { Finding } from "../checks/finding.js";
+import { isSetting, PROFILE_COUNT } from "../environment/environment.js";
+import type { Simulation } from "../options.js";
+import type { SoloResult } from "../solo/run.js";
+import type { SoloCall } from "../solo/steps.js";
+import type { Verdict } from "../solo/trial-verdict.js";
+import type { MachineFile } from "./option.js";
+import type { MemberReport, MemberTask } from "./task.js";
+
+/** Beyond so many calls, only runs that read at a new place are repeated. */
+const MAX_CALLS = 30_000;
+/** Each attempt starts two threads, so shrinking only tries the last calls of the failing run. */
+const TAILS = [1, 2, 4, 16, Number.POSITIVE_INFINITY];
+
+interface Run {
+  readonly seed: number;
+  /** Each with its input as the schema returned it. */
+  readonly calls: readonly { readonly call: SoloCall; readonly input: unknown }[];
+}
+
+export class IsolatedMembers {
+  readonly #origins = new Set<string>();
+  readonly #runs: Run[] = [];
+  #isDue: boolean;
+  #calls = 0;
+  #withSnapshots = true;
+
+  constructor(
+    private readonly simulation: Simulation,
+    private readonly file: MachineFile,
+  ) {
+    this.#isDue = !file.isImplied;
+  }
+
+  /** Keeps a run for the next {@link check}, from its upgrade on. */
+  add(seed: number, { taken }: SoloResult): void {
+    const known = this.#origins.size;
+    const calls = taken.flatMap(({ code, effect, input, step }) => {
+      if (code !== this.simulation.machine || step?.kind === "upgrade") return [];
+      for (const { aspect, origin } of effect.reads) if (!isSetting(aspect)) this.#origins.add(origin);
+      return step === undefined ? [] : { call: step, input };
+    });
+    const hasNewOrigin = this.#origins.size > known;
+    if (!hasNewOrigin && this.#calls >= MAX_CALLS) return;
+    this.#isDue ||= hasNewOrigin;
+    this.#calls += calls.length;
+    this.#runs.push({ seed, calls });
+  }
+
+  async check(): Promise<{ readonly seed: number; readonly verdict: Verdict } | undefined> {
+    const runs = this.#runs.splice(0);
+    const isDue = this.#isDue;
+    this.#calls = 0;
+    this.#isDue = false;
+    return isDue ? this.#compare(runs) : undefined;
+  }
+
+  async #compare(runs: readonly Run[]): ReturnType<IsolatedMembers["check"]> {
+    const members = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
+    const [first, ...others] = await Promise.all([this.#start(1, runs), ...members.map((id) => this.#start(id, runs))]);
+    for (const [at, other] of others.entries()) {
+      const failing = upToDifference(runs, first, other);
+      if (failing === undefined) continue;
+      // Equal stores may differ in their bytes.
+      if (first.hasCustomStore && this.#withSnapshots && upToDifference(runs, first, await this.#start(1, runs))) {
+        this.#withSnapshots = false;
+        return this.#compare(runs);
+      }
+      const shrunk = await this.#shrink(at + 2, failing);
+      const { calls, seed } = shrunk.at(-1) as Run;
+      const finding = await this.#explain(at + 2, shrunk);
+      return { seed, verdict: { calls: calls.map(({ call }) => call), finding } };
+    }
+    return undefined;
+  }
+
+  async #shrink(member: number, failing: readonly Run[]): Promise<readonly Run[]> {
+    const { calls, seed } = failing.at(-1) as Run;
+    for (const length of new Set(TAILS.map((tail) => Math.min(tail, calls.length)))) {
+      const runs = [{ seed, calls: calls.slice(-length) }];
+      const shrunk = upToDifference(runs, ...(await this.#startPair(member, runs)));
+      if (shrunk !== undefined) return shrunk;
+    }
+    return failing;
+  }
+
+  async #explain(member: number, runs: readonly Run[]): Promise<Finding> {
+    const call = runs.at(-1)?.calls.at(-1)?.call;
+    const subject = call === undefined ? "initial()" : subjectOf(call);
+    const on = (id: number, { last }: MemberReport) => ({
+      ...last,
+      code: this.simulation.machine,
+      runner: { name: `member ${id}`, origin: undefined },
+    });
+    const disagreement = (first: MemberReport, other: MemberReport) =>
+      checkAgreement(subject, on(1, first), on(member, other));
+    const [first, other] = await this.#startPair(member, runs, "all");
+    const finding = disagreement(first, other);
+    if (finding === undefined)
+      return {
+        rule: "agreement",
+        text: `members differ in ${subject}, but not each time: a module may keep a value from the time when it loads.`,
+      };
+    return findCause(this.simulation, finding, async ({ varies }) => {
+      const varied = [...first.reads, ...other.reads].filter((read) => varies?.(read)).map(placeOf);
+      return { finding: disagreement(first, await this.#start(member, runs, varied)) };
+    });
+  }
+
+  #startPair(member: number, runs: readonly Run[], varied?: "all"): Promise<[MemberReport, MemberReport]> {
+    return Promise.all([this.#start(1, runs, varied), this.#start(member, runs, varied)]);
+  }
+
+  async #start(member: number, runs: readonly Run[], varied?: MemberTask["varied"]): Promise<MemberReport> {
+    const { alike, machine } = this.simulation;
+    const isolatedMember: MemberTask = {
+      machineFile: this.file.url,
+      name: machine.name,
+      version: machine.version,
+      alike,
+      member,
+      runs: runs.map(({ calls }) => calls.map(({ call, input }) => ({ ...call, input, recipe: undefined }))),
+      withSnapshots: this.#withSnapshots,
+      varied,
+    };
+    const worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: { isolatedMember } });
+    try {
+      return await new Promise((resolve, reject) => {
+        worker
+          .on("message", resolve)
+          .on("error", reject)
+          .on("exit", () => reject(new Error("it ends the thread")));
+      });
+    } catch (error) {
+      throw new Error(`machineFile ${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}`, {
+        cause: error,
+      });
+    } finally {
+      // The module may have left a timer.
+      await worker.terminate();
+    }
+  }
+}
+
+/** The runs, up to the first call after which two members differ. */
+function upToDifference(runs: readonly Run[], one: MemberReport, other: MemberReport): Run[] | undefined {
+  for (const [at, { calls, seed }] of runs.entries()) {
+    const count = one.hashes[at]?.findIndex((hash, step) => hash !== other.hashes[at]?.[step]) ?? -1;
+    if (count >= 0) return [...runs.slice(0, at), { seed, calls: calls.slice(0, count) }];
+  }
+  return undefined;
+}

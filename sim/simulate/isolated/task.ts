@@ -1,0 +1,29 @@
+/** The messages of an isolated member: a worker thread that has loaded the machine's file, and shares no variable with another. */
+
+import type { Outcome } from "../../../host/replica/state/outcome.js";
+import type { Read, Setting } from "../environment/environment.js";
+import type { SoloCall } from "../solo/steps.js";
+
+export interface MemberTask {
+  /** A URL. */
+  readonly machineFile: string;
+  readonly name: string;
+  readonly version: number;
+  readonly alike: readonly Setting[];
+  readonly member: number;
+  /** With inputs as the schemas returned them. */
+  readonly runs: readonly (readonly SoloCall[])[];
+  /** Whether a custom store is compared, by its snapshot. */
+  readonly withSnapshots: boolean;
+  /** In an experiment: the places whose reads differ from member to member. */
+  readonly varied?: readonly string[] | "all" | undefined;
+}
+
+export interface MemberReport {
+  /** By run, for `initial` and each call: a hash of the outcome, and now and then of the state. */
+  readonly hashes: readonly (readonly string[])[];
+  readonly last: { readonly outcome: Outcome; readonly state: unknown };
+  readonly hasCustomStore: boolean;
+  /** In an experiment: one read of each place. */
+  readonly reads: readonly Read[];
+}

@@ -1,0 +1,81 @@
+/** `machineFile`: members that load the machine each for itself. Their threads need the built package. */
+
+import { spawnSync } from "node:child_process";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { ROOT } from "../../support/processes/example.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+
+const HEAD = `import { defineDurableMachine, defineMachine } from "metalraft";
+import { json } from "node:stream/consumers";
+export const generate = { keep: (random) => random.below(9) };
+let first, second;
+`;
+const TEST = `import { simulate } from "metalraft/sim";
+import { generate, machine } from "./machine.mjs";
+const machineFile = new URL(process.argv[2] ?? "machine.mjs", import.meta.url);
+const { warnings } = await simulate(machine, { generate, machineFile, runs: 1, faults: "none" });
+console.log("warnings: " + warnings.length);
+`;
+const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim", "--machine", "machine.mjs", "--runs", "1", "--jobs", "1"];
+const BLAMED = /reads (Math\.random|Date\.now)\(\), which differs.*\n {2}at .*machine\.mjs:\d+.*It takes 1 command/s;
+
+const inMemory = (body: string, value: string) => `export const machine = defineMachine({
+  name: "kept",
+  initial: () => ({}),
+  commands: { keep(state, key) { ${body}; state[key] = ${value}; } },
+});`;
+
+const stored = (body: string, value: string, stamp = "0") => `export const machine = defineDurableMachine({
+  name: "kept",
+  open: () => ({ index: 0 }),
+  appliedIndex: ({ index }) => index,
+  async transaction(store, index, apply) { await apply(); store.index = index; },
+  snapshot: (store) => [Buffer.from(JSON.stringify({ ...store, stamp: ${stamp} }))],
+  restore: (_, snapshot) => json(snapshot),
+  commands: { async keep(store) { ${body}; store.value = ${value}; } },
+});`;
+
+function outputOf(machine: string, args = ["test.mjs"]): string {
+  const cwd = temporaryDirectory();
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
+  writeFileSync(join(cwd, "machine.mjs"), HEAD + machine);
+  writeFileSync(join(cwd, "test.mjs"), TEST);
+  writeFileSync(join(cwd, "empty.mjs"), "");
+  const { stderr, stdout } = spawnSync(process.execPath, args, { cwd, encoding: "utf8" });
+  return stdout + stderr;
+}
+
+it.each([
+  ["fills a second cache", inMemory, "Date.now(); first ??= Math.random(); second ??= Math.floor(first * 8)"],
+  ["each call reads", inMemory, "const year = new Date(Date.now()).getUTCFullYear(); second ??= year"],
+  ["follows its flag", inMemory, "if (!first) { first = true; second = Math.random() > 0.999; }"],
+  ["is read after an await", stored, "await null; second ??= Math.floor(Math.random() * 8)"],
+])("a kept value that %s fails only by its effect", (_, machineOf, body) => {
+  expect(outputOf(machineOf(body, "second"))).toMatch(BLAMED);
+  expect(outputOf(machineOf(body, "1"))).toBe("warnings: 0\n");
+});
+
+it("a snapshot with a stamp raises no alarm", () => {
+  expect(outputOf(stored("", "1", "Math.random()"))).toBe("warnings: 0\n");
+});
+
+it("a value from the time of loading fails, but on the command line only with the option", () => {
+  const machine = `first = Math.random(); ${inMemory("", "first")}`;
+  expect(outputOf(machine)).toMatch(/a variable of the module.*It takes 1 command/s);
+  expect(outputOf(machine, SIM)).toContain("no rule is broken");
+});
+
+it("the command line loads its file for each member", () => {
+  expect(outputOf(inMemory("first ??= Math.random(); second ??= first < 0.5", "second"), SIM)).toMatch(BLAMED);
+});
+
+it.each([
+  ["absent.mjs", "absent.mjs does not exist"],
+  ["empty.mjs", 'it exports no version 1 of "kept"'],
+  ["test.mjs", "move the machine to a module of its own"],
+])("%s is refused as machineFile", (file, reason) => {
+  expect(outputOf(inMemory("", "1"), ["test.mjs", file])).toContain(reason);
+});
