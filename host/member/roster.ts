@@ -102,6 +102,8 @@ export class Roster<Release> {
       added: () => {
         if (this.#isLoneFounder) transport.isOpen = true;
         this.#isLoneFounder = false;
+        // Two members that join may each have finished asking before they learn of the other.
+        this.#wake.abort();
       },
       dropped: (peer) => {
         if (peer !== this.#caller) this.#wake.abort();

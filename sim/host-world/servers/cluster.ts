@@ -195,6 +195,7 @@ export abstract class SimCluster {
       if (up.status.applied !== first.up.status.lastIndex) return `node ${id} has not applied the whole log`;
       if (first.up.status.applied !== up.status.applied) return "the leader has not applied the whole log";
       if (up.store.budget.waiting > 0) return `requests wait for memory at node ${id}`;
+      if (!up.isKnownToAll) return `node ${id} has not exchanged storage ids with every member`;
       if (isWitness(up.node)) continue;
       if (!up.store.isReady) return `node ${id} is not ready`;
       if (process?.machine?.space.clusterVersion !== CLUSTER_VERSION)

@@ -82,6 +82,10 @@ describe("no rule is broken in runs that reach", () => {
   ])("%j, with %s", expectToReach);
 });
 
+longTest("a member that learns late of another exchanges storage ids with it", async () => {
+  expect((await runHostWorld({ ...settingsOf("membership:10,delay,slow", {}, 6), nodes: 5 })).detail).toBeNull();
+});
+
 longTest("a node that joins while a backup is requested does not give it to a caller without a login", async () => {
   expect((await runHostWorld(drawServerSwarm(315))).detail).toBeNull();
 });
