@@ -8,7 +8,6 @@ import type { Aspect, Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
-import { harmlessAdvice } from "./harmless-reads.js";
 
 export const DISAGREEMENTS = ["agreement", "digests"];
 /** Each place takes a replay. */
@@ -74,7 +73,7 @@ export function suspectCachedRead(read: Read, obstacle: string): Finding {
     rule: "determinism",
     text:
       `${caller} reads ${source} only once, so a module may keep the value. Its effect is unknown, because ${obstacle}.` +
-      `${framesOf(trace)}\n  To test the effect, give machineFile. If there is one, ${HINTS[aspect]}.${harmlessAdvice(read)}\n  ${NEEDS_NEW_PROCESS}`,
+      `${framesOf(trace)}\n  ${NEEDS_NEW_PROCESS} If the value has an effect, ${HINTS[aspect]}.`,
   };
 }
 

@@ -3,7 +3,7 @@
 import { isSetting, type Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Finding } from "./finding.js";
-import { harmlessAdvice, nameOfRead } from "./harmless-reads.js";
+import { adviceFor, nameOfRead, type ReadOptions } from "./harmless-reads.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
 export interface Coverage {
@@ -13,12 +13,12 @@ export interface Coverage {
   readonly calls: Map<string, string>;
   /** Reads whose effect members could not show, each with its warning. */
   readonly cachedReads: Map<string, string>;
+  /** Reads that isolated members have made without an effect. They need no warning. */
+  readonly clearedReads: Set<string>;
 }
 
-interface Checked {
+interface Checked extends ReadOptions {
   readonly coverage: Coverage;
-  readonly harmlessReads: readonly string[];
-  readonly machineFile: object | undefined;
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -30,24 +30,27 @@ export function openGoals(sometimes: string[], generated: string[], timers: stri
       ...entries(generated, "no earlier call had what its generator asks of past"),
     ]),
     cachedReads: new Map(),
+    clearedReads: new Set(),
   };
 }
 
 /** The goals that neither has reached. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
-  const common = (part: keyof Coverage) => new Map([...other[part]].filter(([name]) => one[part].has(name)));
+  const common = (part: "sometimes" | "calls") => new Map([...other[part]].filter(([name]) => one[part].has(name)));
   const cachedReads = new Map([...other.cachedReads, ...one.cachedReads]);
-  return { sometimes: common("sometimes"), calls: common("calls"), cachedReads };
+  const clearedReads = new Set([...one.clearedReads, ...other.clearedReads]);
+  return { sometimes: common("sometimes"), calls: common("calls"), cachedReads, clearedReads };
 }
 
 /** A read has not happened again when its call was repeated. */
-export function noteCachedRead({ coverage, harmlessReads, machineFile }: Checked, read: Read): void {
+export function noteCachedRead(simulation: Checked, read: Read): void {
+  const { coverage, harmlessReads } = simulation;
   const name = nameOfRead(read);
   if (coverage.cachedReads.has(name) || harmlessReads.includes(name)) return;
   coverage.cachedReads.set(
     name,
     `${read.caller} reads ${read.source}, but not when the call is repeated, so a module may keep the value. Simulated members ` +
-      `share it, and real ones do not${machineFile ? "" : ": to test the effect, give machineFile"}.${framesOf(read.trace)}${harmlessAdvice(read)}`,
+      `share it, and real ones do not.${framesOf(read.trace)}${adviceFor(simulation, read)}`,
   );
 }
 
@@ -62,13 +65,13 @@ export function noteSkippedReads(simulation: Checked, first: readonly Read[], se
   }
 }
 
-export function warningsOf({ cachedReads, calls }: Coverage): { code: string; text: string }[] {
+export function warningsOf({ cachedReads, calls, clearedReads }: Coverage): { code: string; text: string }[] {
   return [
     ...[...calls].map(([name, obstacle]) => ({
       code: "never-succeeded",
       text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
     })),
-    ...[...cachedReads.values()].map((text) => ({ code: "cached-read", text })),
+    ...[...cachedReads].filter(([name]) => !clearedReads.has(name)).map(([, text]) => ({ code: "cached-read", text })),
   ];
 }
 

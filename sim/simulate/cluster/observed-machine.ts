@@ -246,9 +246,7 @@ export class ObservedMachine {
   #applied(executed: Executed, arrival: Arrival, { index, now }: CommandContext): unknown {
     const from = this.#position++;
     const first = this.run.history.commands[from];
-    const { simulation } = this.run;
-    const isIsolated = simulation.machineFile !== undefined && Object.hasOwn(simulation.generate, executed.call.name);
-    if (first?.code === executed.code && !isIsolated) noteSkippedReads(simulation, first.reads, executed.reads);
+    if (first?.code === executed.code) noteSkippedReads(this.run.simulation, first.reads, executed.reads);
     return this.#observe(arrival, `applies "${executed.call.name}" at index ${index}`, (view) =>
       this.run.history.apply(from, { ...executed, index, now }, view),
     );

@@ -1,16 +1,17 @@
 /**
  * Repeats solo runs on members that each load the machine's file in a thread of their own, as real members do in their processes. A value
- * that a module keeps then fails by its effect, however it is kept.
+ * that a module keeps then fails by its effect.
  */
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { codeOf, reasonOf } from "../../../host/base/fs-errors.js";
 import { subjectOf } from "../calls.js";
 import { checkAgreement } from "../checks/agreement.js";
 import { findCause, placeOf } from "../checks/cause.js";
 import type { Finding } from "../checks/finding.js";
-import { isSetting, PROFILE_COUNT } from "../environment/environment.js";
+import { nameOfRead } from "../checks/harmless-reads.js";
+import { PROFILE_COUNT } from "../environment/environment.js";
 import type { Simulation } from "../options.js";
 import type { SoloResult } from "../solo/run.js";
 import type { SoloCall } from "../solo/steps.js";
@@ -18,8 +19,12 @@ import type { Verdict } from "../solo/trial-verdict.js";
 import type { MachineFile } from "./option.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
+/** It has the environment of member 1, and another id. */
+const CONTROL = PROFILE_COUNT + 1;
 /** Beyond so many calls, only runs that read at a new place are repeated. */
 const MAX_CALLS = 30_000;
+/** The search hashes a state only so often. Shrinking then finds the call. */
+const STATE_INTERVAL = 16;
 /** Each attempt starts two threads, so shrinking only tries the last calls of the failing run. */
 const TAILS = [1, 2, 4, 16, Number.POSITIVE_INFINITY];
 
@@ -30,10 +35,10 @@ interface Run {
 }
 
 export class IsolatedMembers {
-  readonly #origins = new Set<string>();
   readonly #runs: Run[] = [];
   #isDue: boolean;
   #calls = 0;
+  #sites = 0;
   #withSnapshots = true;
 
   constructor(
@@ -43,17 +48,17 @@ export class IsolatedMembers {
     this.#isDue = !file.isImplied;
   }
 
-  /** Keeps a run for the next {@link check}, from its upgrade on. */
-  add(seed: number, { taken }: SoloResult): void {
-    const known = this.#origins.size;
-    const calls = taken.flatMap(({ code, effect, input, step }) => {
-      if (code !== this.simulation.machine || step?.kind === "upgrade") return [];
-      for (const { aspect, origin } of effect.reads) if (!isSetting(aspect)) this.#origins.add(origin);
-      return step === undefined ? [] : { call: step, input };
-    });
-    const hasNewOrigin = this.#origins.size > known;
-    if (!hasNewOrigin && this.#calls >= MAX_CALLS) return;
-    this.#isDue ||= hasNewOrigin;
+  /**
+   * Keeps a run for the next {@link check}, from its upgrade on.
+   * @param sites the number of places that have read so far. The run itself lacks a read whose cache a trial has filled.
+   */
+  add(seed: number, { taken }: SoloResult, sites: number): void {
+    if (sites === this.#sites && this.#calls >= MAX_CALLS) return;
+    const calls = taken.flatMap(({ code, input, step }) =>
+      code !== this.simulation.machine || step === undefined || step.kind === "upgrade" ? [] : { call: step, input },
+    );
+    this.#isDue ||= sites > this.#sites;
+    this.#sites = sites;
     this.#calls += calls.length;
     this.#runs.push({ seed, calls });
   }
@@ -63,17 +68,20 @@ export class IsolatedMembers {
     const isDue = this.#isDue;
     this.#calls = 0;
     this.#isDue = false;
-    return isDue ? this.#compare(runs) : undefined;
+    if (!isDue) return undefined;
+    // Nobody has promised that the command line's file loads several times at once. Its reads then keep their warnings.
+    return this.#compare(runs).catch((error) => (this.file.isImplied ? undefined : Promise.reject(error)));
   }
 
   async #compare(runs: readonly Run[]): ReturnType<IsolatedMembers["check"]> {
     const members = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
-    const [first, ...others] = await Promise.all([this.#start(1, runs), ...members.map((id) => this.#start(id, runs))]);
+    const start = (member: number) => this.#start(member, runs, undefined, STATE_INTERVAL);
+    const [first, ...others] = await Promise.all([start(1), ...members.map(start)]);
     for (const [at, other] of others.entries()) {
       const failing = upToDifference(runs, first, other);
       if (failing === undefined) continue;
       // Equal stores may differ in their bytes.
-      if (first.hasCustomStore && this.#withSnapshots && upToDifference(runs, first, await this.#start(1, runs))) {
+      if (first.hasCustomStore && this.#withSnapshots && upToDifference(runs, first, await start(CONTROL))) {
         this.#withSnapshots = false;
         return this.#compare(runs);
       }
@@ -82,6 +90,10 @@ export class IsolatedMembers {
       const finding = await this.#explain(at + 2, shrunk);
       return { seed, verdict: { calls: calls.map(({ call }) => call), finding } };
     }
+    // Results alone may not show an effect.
+    if (this.#withSnapshots)
+      for (const read of [first, ...others].flatMap(({ reads }) => reads))
+        this.simulation.coverage.clearedReads.add(nameOfRead(read));
     return undefined;
   }
 
@@ -122,7 +134,12 @@ export class IsolatedMembers {
     return Promise.all([this.#start(1, runs, varied), this.#start(member, runs, varied)]);
   }
 
-  async #start(member: number, runs: readonly Run[], varied?: MemberTask["varied"]): Promise<MemberReport> {
+  async #start(
+    member: number,
+    runs: readonly Run[],
+    varied?: MemberTask["varied"],
+    stateInterval = 1,
+  ): Promise<MemberReport> {
     const { alike, machine } = this.simulation;
     const isolatedMember: MemberTask = {
       machineFile: this.file.url,
@@ -132,6 +149,7 @@ export class IsolatedMembers {
       member,
       runs: runs.map(({ calls }) => calls.map(({ call, input }) => ({ ...call, input, recipe: undefined }))),
       withSnapshots: this.#withSnapshots,
+      stateInterval,
       varied,
     };
     const worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: { isolatedMember } });
@@ -143,9 +161,14 @@ export class IsolatedMembers {
           .on("exit", () => reject(new Error("it ends the thread")));
       });
     } catch (error) {
-      throw new Error(`machineFile ${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}`, {
-        cause: error,
-      });
+      const isUncompiled = /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED)/.test(codeOf(error) ?? "");
+      const advice = isUncompiled ? ". Node itself must load it: give the compiled JavaScript" : "";
+      throw new Error(
+        `machineFile ${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}${advice}`,
+        {
+          cause: error,
+        },
+      );
     } finally {
       // The module may have left a timer.
       await worker.terminate();

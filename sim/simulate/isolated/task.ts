@@ -15,6 +15,8 @@ export interface MemberTask {
   readonly runs: readonly (readonly SoloCall[])[];
   /** Whether a custom store is compared, by its snapshot. */
   readonly withSnapshots: boolean;
+  /** The state is hashed after every so many calls, and at the end of a run. */
+  readonly stateInterval: number;
   /** In an experiment: the places whose reads differ from member to member. */
   readonly varied?: readonly string[] | "all" | undefined;
 }
@@ -24,6 +26,6 @@ export interface MemberReport {
   readonly hashes: readonly (readonly string[])[];
   readonly last: { readonly outcome: Outcome; readonly state: unknown };
   readonly hasCustomStore: boolean;
-  /** In an experiment: one read of each place. */
+  /** One read of each origin; in an experiment, of each place. */
   readonly reads: readonly Read[];
 }

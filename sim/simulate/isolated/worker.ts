@@ -6,19 +6,17 @@ import type { Machine } from "../../../host/machine/machine.js";
 import { comparable } from "../checks/agreement.js";
 import { placeOf } from "../checks/cause.js";
 import type { Read } from "../environment/environment.js";
+import { captureTrace } from "../environment/frames.js";
 import { intercepted } from "../environment/sources.js";
 import { SoloMember } from "../solo/member.js";
 import { isCustomStore } from "../solo/trial-copies.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
-/** The state is hashed after so many first calls of a run, then at this interval, and at the end. */
-const STATE_INTERVAL = 64;
-
 async function loadMachine({ machineFile, name, version }: MemberTask): Promise<Machine> {
   const module = await import(machineFile);
   const exported: Record<string, Partial<Machine> | undefined> = { ...module.default, ...module };
   const matches = (one?: Partial<Machine>): one is Machine => one?.name === name && one.version === version;
-  const found = [exported["machine"], exported["default"]].find(matches);
+  const found = [exported["machine"], module.default, module.default?.default].find(matches);
   const [only, second] = new Set(found ? [found] : Object.values(exported).filter(matches));
   if (only !== undefined && second === undefined) return only;
   throw new Error(
@@ -34,12 +32,15 @@ async function replay(machine: Machine, task: MemberTask): Promise<MemberReport>
     reads.set(place, read);
     return varied === "all" || varied?.includes(place) === true;
   };
+  const onRead = (read: Read): undefined => {
+    if (!reads.has(read.origin)) reads.set(read.origin, { ...read, trace: captureTrace() });
+  };
   const options = { alike, machine, view: undefined, ...(varied && { varies }) };
   const hashes: string[][] = [];
   let last: MemberReport["last"] = { outcome: { result: undefined }, state: undefined };
   let hasCustomStore = false;
   for (const calls of task.runs) {
-    const member = new SoloMember(options, task.member, machine, false);
+    const member = new SoloMember(options, task.member, machine, false, varied ? undefined : onRead);
     const { store } = member;
     const ofRun: string[] = [];
     hashes.push(ofRun);
@@ -48,7 +49,7 @@ async function replay(machine: Machine, task: MemberTask): Promise<MemberReport>
         const { outcome } = await (call === undefined ? member.start() : member.call(call, call.input));
         hasCustomStore = store.isDurable && isCustomStore(store.state);
         const view = () => (hasCustomStore && withSnapshots ? member.contents() : member.view());
-        const hasState = at < STATE_INTERVAL || at % STATE_INTERVAL === 0 || at === calls.length;
+        const hasState = at % task.stateInterval === 0 || at === calls.length;
         last = { outcome: comparable(outcome), state: hasState ? await view() : undefined };
         const { high, low } = hashOf(last);
         ofRun.push(`${high} ${low}`);

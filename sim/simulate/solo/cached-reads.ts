@@ -17,7 +17,7 @@
 
 import { checkCachedReads } from "../checks/cause.js";
 import { noteCachedRead } from "../checks/coverage.js";
-import { nameOfRead } from "../checks/harmless-reads.js";
+import { adviceFor, nameOfRead } from "../checks/harmless-reads.js";
 import { isSetting, PROFILE_COUNT, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
@@ -50,6 +50,12 @@ const STOPWATCH = /^(performance\.now|process\.hrtime)/;
 /** These return no value, and a lazy setup that logs a line should run only once. */
 const LOGGER = /pino|winston|bunyan|consola|debug|tslog|\blog(\b|g|4js|form|level|tape)/;
 
+interface LoneRead {
+  readonly name: string;
+  readonly call: SoloCall | undefined;
+  suspicion?: Verdict;
+}
+
 export class CachedReads implements ReadWatcher {
   readonly copies: TrialCopies;
   readonly #traces = new Map<string, number>();
@@ -57,7 +63,7 @@ export class CachedReads implements ReadWatcher {
   /** For the warnings of fast runs, whose reads have no trace. */
   readonly #tracesByOrigin = new Map<string, Error | undefined>();
   /** The origins that only one call has reached. A second call clears a suspicion, as with the log line of every hundredth. */
-  readonly #loneReads = new Map<string, { readonly call: SoloCall | undefined; suspicion?: Verdict | undefined }>();
+  readonly #loneReads = new Map<string, LoneRead>();
   readonly #trials: Trial[] = [];
   /** Reads that came after another member's value. Member 1 may never reach them, as with the log line of a slow call. */
   readonly #conditionalReads = new WeakSet<Read>();
@@ -71,9 +77,14 @@ export class CachedReads implements ReadWatcher {
     return this.#trials.length > 0;
   }
 
+  get siteCount(): number {
+    return this.#sites.size;
+  }
+
   /** A read that has happened only once so far, and whose trial could not judge it. */
   get suspicion(): Verdict | undefined {
-    return [...this.#loneReads.values()].find(({ suspicion }) => suspicion !== undefined)?.suspicion;
+    const { clearedReads } = this.simulation.coverage;
+    return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !clearedReads.has(name))?.suspicion;
   }
 
   /** Runs a trial if the read is the first at its site. */
@@ -87,9 +98,12 @@ export class CachedReads implements ReadWatcher {
     const site = siteOf(read);
     if (this.#sites.has(site)) return undefined;
     this.#sites.add(site);
-    const prefix = prefixOf();
-    if (!this.#tracesByOrigin.has(read.origin)) this.#loneReads.set(read.origin, { call: prefix.calls.at(-1) });
+    const [name, prefix] = [nameOfRead(read), prefixOf()];
+    if (!this.#tracesByOrigin.has(read.origin)) this.#loneReads.set(read.origin, { name, call: prefix.calls.at(-1) });
     this.#tracesByOrigin.set(read.origin, read.trace);
+    const { harmlessReads, machineFile } = this.simulation;
+    // A setup that must run only once is left to isolated members.
+    if (machineFile !== undefined && harmlessReads.includes(name)) return undefined;
     this.#trials.push(isSpared(read) ? { read, prefix, rounds: [] } : this.#try(read, prefix));
     return undefined;
   };
@@ -107,9 +121,7 @@ export class CachedReads implements ReadWatcher {
 
   /** Notes the cached reads that had no trial, given two runs of the same steps. */
   compareReads(run: SoloResult, replay: SoloResult): void {
-    for (const [at, { effect, step }] of replay.taken.entries()) {
-      // Isolated members check all other steps.
-      if (this.simulation.machineFile !== undefined && step?.kind !== "upgrade") continue;
+    for (const [at, { effect }] of replay.taken.entries()) {
       const reads = run.taken[at]?.effect.reads ?? [];
       if (reads.length <= effect.reads.length) continue;
       const count = (list: readonly Read[], { origin }: Read) => list.filter((read) => read.origin === origin).length;
@@ -180,13 +192,16 @@ export class CachedReads implements ReadWatcher {
     const lone = this.#loneReads.get(read.origin);
     // Spare stores open only after `initial`.
     const isStoreSetup = prefix.store !== undefined && prefix.calls.length === 0;
-    if (lone === undefined || isStoreSetup || this.simulation.harmlessReads.includes(nameOfRead(read))) return;
+    if (lone === undefined || isStoreSetup || this.simulation.harmlessReads.includes(lone.name)) return;
     const playRound = async () => {
       const round = this.#playRound(scriptsOf(prefix));
       await this.copies.settle();
       return round;
     };
-    lone.suspicion ??= (await checkBlank(trial, playRound)) ?? checkConclusive(trial, repeated);
+    const verdict = (await checkBlank(trial, playRound)) ?? checkConclusive(trial, repeated);
+    if (verdict === undefined) return;
+    const { calls, finding } = verdict;
+    lone.suspicion ??= { calls, finding: { ...finding, text: finding.text + adviceFor(this.simulation, read) } };
   }
 
   async #repeatsOnAnotherMember({ prefix, read }: Trial): Promise<boolean> {

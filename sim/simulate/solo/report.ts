@@ -4,11 +4,15 @@ import { shownState } from "../checks/states.js";
 import { EPOCH } from "../environment/environment.js";
 import { printExample } from "../examples.js";
 import type { Simulation } from "../options.js";
-import { callText, type Description, jumpText, type Listed, type Moment } from "../report.js";
+import { callText, type Description, jumpText, type Listed, type Moment, plural } from "../report.js";
 import { type SoloResult, subjectOfStep } from "./run.js";
 import type { SoloStep } from "./steps.js";
 
-export function describeSolo(simulation: Simulation, result: SoloResult): Description {
+export function describeSolo(
+  simulation: Simulation,
+  result: SoloResult,
+  members = result.dissenter ? 2 : 1,
+): Description {
   const { dissenter, isDurable, steps, taken } = result;
   const { machine, previous } = simulation;
   const start = steps[0]?.now ?? EPOCH;
@@ -36,7 +40,7 @@ export function describeSolo(simulation: Simulation, result: SoloResult): Descri
   const from = start === EPOCH ? "" : `, from ${new Date(start).toISOString()}`;
   return {
     counts: { command: count("command"), query: count("query"), fault: 0, upgrade: count("upgrade") },
-    setting: `${dissenter === undefined ? "1 member" : "2 members"}${from}`,
+    setting: `${plural(members, "member")}${from}`,
     timeline: [
       ...momentAt(0),
       ...steps.flatMap((step, position) => [...list(step, position), ...momentAt(position + 1)]),

@@ -31,7 +31,6 @@ export class SoloSearch {
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #cachedReads: CachedReads;
-  /** They take the place of trials. */
   readonly #isolated: IsolatedMembers | undefined;
   #cost = 0;
   #comparedCost = 0;
@@ -49,7 +48,7 @@ export class SoloSearch {
   async runExample(steps: readonly SoloStep[], seed: number): Promise<FailedRun | undefined> {
     const result = await this.#runWithTrials(() => new ListedSteps(steps), "audit");
     if ("timeline" in result) return result;
-    this.#isolated?.add(seed, result);
+    this.#isolated?.add(seed, result, this.#cachedReads.siteCount);
     return result.finding && reportSolo(this.simulation, result);
   }
 
@@ -74,7 +73,7 @@ export class SoloSearch {
       if (verdict !== suspected.verdict) suspected = { seed: next, verdict };
       if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) break;
     }
-    const found = (await this.#isolated?.check()) ?? suspected;
+    const found = (await this.#isolated?.check()) ?? { seed: suspected.seed, verdict: this.#cachedReads.suspicion };
     return found.verdict && { seed: found.seed, run: await this.#report(found.verdict) };
   }
 
@@ -83,7 +82,7 @@ export class SoloSearch {
     let result = await this.#runWithTrials(() => new DrawnSteps(this.simulation, seed, isLate), mode);
     if ("timeline" in result) return result;
     this.#charge(result, mode);
-    this.#isolated?.add(seed, result);
+    this.#isolated?.add(seed, result, this.#cachedReads.siteCount);
     totals.soloRuns++;
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
@@ -103,7 +102,7 @@ export class SoloSearch {
   async #runWithTrials(sourceOf: () => StepSource, mode: Mode): Promise<SoloResult | FailedRun> {
     const { simulation } = this;
     for (;;) {
-      const result = await runSolo(simulation, sourceOf(), mode, this.#isolated ? undefined : this.#cachedReads);
+      const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
       if (!this.#cachedReads.hasInterrupted) return result;
       const verdict = await this.#cachedReads.check();
       if (verdict === undefined && result.finding !== undefined) return result;
@@ -113,7 +112,7 @@ export class SoloSearch {
 
   async #report({ calls, finding }: Verdict): Promise<FailedRun> {
     return {
-      ...describeSolo(this.simulation, await audit(this.simulation, calls)),
+      ...describeSolo(this.simulation, await audit(this.simulation, calls), 2),
       finding,
       isCutShort: calls.length > 2,
     };

@@ -73,13 +73,14 @@ function beforeTypeError(script: Observations): Observations {
   return at < 0 ? script : script.slice(0, at);
 }
 
-function obstacleOf({ blank, read, rounds }: Trial): string | undefined {
+function obstacleOf({ blank, prefix, read, rounds }: Trial): string | undefined {
   const [first = [], control = []] = [blank ?? rounds[0], rounds.at(-1)];
   // A script without a spare store has not run.
   if (first.some((script) => script.at(-1)?.isLate ?? true)) return OBSTACLES.waiting;
+  if (!blank) return first.some((script, at) => compare(script, control[at] ?? [], 1)) ? OBSTACLES.nesting : undefined;
   // A time or an id differs from none. A random number often decides as none does.
-  if (blank) return read.aspect === "random" && typeof read.value === "number" ? OBSTACLES.marked : undefined;
-  return first.some((script, at) => compare(script, control[at] ?? [], 1)) ? OBSTACLES.nesting : undefined;
+  if (read.aspect !== "random" || typeof read.value !== "number") return undefined;
+  return prefix.steps === undefined ? OBSTACLES.marked : `the read needs a migrated state, or ${OBSTACLES.marked}`;
 }
 
 /** The shortest script in which a round differs from the control, before the first round does. That has the control's value. */

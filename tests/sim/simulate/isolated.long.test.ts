@@ -9,6 +9,7 @@ import { temporaryDirectory } from "../../support/processes/harness.js";
 
 const HEAD = `import { defineDurableMachine, defineMachine } from "metalraft";
 import { json } from "node:stream/consumers";
+import { isMainThread } from "node:worker_threads";
 export const generate = { keep: (random) => random.below(9) };
 let first, second;
 `;
@@ -43,7 +44,7 @@ function outputOf(machine: string, args = ["test.mjs"]): string {
   symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
   writeFileSync(join(cwd, "machine.mjs"), HEAD + machine);
   writeFileSync(join(cwd, "test.mjs"), TEST);
-  writeFileSync(join(cwd, "empty.mjs"), "");
+  for (const name of ["empty.mjs", "empty.tsx"]) writeFileSync(join(cwd, name), "");
   const { stderr, stdout } = spawnSync(process.execPath, args, { cwd, encoding: "utf8" });
   return stdout + stderr;
 }
@@ -62,6 +63,18 @@ it("a snapshot with a stamp raises no alarm", () => {
   expect(outputOf(stored("", "1", "Math.random()"))).toBe("warnings: 0\n");
 });
 
+it("a kept value that the threads cannot compare, or do not reach, keeps its warning", () => {
+  const body = "await null; second ??= Math.floor(Math.random() * 8)";
+  expect(outputOf(stored(body, "second", "Math.random()"))).toContain("warnings: 1");
+  expect(outputOf(stored(`if (!isMainThread) return; ${body}`, "second"))).toContain("warnings: 1");
+});
+
+it("a setup whose read is harmless runs once", () => {
+  const machine = inMemory("first ??= [Date.now(), second++]; if (second > 1) null.twice", "1");
+  const output = outputOf(`second = 0; export const harmlessReads = ["Date.now() in keep"]; ${machine}`, SIM);
+  expect(output).toContain("no rule is broken");
+});
+
 it("a value from the time of loading fails, but on the command line only with the option", () => {
   const machine = `first = Math.random(); ${inMemory("", "first")}`;
   expect(outputOf(machine)).toMatch(/a variable of the module.*It takes 1 command/s);
@@ -75,6 +88,7 @@ it("the command line loads its file for each member", () => {
 it.each([
   ["absent.mjs", "absent.mjs does not exist"],
   ["empty.mjs", 'it exports no version 1 of "kept"'],
+  ["empty.tsx", "give the compiled JavaScript"],
   ["test.mjs", "move the machine to a module of its own"],
 ])("%s is refused as machineFile", (file, reason) => {
   expect(outputOf(inMemory("", "1"), ["test.mjs", file])).toContain(reason);
