@@ -39,7 +39,7 @@ export async function loadSimulation(
     );
     const simulation = checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
     readExamples(simulation);
-    return { ...simulation, machineFile: simulation.machineFile ?? { url, isImplied: true } };
+    return { ...simulation, machineFile: { url, isImplied: true } };
   } catch (error) {
     const reason =
       codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);

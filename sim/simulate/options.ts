@@ -10,7 +10,7 @@ import { type Coverage, openGoals } from "./checks/coverage.js";
 import { KNOWN_HARMLESS } from "./checks/harmless-reads.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
-import { checkMachineFile, type MachineFile } from "./isolated/option.js";
+import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
 const BEYOND_MODEL: readonly HostFault[] = ["fsync-lie", "misdirect", "disaster"];
@@ -52,7 +52,7 @@ export interface Simulation extends Variation {
 }
 
 export const MAX_MEMBERS = 7;
-/** The options that describe a test, as opposed to its seed and budget. */
+/** The options that describe a test, as opposed to its file, seed and budget. */
 export const TEST_FIELDS = [
   "generate",
   "invariants",
@@ -65,7 +65,6 @@ export const TEST_FIELDS = [
   "members",
   "faults",
   "alike",
-  "machineFile",
   "harmlessReads",
   "upgradeFrom",
 ];
@@ -74,7 +73,13 @@ export const TEST_FIELDS = [
 export function checkSimulation(machine: Machine, options: GivenOptions): Simulation {
   expectMachine("the first argument of simulate", machine);
   expectObject("the options object of simulate", options);
-  expectKnownFields("the options object of simulate", options, [...TEST_FIELDS, "seed", "runs", "seconds"]);
+  expectKnownFields("the options object of simulate", options, [
+    ...TEST_FIELDS,
+    "machineFile",
+    "seed",
+    "runs",
+    "seconds",
+  ]);
   const { alike = [], examples = [], faults = "all", members, outside, program, runs, seconds, seed, view } = options;
   for (const [name, value] of Object.entries({ outside, program, view })) expectFunction(name, value);
   if (!Array.isArray(examples)) throw new TypeError(`examples is ${kindOf(examples)}: give an array`);

@@ -1,4 +1,4 @@
-/** The option `harmlessReads`: the user's verdict on a cached read that the simulator cannot judge. */
+/** The option `harmlessReads`: the user's verdict on a cached read that the simulator cannot check. */
 
 import { type Call, subjectOf } from "../calls.js";
 import type { Read } from "../environment/environment.js";

@@ -2,7 +2,7 @@
 
 /** Enough to get through a library to its caller. */
 const TRACE_DEPTH = 30;
-const SIMULATOR = /sim[\\/]simulate[\\/]((checks|cluster|environment|isolated|solo)[\\/]|maybe-async|lone-store)/;
+const SIMULATOR = /sim[\\/]simulate[\\/]((checks|cluster|environment|solo)[\\/]|maybe-async|lone-store)/;
 /** Wrappers around the user's functions and connections. */
 const WRAPPER = /host[\\/](machine|wasm-machine)[\\/]/;
 const FRAME_IN_FILE = /^\s+at (?!(.* \()?node:).*:\d+:\d+\)?$/;

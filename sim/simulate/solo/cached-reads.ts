@@ -81,7 +81,7 @@ export class CachedReads implements ReadWatcher {
     return this.#sites.size;
   }
 
-  /** A read that has happened only once so far, and whose trial could not judge it. */
+  /** A read that has happened only once so far, and whose trial could not check it. */
   get suspicion(): Verdict | undefined {
     const { clearedReads } = this.simulation.coverage;
     return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !clearedReads.has(name))?.suspicion;

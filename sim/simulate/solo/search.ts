@@ -2,10 +2,10 @@
 
 import { Random } from "../../base/random.js";
 import { startStopwatch } from "../environment/real-time.js";
-import { IsolatedMembers } from "../isolated/members.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
 import { CachedReads } from "./cached-reads.js";
+import { IsolatedMembers } from "./isolated/members.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { audit, explainSolo, reportSolo } from "./shrink.js";

@@ -18,7 +18,7 @@ import { SoloMember } from "./member.js";
 import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 /** Enough for a call with three reads, one of them cached. A store that opens slowly gets fewer. */
-const SPARES = { count: 24, ms: 1000 };
+const SPARES = { count: 28, ms: 1000 };
 /** No member of a solo run has it. */
 const SPARE_ID = 0;
 

@@ -75,7 +75,7 @@ it("a setup whose read is harmless runs once", () => {
   expect(output).toContain("no rule is broken");
 });
 
-it("a value from the time of loading fails, but on the command line only with the option", () => {
+it("a value from the time of loading fails, except on the command line", () => {
   const machine = `first = Math.random(); ${inMemory("", "first")}`;
   expect(outputOf(machine)).toMatch(/a variable of the module.*It takes 1 command/s);
   expect(outputOf(machine, SIM)).toContain("no rule is broken");
@@ -83,6 +83,11 @@ it("a value from the time of loading fails, but on the command line only with th
 
 it("the command line loads its file for each member", () => {
   expect(outputOf(inMemory("first ??= Math.random(); second ??= first < 0.5", "second"), SIM)).toMatch(BLAMED);
+});
+
+it("the command line warns of a file that loads only once", () => {
+  const lock = `(await import("node:fs")).writeFileSync("lock", "", { flag: "wx" });`;
+  expect(outputOf(lock + inMemory("Date.now()", "1"), SIM)).toMatch(/warning: .*EEXIST.*\nno rule is broken/);
 });
 
 it.each([

@@ -1,15 +1,15 @@
 /** An isolated member. It loads the machine's file, and makes the calls of its task. */
 
 import { parentPort, workerData } from "node:worker_threads";
-import { hashOf } from "../../../host/machine/equality.js";
-import type { Machine } from "../../../host/machine/machine.js";
-import { comparable } from "../checks/agreement.js";
-import { placeOf } from "../checks/cause.js";
-import type { Read } from "../environment/environment.js";
-import { captureTrace } from "../environment/frames.js";
-import { intercepted } from "../environment/sources.js";
-import { SoloMember } from "../solo/member.js";
-import { isCustomStore } from "../solo/trial-copies.js";
+import { hashOf } from "../../../../host/machine/equality.js";
+import type { Machine } from "../../../../host/machine/machine.js";
+import { comparable } from "../../checks/agreement.js";
+import { placeOf } from "../../checks/cause.js";
+import type { Read } from "../../environment/environment.js";
+import { captureTrace } from "../../environment/frames.js";
+import { intercepted } from "../../environment/sources.js";
+import { SoloMember } from "../member.js";
+import { isCustomStore } from "../trial-copies.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
 async function loadMachine({ machineFile, name, version }: MemberTask): Promise<Machine> {

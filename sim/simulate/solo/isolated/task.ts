@@ -1,8 +1,8 @@
 /** The messages of an isolated member: a worker thread that has loaded the machine's file, and shares no variable with another. */
 
-import type { Outcome } from "../../../host/replica/state/outcome.js";
-import type { Read, Setting } from "../environment/environment.js";
-import type { SoloCall } from "../solo/steps.js";
+import type { Outcome } from "../../../../host/replica/state/outcome.js";
+import type { Read, Setting } from "../../environment/environment.js";
+import type { SoloCall } from "../steps.js";
 
 export interface MemberTask {
   /** A URL. */

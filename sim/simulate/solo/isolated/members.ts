@@ -5,17 +5,17 @@
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { codeOf, reasonOf } from "../../../host/base/fs-errors.js";
-import { subjectOf } from "../calls.js";
-import { checkAgreement } from "../checks/agreement.js";
-import { findCause, placeOf } from "../checks/cause.js";
-import type { Finding } from "../checks/finding.js";
-import { nameOfRead } from "../checks/harmless-reads.js";
-import { PROFILE_COUNT } from "../environment/environment.js";
-import type { Simulation } from "../options.js";
-import type { SoloResult } from "../solo/run.js";
-import type { SoloCall } from "../solo/steps.js";
-import type { Verdict } from "../solo/trial-verdict.js";
+import { codeOf, reasonOf } from "../../../../host/base/fs-errors.js";
+import { subjectOf } from "../../calls.js";
+import { checkAgreement } from "../../checks/agreement.js";
+import { findCause, placeOf } from "../../checks/cause.js";
+import type { Finding } from "../../checks/finding.js";
+import { nameOfRead } from "../../checks/harmless-reads.js";
+import { PROFILE_COUNT } from "../../environment/environment.js";
+import type { Simulation } from "../../options.js";
+import type { SoloResult } from "../run.js";
+import type { SoloCall } from "../steps.js";
+import type { Verdict } from "../trial-verdict.js";
 import type { MachineFile } from "./option.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
@@ -69,8 +69,15 @@ export class IsolatedMembers {
     this.#calls = 0;
     this.#isDue = false;
     if (!isDue) return undefined;
-    // Nobody has promised that the command line's file loads several times at once. Its reads then keep their warnings.
-    return this.#compare(runs).catch((error) => (this.file.isImplied ? undefined : Promise.reject(error)));
+    try {
+      return await this.#compare(runs);
+    } catch (error) {
+      // The command line's file need not load several times at once: it may listen on a port.
+      if (!this.file.isImplied) throw error;
+      const warning = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
+      this.simulation.coverage.cachedReads.set(this.file.url, warning);
+      return undefined;
+    }
   }
 
   async #compare(runs: readonly Run[]): ReturnType<IsolatedMembers["check"]> {
@@ -163,12 +170,9 @@ export class IsolatedMembers {
     } catch (error) {
       const isUncompiled = /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED)/.test(codeOf(error) ?? "");
       const advice = isUncompiled ? ". Node itself must load it: give the compiled JavaScript" : "";
-      throw new Error(
-        `machineFile ${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}${advice}`,
-        {
-          cause: error,
-        },
-      );
+      throw new Error(`${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}${advice}`, {
+        cause: error,
+      });
     } finally {
       // The module may have left a timer.
       await worker.terminate();

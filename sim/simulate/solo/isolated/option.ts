@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { workerData } from "node:worker_threads";
-import { kindOf } from "../../../host/base/checks.js";
+import { kindOf } from "../../../../host/base/checks.js";
 
 export interface MachineFile {
   readonly url: string;
