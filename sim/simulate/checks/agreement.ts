@@ -26,6 +26,11 @@ export interface Execution {
 const VERSIONS_DIFFER = "the two versions treat it differently, so the new one needs the old one as previous";
 const NEEDS_VERSION = "raise the version, and give the old machine as previous";
 
+/** A member that has applied every command. */
+export function runnerOf(id: number): Runner {
+  return { name: `member ${id}`, origin: undefined };
+}
+
 /** @param subject such as `command "push"` */
 export function checkAgreement(subject: string, first: Execution, second: Execution): Finding | undefined {
   const inState = first.state === undefined ? undefined : findStateDifference(first.state, second.state);
@@ -48,14 +53,13 @@ export function checkAgreement(subject: string, first: Execution, second: Execut
  */
 export function checkContents(contents: ReadonlyMap<number, unknown>, control: number): Finding | undefined {
   const differenceOf = (id: number) => findStateDifference(contents.get(1), contents.get(id));
-  const runner = (id: number) => ({ name: `member ${id}`, origin: undefined });
   if (!contents.has(1) || differenceOf(control) !== undefined) return undefined;
   for (const id of contents.keys()) {
     const difference = differenceOf(id);
     if (difference !== undefined)
       return {
         rule: "agreement",
-        text: `the calls leave different stores.${line("store", difference, runner(1), runner(id))}`,
+        text: `the calls leave different stores.${line("store", difference, runnerOf(1), runnerOf(id))}`,
       };
   }
   return undefined;

@@ -2,7 +2,7 @@
 
 import { dueTime } from "../../../host/machine/due.js";
 import type { Machine, MaybePromise } from "../../../host/machine/machine.js";
-import { CallEnvironment, isSetting, PROFILE_COUNT, type Read, type Variation } from "../environment/environment.js";
+import { CallEnvironment, isSetting, OTHER_MEMBERS, type Read, type Variation } from "../environment/environment.js";
 import { enterFor } from "../environment/invoke.js";
 import { andThen } from "../maybe-async.js";
 import { blame } from "./cause.js";
@@ -20,10 +20,9 @@ export function checkDueTimes({ alike }: Variation, code: Machine, state: unknow
     };
     return andThen(evaluate(1, { alike }), (first) => {
       const settings = new Set(first.reads.map(({ aspect }) => aspect).filter(isSetting));
-      const others = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
       return findFirst([...settings], (setting) => {
         const varies = ({ aspect }: Read) => aspect === setting;
-        return findFirst(others, (member) =>
+        return findFirst(OTHER_MEMBERS, (member) =>
           andThen(evaluate(member, { alike, varies }), ({ reads, time }) => {
             const read = time === first.time ? undefined : reads.find(varies);
             const text = `\n  due: ${showTime(first.time)} on member 1, ${showTime(time)} on member ${member}`;

@@ -91,6 +91,8 @@ const PROFILES: readonly Profile[] = [
   },
 ];
 export const PROFILE_COUNT = PROFILES.length;
+/** One member for each profile but the first. */
+export const OTHER_MEMBERS: readonly number[] = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
 
 /** The time of day at which cluster runs and examples begin. */
 export const EPOCH = Date.UTC(2030, 0, 1);

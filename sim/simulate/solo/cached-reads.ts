@@ -12,13 +12,13 @@
  * The last round is the control. If it agrees with the first and another round does not, the value is the cause, and not the nesting.
  * The interrupted calls are not checked, because their code need not be reentrant. If the cache is marked as full before the read, no copy
  * gets there. A *blank* round then runs without the value. No trial can show that a value has no effect, so a read that does not happen
- * again in a replay always gives at least a warning.
+ * again in a replay gives at least a warning, unless isolated members or `harmlessReads` clear it.
  */
 
 import { checkCachedReads } from "../checks/cause.js";
 import { noteCachedRead } from "../checks/coverage.js";
 import { adviceFor, nameOfRead } from "../checks/harmless-reads.js";
-import { isSetting, PROFILE_COUNT, type Read } from "../environment/environment.js";
+import { isSetting, OTHER_MEMBERS, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
@@ -206,7 +206,7 @@ export class CachedReads implements ReadWatcher {
 
   async #repeatsOnAnotherMember({ prefix, read }: Trial): Promise<boolean> {
     let repeats = false;
-    for (let member = 2; member <= PROFILE_COUNT; member++)
+    for (const member of OTHER_MEMBERS)
       this.copies.play(prefix, (again) => {
         repeats ||= again.source === read.source && siteOf(again) === siteOf(read);
         return member;

@@ -3,7 +3,7 @@
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { copyValue, lazyRandom, subjectOf } from "../calls.js";
-import type { Runner } from "../checks/agreement.js";
+import { type Runner, runnerOf } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
 import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, type ReadListener } from "../environment/environment.js";
@@ -58,7 +58,7 @@ export class SoloMember {
     private readonly isTraced: boolean,
     private readonly onRead?: ReadListener,
   ) {
-    this.runner = { name: `member ${id}`, origin: undefined, ...ORIGINS[id] };
+    this.runner = { ...runnerOf(id), ...ORIGINS[id] };
     this.store = new LoneStore(id);
   }
 

@@ -1,7 +1,7 @@
 /** Draws the conclusion from the rounds of a trial; see cached-reads.ts. */
 
 import { subjectOf } from "../calls.js";
-import { checkAgreement } from "../checks/agreement.js";
+import { checkAgreement, runnerOf } from "../checks/agreement.js";
 import { blameCachedRead, suspectCachedRead } from "../checks/cause.js";
 import type { Finding } from "../checks/finding.js";
 import type { Read } from "../environment/environment.js";
@@ -60,10 +60,10 @@ export async function checkBlank(
 export function checkConclusive(trial: Trial, repeated: readonly Read[]): Verdict | undefined {
   const { prefix, read } = trial;
   // A function that goes on reading the clock most likely checks an expiry. Members differ in the result of that.
-  const isCompared =
+  const mayBeExpiry =
     read.aspect === "clock" &&
     repeated.some((again) => again.aspect === "clock" && ownerOf(again.trace) === ownerOf(read.trace));
-  const obstacle = libraryOf(read.trace) === undefined && !isCompared ? obstacleOf(trial) : undefined;
+  const obstacle = libraryOf(read.trace) === undefined && !mayBeExpiry ? obstacleOf(trial) : undefined;
   return obstacle === undefined ? undefined : { calls: prefix.calls, finding: suspectCachedRead(read, obstacle) };
 }
 
@@ -98,7 +98,7 @@ export function compare(
   other: Observations,
   member: number,
 ): (Verdict & { step: number }) | undefined {
-  const on = (id: number, seen: Observation) => ({ ...seen, runner: { name: `member ${id}`, origin: undefined } });
+  const on = (id: number, seen: Observation) => ({ ...seen, runner: runnerOf(id) });
   for (const [step, first] of one.entries()) {
     const [last, second = first] = [first.calls.at(-1), other[step]];
     const finding = checkAgreement(last ? subjectOf(last) : "initial()", on(1, first), on(member, second));

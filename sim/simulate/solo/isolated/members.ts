@@ -7,11 +7,11 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { codeOf, reasonOf } from "../../../../host/base/fs-errors.js";
 import { subjectOf } from "../../calls.js";
-import { checkAgreement } from "../../checks/agreement.js";
+import { checkAgreement, runnerOf } from "../../checks/agreement.js";
 import { findCause, placeOf } from "../../checks/cause.js";
 import type { Finding } from "../../checks/finding.js";
 import { nameOfRead } from "../../checks/harmless-reads.js";
-import { PROFILE_COUNT } from "../../environment/environment.js";
+import { OTHER_MEMBERS, PROFILE_COUNT } from "../../environment/environment.js";
 import type { Simulation } from "../../options.js";
 import type { SoloResult } from "../run.js";
 import type { SoloCall } from "../steps.js";
@@ -81,9 +81,8 @@ export class IsolatedMembers {
   }
 
   async #compare(runs: readonly Run[]): ReturnType<IsolatedMembers["check"]> {
-    const members = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
     const start = (member: number) => this.#start(member, runs, undefined, STATE_INTERVAL);
-    const [first, ...others] = await Promise.all([start(1), ...members.map(start)]);
+    const [first, ...others] = await Promise.all([start(1), ...OTHER_MEMBERS.map(start)]);
     for (const [at, other] of others.entries()) {
       const failing = upToDifference(runs, first, other);
       if (failing === undefined) continue;
@@ -120,7 +119,7 @@ export class IsolatedMembers {
     const on = (id: number, { last }: MemberReport) => ({
       ...last,
       code: this.simulation.machine,
-      runner: { name: `member ${id}`, origin: undefined },
+      runner: runnerOf(id),
     });
     const disagreement = (first: MemberReport, other: MemberReport) =>
       checkAgreement(subject, on(1, first), on(member, other));
