@@ -140,7 +140,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly alike?: readonly Setting[];
   /** The module that exports the machine. Members also load it each in a thread, so a value that a module keeps fails by its effect. */
   readonly machineFile?: string | URL;
-  /** Cached reads on which no state or result depends, as a warning or a failure names them: "Date.now() in startTime". */
+  /** Reads on which no state or result depends, as a warning or a failure names them: "Date.now() in startTime". */
   readonly harmlessReads?: readonly string[];
   /** The machine before an upgrade or an edit. Runs start with it. Default: the one that a typed `.wasm` file carries. */
   readonly upgradeFrom?: Pick<Machine, "name" | "version"> | undefined;

@@ -7,7 +7,6 @@ import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js
 import type { Example, GivenOptions, MachineStep, SimulateOptions } from "./api.js";
 import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
-import { KNOWN_HARMLESS } from "./checks/harmless-reads.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
 import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
@@ -131,7 +130,7 @@ function checkHarmlessReads(reads: readonly string[] = []): readonly string[] {
   for (const [at, name] of reads.entries())
     if (typeof name !== "string" || !name.includes(" in "))
       throw new TypeError(`harmlessReads[${at}] is ${kindOf(name)}: ${advice}`);
-  return [...KNOWN_HARMLESS, ...reads];
+  return reads;
 }
 
 function listConditions<Holds>(option: string, conditions: Readonly<Record<string, Holds>> = {}): [string, Holds][] {

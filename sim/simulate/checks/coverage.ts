@@ -1,9 +1,7 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
-import { isSetting, type Read } from "../environment/environment.js";
-import { framesOf } from "../environment/frames.js";
 import type { Finding } from "./finding.js";
-import { adviceFor, nameOfRead, type ReadOptions } from "./harmless-reads.js";
+import { mergeReads, noReads, type ReadCoverage, warningOfReads } from "./unchecked-reads.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
 export interface Coverage {
@@ -11,14 +9,7 @@ export interface Coverage {
   readonly sometimes: Map<string, string>;
   /** Generated calls and timers that never returned. */
   readonly calls: Map<string, string>;
-  /** Reads whose effect members could not show, each with its warning. */
-  readonly cachedReads: Map<string, string>;
-  /** Reads that isolated members have made without an effect. They need no warning. */
-  readonly clearedReads: Set<string>;
-}
-
-interface Checked extends ReadOptions {
-  readonly coverage: Coverage;
+  readonly reads: ReadCoverage;
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -29,49 +20,24 @@ export function openGoals(sometimes: string[], generated: string[], timers: stri
       ...entries(timers, "it was never due"),
       ...entries(generated, "no earlier call had what its generator asks of past"),
     ]),
-    cachedReads: new Map(),
-    clearedReads: new Set(),
+    reads: noReads(),
   };
 }
 
 /** The goals that neither has reached. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   const common = (part: "sometimes" | "calls") => new Map([...other[part]].filter(([name]) => one[part].has(name)));
-  const cachedReads = new Map([...other.cachedReads, ...one.cachedReads]);
-  const clearedReads = new Set([...one.clearedReads, ...other.clearedReads]);
-  return { sometimes: common("sometimes"), calls: common("calls"), cachedReads, clearedReads };
+  return { sometimes: common("sometimes"), calls: common("calls"), reads: mergeReads(one.reads, other.reads) };
 }
 
-/** A read has not happened again when its call was repeated. */
-export function noteCachedRead(simulation: Checked, read: Read): void {
-  const { coverage, harmlessReads } = simulation;
-  const name = nameOfRead(read);
-  if (coverage.cachedReads.has(name) || harmlessReads.includes(name)) return;
-  coverage.cachedReads.set(
-    name,
-    `${read.caller} reads ${read.source}, but not when the call is repeated, so a module may keep the value. Simulated members ` +
-      `share it, and real ones do not.${framesOf(read.trace)}${adviceFor(simulation, read)}`,
-  );
-}
-
-/** Notes the sources that only the first of two members has read in a call. */
-export function noteSkippedReads(simulation: Checked, first: readonly Read[], second: readonly Read[]): void {
-  for (const read of first) {
-    // It may depend on an earlier read, as the time and the id of a sampled log line do.
-    const mayDepend =
-      read.aspect === "clock" ? read.position > 0 : first.find(({ aspect }) => aspect === read.aspect) !== read;
-    const isOptional = isSetting(read.aspect) || mayDepend;
-    if (!isOptional && second.every(({ source }) => source !== read.source)) noteCachedRead(simulation, read);
-  }
-}
-
-export function warningsOf({ cachedReads, calls, clearedReads }: Coverage): { code: string; text: string }[] {
+export function warningsOf({ calls, reads }: Coverage): { code: string; text: string }[] {
+  const ofReads = warningOfReads(reads);
   return [
     ...[...calls].map(([name, obstacle]) => ({
       code: "never-succeeded",
       text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
     })),
-    ...[...cachedReads].filter(([name]) => !clearedReads.has(name)).map(([, text]) => ({ code: "cached-read", text })),
+    ...(ofReads === undefined ? [] : [{ code: "unchecked-read", text: ofReads }]),
   ];
 }
 

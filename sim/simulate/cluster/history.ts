@@ -6,14 +6,12 @@
 import { type Call, subjectOf } from "../calls.js";
 import { checkAgreement, describe, type Execution, type Runner } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
-import type { Read } from "../environment/environment.js";
 
 /** A call, as a runner ran it. The outcome is a copy. */
 export interface Executed extends Execution {
   readonly call: Call;
   /** A copy of the input that the handler got. */
   readonly input: unknown;
-  readonly reads: readonly Read[];
 }
 
 /** A command. */

@@ -14,13 +14,13 @@ import type { MachineStep } from "../api.js";
 import { type Call, copyValue, lazyRandom, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
-import { noteSkippedReads } from "../checks/coverage.js";
 import { findStateDifference } from "../checks/difference.js";
 import type { Finding } from "../checks/finding.js";
 import { checkOutcome, returnsNoData, returnsPromise } from "../checks/outcomes.js";
 import { checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
-import { CallEnvironment, EPOCH, within } from "../environment/environment.js";
+import { noteRead } from "../checks/unchecked-reads.js";
+import { CallEnvironment, EPOCH, type Read, within } from "../environment/environment.js";
 import { invoke } from "../environment/invoke.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
@@ -212,7 +212,7 @@ export class ObservedMachine {
       caller: subjectOf(call),
       now: given?.now ?? this.#time,
       seed: call.seed,
-      isTraced: true,
+      onRead: (read: Read) => noteRead(simulation, read),
     };
     const environment = new CallEnvironment(simulation, occasion);
     const ending = invoke(code, call, environment, [state, copyValue(input), context]);
@@ -221,8 +221,7 @@ export class ObservedMachine {
       if (!this.process.isAlive() || (given && "error" in outcome && durability?.isFatal(outcome.error) === true))
         return;
       if (code === simulation.machine) report(checkOutcome(simulation.coverage, call, outcome));
-      const { reads } = environment;
-      const executed = { call, code, input, reads, outcome: this.#copyOf(call, outcome), runner: this.#runner };
+      const executed = { call, code, input, outcome: this.#copyOf(call, outcome), runner: this.#runner };
       // The step has the error itself, so that a condition can test its class.
       const step = stepOf(
         name,
@@ -245,8 +244,6 @@ export class ObservedMachine {
 
   #applied(executed: Executed, arrival: Arrival, { index, now }: CommandContext): unknown {
     const from = this.#position++;
-    const first = this.run.history.commands[from];
-    if (first?.code === executed.code) noteSkippedReads(this.run.simulation, first.reads, executed.reads);
     return this.#observe(arrival, `applies "${executed.call.name}" at index ${index}`, (view) =>
       this.run.history.apply(from, { ...executed, index, now }, view),
     );

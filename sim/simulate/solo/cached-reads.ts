@@ -11,17 +11,15 @@
  *
  * The last round is the control. If it agrees with the first and another round does not, the value is the cause, and not the nesting.
  * The interrupted calls are not checked, because their code need not be reentrant. If the cache is marked as full before the read, no copy
- * gets there. A *blank* round then runs without the value. No trial can show that a value has no effect, so a read that does not happen
- * again in a replay gives at least a warning, unless isolated members or `harmlessReads` clear it.
+ * gets there. A *blank* round then runs without the value. No trial can show that a value has no effect; see unchecked-reads.ts.
  */
 
 import { checkCachedReads } from "../checks/cause.js";
-import { noteCachedRead } from "../checks/coverage.js";
-import { adviceFor, nameOfRead } from "../checks/harmless-reads.js";
-import { isSetting, OTHER_MEMBERS, type Read } from "../environment/environment.js";
+import { adviceFor, isInLogger, nameOfRead, noteRead } from "../checks/unchecked-reads.js";
+import { OTHER_MEMBERS, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
-import { type ReadWatcher, runSolo, type SoloResult } from "./run.js";
+import { type ReadWatcher, runSolo } from "./run.js";
 import { ListedSteps } from "./sources.js";
 import type { SoloCall } from "./steps.js";
 import { isCustomStore, type Prefix, type PrefixListener, type Script, TrialCopies } from "./trial-copies.js";
@@ -47,8 +45,6 @@ const MAX_TRACES = 32;
 const MAX_POSITION = 8;
 /** A cache of a library reads these while it relinks its entries, and might not survive a reentrant call. */
 const STOPWATCH = /^(performance\.now|process\.hrtime)/;
-/** These return no value, and a lazy setup that logs a line should run only once. */
-const LOGGER = /pino|winston|bunyan|consola|debug|tslog|\blog(\b|g|4js|form|level|tape)/;
 
 interface LoneRead {
   readonly name: string;
@@ -60,8 +56,7 @@ export class CachedReads implements ReadWatcher {
   readonly copies: TrialCopies;
   readonly #traces = new Map<string, number>();
   readonly #sites = new Set<string>();
-  /** For the warnings of fast runs, whose reads have no trace. */
-  readonly #tracesByOrigin = new Map<string, Error | undefined>();
+  readonly #origins = new Set<string>();
   /** The origins that only one call has reached. A second call clears a suspicion, as with the log line of every hundredth. */
   readonly #loneReads = new Map<string, LoneRead>();
   readonly #trials: Trial[] = [];
@@ -83,8 +78,8 @@ export class CachedReads implements ReadWatcher {
 
   /** A read that has happened only once so far, and whose trial could not check it. */
   get suspicion(): Verdict | undefined {
-    const { clearedReads } = this.simulation.coverage;
-    return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !clearedReads.has(name))?.suspicion;
+    const { clearedNames } = this.simulation.coverage.reads;
+    return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !clearedNames.has(name))?.suspicion;
   }
 
   /** Runs a trial if the read is the first at its site. */
@@ -99,8 +94,8 @@ export class CachedReads implements ReadWatcher {
     if (this.#sites.has(site)) return undefined;
     this.#sites.add(site);
     const [name, prefix] = [nameOfRead(read), prefixOf()];
-    if (!this.#tracesByOrigin.has(read.origin)) this.#loneReads.set(read.origin, { name, call: prefix.calls.at(-1) });
-    this.#tracesByOrigin.set(read.origin, read.trace);
+    if (!this.#origins.has(read.origin)) this.#loneReads.set(read.origin, { name, call: prefix.calls.at(-1) });
+    this.#origins.add(read.origin);
     const { harmlessReads, machineFile } = this.simulation;
     // A setup that must run only once is left to isolated members.
     if (machineFile !== undefined && harmlessReads.includes(name)) return undefined;
@@ -117,18 +112,6 @@ export class CachedReads implements ReadWatcher {
     // The next run opens a full set.
     await this.copies.close();
     return verdict;
-  }
-
-  /** Notes the cached reads that had no trial, given two runs of the same steps. */
-  compareReads(run: SoloResult, replay: SoloResult): void {
-    for (const [at, { effect }] of replay.taken.entries()) {
-      const reads = run.taken[at]?.effect.reads ?? [];
-      if (reads.length <= effect.reads.length) continue;
-      const count = (list: readonly Read[], { origin }: Read) => list.filter((read) => read.origin === origin).length;
-      for (const read of reads)
-        if (!isSetting(read.aspect) && count(reads, read) > count(effect.reads, read))
-          noteCachedRead(this.simulation, { ...read, trace: this.#tracesByOrigin.get(read.origin) ?? read.trace });
-    }
   }
 
   #try(read: Read, prefix: Prefix): Trial {
@@ -179,7 +162,7 @@ export class CachedReads implements ReadWatcher {
     if (last.effect.reads.some((again) => again.source === read.source && siteOf(again) === siteOf(read)))
       return (await this.#checkFirstValue(trial)) ?? this.#checkFirstCall(trial);
     if (this.#conditionalReads.has(read) && (await this.#repeatsOnAnotherMember(trial))) return undefined;
-    noteCachedRead(this.simulation, read);
+    noteRead(this.simulation, read, true);
     const finding = checkCachedReads([read], [last.state, last.effect.outcome]);
     if (finding !== undefined) return { calls: prefix.calls, finding };
     // A replay that fails may have ended before the read.
@@ -250,10 +233,9 @@ export class CachedReads implements ReadWatcher {
   }
 }
 
-/** Whether a read gets no copies. They cannot wait, so they would not reach one after an `await`. */
-function isSpared({ isAfterAwait, source, trace }: Read): boolean {
-  const library = libraryOf(trace);
-  return isAfterAwait || (library !== undefined && (STOPWATCH.test(source) || LOGGER.test(library)));
+/** Whether a read gets no copies. They cannot wait, so they would not reach one after an `await`. A lazy setup that logs should run only once. */
+function isSpared(read: Read): boolean {
+  return read.isAfterAwait || isInLogger(read) || (STOPWATCH.test(read.source) && libraryOf(read.trace) !== undefined);
 }
 
 /** A read without a trace must be in progress. */

@@ -17,6 +17,7 @@ import { checkInitial } from "../checks/initial-state.js";
 import { checkOutcome } from "../checks/outcomes.js";
 import { checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
+import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, within } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import { handlersOf } from "../environment/invoke.js";
@@ -122,7 +123,10 @@ class SoloRun {
   ) {
     const { machine, previous = machine } = simulation;
     const prefixOf = () => this.#prefix();
-    const onRead = (read: Read) => (this.#inFlight?.kind === "upgrade" ? undefined : watcher?.onRead(read, prefixOf));
+    const onRead = (read: Read) => {
+      noteRead(simulation, read);
+      return this.#inFlight?.kind === "upgrade" ? undefined : watcher?.onRead(read, prefixOf);
+    };
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
   }

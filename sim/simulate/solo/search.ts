@@ -87,9 +87,7 @@ export class SoloSearch {
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
       mode = mode === "fast" ? "compared" : "fast";
-      const replay = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
-      this.#cachedReads.compareReads(result, replay);
-      result = replay;
+      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
       this.#charge(result, mode);
     }
     if (result.finding === undefined) return undefined;

@@ -7,6 +7,7 @@ import { Random } from "../../base/random.js";
 import { copyValue, lazyRandom, subjectOf } from "../calls.js";
 import type { Execution } from "../checks/agreement.js";
 import { copyState } from "../checks/states.js";
+import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, type Read, withinAsync } from "../environment/environment.js";
 import { handlersOf, invoke, invokeSetup, isAsync } from "../environment/invoke.js";
 import { startStopwatch } from "../environment/real-time.js";
@@ -206,7 +207,10 @@ class Playback {
 
   #environment(caller: string, now: number, seed: number): CallEnvironment {
     const { code, store } = this.script;
-    const onRead = (read: Read) => this.onRead(read, () => ({ code, store, calls: [...this.#calls] }));
+    const onRead = (read: Read) => {
+      noteRead(this.simulation, read);
+      return this.onRead(read, () => ({ code, store, calls: [...this.#calls] }));
+    };
     return new CallEnvironment(this.simulation, { member: 1, caller, now, seed, onRead });
   }
 }

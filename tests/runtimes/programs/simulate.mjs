@@ -71,7 +71,7 @@ const previous = notes(note);
 const migrate = (db) =>
   db.exec(`CREATE TABLE next (id INTEGER PRIMARY KEY, name); INSERT INTO next (id) SELECT id FROM owners;
            DROP TABLE owners; ALTER TABLE next RENAME TO owners`);
-await simulate(notes(note, { version: 2, previous, migrate, inputs: { note: z.int() } }), {
+const { warnings } = await simulate(notes(note, { version: 2, previous, migrate, inputs: { note: z.int() } }), {
   ...options,
   runs: 2,
   upgradeFrom: previous,
@@ -83,4 +83,10 @@ await simulate(notes(note, { version: 2, previous, migrate, inputs: { note: z.in
   },
   sometimes: { "a commit is refused": (_, step) => /FOREIGN KEY/.test(step?.error?.message) },
 });
+assert.deepEqual(warnings, []);
+const timed = await simulate(
+  notes(() => void DateTime.now()),
+  options,
+);
+assert.match(timed.warnings[0], /"Date\.now\(\) in luxon"/);
 console.log("passed");

@@ -10,6 +10,8 @@ import { BRIEF, exampleOf, failureOf, keeper, none } from "./support.js";
 
 const OPTIONS = { ...BRIEF, generate: { keep: none } };
 const FRAME = /reads (Math\.random|Date\.now)\(\).*\n {2}at .*cached-reads\.test\.ts:\d+/s;
+const CACHED = /not when the call is repeated\n(.*node_modules.*\n)? {2}at .*cached-reads\.test\.ts:\d+/;
+const ONLY_REPEATED = [expect.not.stringContaining("not when the call is repeated")];
 
 const inLibrary = (name: string, source: string): (() => number) =>
   runInThisContext(source, `/app/node_modules/${name}/index.js`);
@@ -97,38 +99,30 @@ it.each(Object.entries(CACHES))("a cached read in %s fails by its effect, and el
   const { message } = await failureOf(run((value) => value));
   expect(message).toMatch(FRAME);
   expect(message).toContain("It takes 1 command");
-  expect((await run(none)).warnings).toEqual([expect.stringMatching(FRAME)]);
+  expect((await run(none)).warnings).toEqual([expect.stringMatching(CACHED)]);
 });
 
-it("a cached read that no trial reaches warns, and a repeated one does not", async () => {
+it("the warning marks a cached read that no trial reaches", async () => {
   const run = (read: () => number) =>
     simulate(
       stored(async () => void [await Promise.resolve(), read()]),
       OPTIONS,
     );
-  expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(FRAME)]);
-  expect((await run(() => Date.now())).warnings).toEqual([]);
-});
-
-it("a cached read in a command that only a program calls warns", async () => {
-  const { warnings } = await simulate(keeper(lazyShard()), {
-    ...BRIEF,
-    program: ({ commands }) => commands.keep(undefined),
-  });
-  expect(warnings).toEqual([expect.stringMatching(FRAME)]);
+  expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(CACHED)]);
+  expect((await run(() => Date.now())).warnings).toEqual(ONLY_REPEATED);
 });
 
 it.each<[string, () => boolean]>([
   ["slow", () => -performance.now() + performance.now() > 5],
   ["sampled", () => Math.random() < 0.01 && randomUUID().length > 0],
-])("a read in %s calls warns only if it is cached", async (_, isLogged) => {
+])("a read in %s calls is marked only if it is cached", async (_, isLogged) => {
   const run = (read: () => number) =>
     simulate(
       keeper(() => void (isLogged() && read())),
       { ...OPTIONS, members: 3 },
     );
-  expect((await run(inLibrary("pino", "() => Date.now()"))).warnings).toEqual([]);
-  expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(FRAME)]);
+  expect((await run(() => Date.now())).warnings).toEqual(ONLY_REPEATED);
+  expect((await run(lazyShard())).warnings).toEqual([expect.stringMatching(CACHED)]);
 });
 
 it("a cached read in an async command fails by its effect before the first await", async () => {
@@ -191,7 +185,7 @@ it("a value that each call reads, and only the first keeps, fails", async () => 
 
 it("a deadline that equals the time of a log line passes", async () => {
   const machine = keeper(({ now }) => [Date.now(), now + 1009][1]);
-  expect((await simulate(machine, OPTIONS)).warnings).toEqual([]);
+  expect((await simulate(machine, OPTIONS)).warnings).toEqual(ONLY_REPEATED);
 });
 
 it("an occasional read in an async command only warns", async () => {
@@ -241,7 +235,7 @@ it("a read that only a migrated state causes is not cached", async () => {
     migrate: () => ({ isOld: true }),
     commands,
   });
-  expect((await simulate(machine, { ...OPTIONS, upgradeFrom: previous })).warnings).toEqual([]);
+  expect((await simulate(machine, { ...OPTIONS, upgradeFrom: previous })).warnings).toEqual(ONLY_REPEATED);
 });
 
 it("a lazy setup that logs runs once", async () => {

@@ -69,6 +69,14 @@ it("a kept value that the threads cannot compare, or do not reach, keeps its war
   expect(outputOf(stored(`if (!isMainThread) return; ${body}`, "second"))).toContain("warnings: 1");
 });
 
+it("threads do not clear a read for a command that only a program calls", () => {
+  const machine = `const year = () => new Date(Date.now()).getUTCFullYear();
+const commands = { keep: () => void year(), start: () => (first ??= year()) };
+export const machine = defineMachine({ name: "kept", initial: () => ({}), commands });
+export const program = (replica) => replica.commands.start();`;
+  expect(outputOf(machine, SIM)).toMatch(/warning: .*\n {2}command "start" reads Date\.now\(\)/);
+});
+
 it("a setup whose read is harmless runs once", () => {
   const machine = inMemory("first ??= [Date.now(), second++]; if (second > 1) null.twice", "1");
   const output = outputOf(`second = 0; export const harmlessReads = ["Date.now() in keep"]; ${machine}`, SIM);
@@ -87,7 +95,7 @@ it("the command line loads its file for each member", () => {
 
 it("the command line warns of a file that loads only once", () => {
   const lock = `(await import("node:fs")).writeFileSync("lock", "", { flag: "wx" });`;
-  expect(outputOf(lock + inMemory("Date.now()", "1"), SIM)).toMatch(/warning: .*EEXIST.*\nno rule is broken/);
+  expect(outputOf(lock + inMemory("Date.now()", "1"), SIM)).toMatch(/warning: .*EEXIST.*\nno rule is broken/s);
 });
 
 it.each([

@@ -10,7 +10,7 @@ import { subjectOf } from "../../calls.js";
 import { checkAgreement, runnerOf } from "../../checks/agreement.js";
 import { findCause, placeOf } from "../../checks/cause.js";
 import type { Finding } from "../../checks/finding.js";
-import { nameOfRead } from "../../checks/harmless-reads.js";
+import { nameOfRead } from "../../checks/unchecked-reads.js";
 import { OTHER_MEMBERS, PROFILE_COUNT } from "../../environment/environment.js";
 import type { Simulation } from "../../options.js";
 import type { SoloResult } from "../run.js";
@@ -74,8 +74,7 @@ export class IsolatedMembers {
     } catch (error) {
       // The command line's file need not load several times at once: it may listen on a port.
       if (!this.file.isImplied) throw error;
-      const warning = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
-      this.simulation.coverage.cachedReads.set(this.file.url, warning);
+      this.simulation.coverage.reads.isolationError = reasonOf(error);
       return undefined;
     }
   }
@@ -97,10 +96,15 @@ export class IsolatedMembers {
       return { seed, verdict: { calls: calls.map(({ call }) => call), finding } };
     }
     // Results alone may not show an effect.
-    if (this.#withSnapshots)
-      for (const read of [first, ...others].flatMap(({ reads }) => reads))
-        this.simulation.coverage.clearedReads.add(nameOfRead(read));
+    if (this.#withSnapshots) this.#clear(runs, [first, ...others]);
     return undefined;
+  }
+
+  #clear(runs: readonly Run[], reports: readonly MemberReport[]): void {
+    const { clearedCallers, clearedNames } = this.simulation.coverage.reads;
+    clearedCallers.add("initial()");
+    for (const { call } of runs.flatMap(({ calls }) => calls)) clearedCallers.add(subjectOf(call));
+    for (const read of reports.flatMap(({ reads }) => reads)) clearedNames.add(nameOfRead(read));
   }
 
   async #shrink(member: number, failing: readonly Run[]): Promise<readonly Run[]> {

@@ -1,0 +1,65 @@
+/** A kept value whose effect members cannot see never passes in silence. */
+
+import { beforeEach, expect, it, vi } from "vitest";
+import { defineMachine } from "../../../host/index.js";
+import { simulate } from "../../../sim/index.js";
+import { BRIEF, keeper, none } from "./support.js";
+
+const OPTIONS = { ...BRIEF, generate: { keep: none } };
+const NAME = "Math.random() in flip";
+
+/** Each call reads, and only the first keeps something. */
+function stickyCoin(): () => boolean {
+  let side: boolean | undefined;
+  return function flip() {
+    const drawn = Math.random() < 0.5;
+    side ??= drawn;
+    return side;
+  };
+}
+
+beforeEach(() => {
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation(none);
+  return () => spy.mockRestore();
+});
+
+const PLAIN = { name: "coin", initial: () => ({ side: false }), commands: { keep: none } };
+const CALLERS: Record<
+  string,
+  (flip: () => boolean, more: { harmlessReads?: string[] }) => ReturnType<typeof simulate>
+> = {
+  "a command": (flip, more) => simulate(keeper(flip), { ...OPTIONS, ...more }),
+  "a query": (flip, more) =>
+    simulate(defineMachine({ ...PLAIN, queries: { flip } }), {
+      ...BRIEF,
+      generate: { keep: none, flip: none },
+      ...more,
+    }),
+  initial: (flip, more) =>
+    simulate(defineMachine({ ...PLAIN, initial: () => ({ side: flip() }) }), { ...OPTIONS, ...more }),
+  migrate(flip, more) {
+    const previous = defineMachine(PLAIN);
+    const machine = defineMachine({ ...PLAIN, version: 2, previous, migrate: () => ({ side: flip() }) });
+    return simulate(machine, { ...OPTIONS, upgradeFrom: previous, ...more });
+  },
+  "a program's command": (flip, more) =>
+    simulate(keeper(flip), { ...BRIEF, program: ({ commands }) => commands.keep(undefined), ...more }),
+};
+
+it.each(Object.entries(CALLERS))("a read in %s warns until it is declared harmless", async (caller, run) => {
+  const { warnings } = await run(stickyCoin(), {});
+  expect(warnings).toEqual([expect.stringMatching(/reads Math\.random\(\)\n {2}at .*unchecked-reads\.test\.ts:\d+/)]);
+  expect(warnings[0]).toContain(`add to harmlessReads: "${NAME}"`);
+  // Isolated members neither migrate nor run programs.
+  expect(warnings[0]?.includes("give machineFile")).toBe(!/migrate|program/.test(caller));
+  expect((await run(stickyCoin(), { harmlessReads: [NAME] })).warnings).toEqual([]);
+});
+
+it("one warning names all reads that are not declared", async () => {
+  const flip = stickyCoin();
+  const stamp = () => Date.now();
+  const machine = keeper(() => void [flip(), stamp()]);
+  const run = async (harmlessReads: string[]) => (await simulate(machine, { ...OPTIONS, harmlessReads })).warnings;
+  expect(await run([])).toEqual([expect.stringContaining(`harmlessReads: "${NAME}", "Date.now() in stamp"`)]);
+  expect(await run([NAME])).toEqual([expect.stringContaining('harmlessReads: "Date.now() in stamp"')]);
+});
