@@ -138,7 +138,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly faults?: string | readonly string[];
   /** Settings that your real members all share, so that the simulated ones do too. */
   readonly alike?: readonly Setting[];
-  /** The module that exports the machine. Members also load it each in a thread, so a value that a module keeps fails by its effect. */
+  /** The module that exports the machine. Members also load it each in a thread, so they differ in a value that a module keeps. */
   readonly machineFile?: string | URL;
   /** Reads on which no state or result depends, as a warning or a failure names them: "Date.now() in startTime". */
   readonly harmlessReads?: readonly string[];

@@ -8,6 +8,7 @@ import type { Aspect, Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
+import { hintOfCachedReads } from "./unchecked-reads.js";
 
 export const DISAGREEMENTS = ["agreement", "digests"];
 /** Each place takes a replay. */
@@ -39,7 +40,8 @@ export async function findCause(
     places.set(placeOf(read), read);
     return false;
   };
-  if (await disagrees(collect)) return finding;
+  if (await disagrees(collect))
+    return { ...finding, text: finding.text + hintOfCachedReads(simulation.coverage.reads) };
   const reads = [...places.values()].reverse();
   for (const aspect of new Set(reads.map((read) => read.aspect))) {
     if (!(await disagrees((read) => read.aspect === aspect))) continue;

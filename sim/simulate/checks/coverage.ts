@@ -1,7 +1,7 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
 import type { Finding } from "./finding.js";
-import { mergeReads, noReads, type ReadCoverage, warningOfReads } from "./unchecked-reads.js";
+import { type UncheckedReads, warningOfReads } from "./unchecked-reads.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
 export interface Coverage {
@@ -9,7 +9,9 @@ export interface Coverage {
   readonly sometimes: Map<string, string>;
   /** Generated calls and timers that never returned. */
   readonly calls: Map<string, string>;
-  readonly reads: ReadCoverage;
+  readonly reads: UncheckedReads;
+  /** The warning that the isolated members of the command line could not run. */
+  isolationWarning?: string | undefined;
 }
 
 export function openGoals(sometimes: string[], generated: string[], timers: string[]): Coverage {
@@ -20,17 +22,22 @@ export function openGoals(sometimes: string[], generated: string[], timers: stri
       ...entries(timers, "it was never due"),
       ...entries(generated, "no earlier call had what its generator asks of past"),
     ]),
-    reads: noReads(),
+    reads: new Map(),
   };
 }
 
 /** The goals that neither has reached. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   const common = (part: "sometimes" | "calls") => new Map([...other[part]].filter(([name]) => one[part].has(name)));
-  return { sometimes: common("sometimes"), calls: common("calls"), reads: mergeReads(one.reads, other.reads) };
+  return {
+    sometimes: common("sometimes"),
+    calls: common("calls"),
+    reads: new Map([...one.reads, ...other.reads]),
+    isolationWarning: one.isolationWarning ?? other.isolationWarning,
+  };
 }
 
-export function warningsOf({ calls, reads }: Coverage): { code: string; text: string }[] {
+export function warningsOf({ calls, isolationWarning, reads }: Coverage): { code: string; text: string }[] {
   const ofReads = warningOfReads(reads);
   return [
     ...[...calls].map(([name, obstacle]) => ({
@@ -38,6 +45,7 @@ export function warningsOf({ calls, reads }: Coverage): { code: string; text: st
       text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
     })),
     ...(ofReads === undefined ? [] : [{ code: "unchecked-read", text: ofReads }]),
+    ...(isolationWarning === undefined ? [] : [{ code: "unchecked-read", text: isolationWarning }]),
   ];
 }
 

@@ -16,7 +16,7 @@ export const SHARING_RULE = "members share nothing";
  */
 export function findSharedObject({ text }: Finding, states: readonly unknown[]): object | undefined {
   const containsDifference = (path: string) => [".", "["].some((step) => text.includes(`\n  ${path}${step}`));
-  const candidates = states.flatMap((state) => [...pathsOf(state)].filter(([, path]) => containsDifference(path)));
+  const candidates = states.flatMap((state) => [...pathsOf(state, containsDifference)]);
   return candidates.find(([object, path]) => {
     const atPath = candidates.filter(([, other]) => other === path);
     return atPath.length > 1 && atPath.every(([other]) => other === object) && !isConstant(object);
@@ -33,12 +33,12 @@ export function checkSharing(state: unknown, shared: object, where: string): Fin
   };
 }
 
-/** Every object of a state, with a path to it. */
-export function pathsOf(state: unknown): Map<object, string> {
-  const paths = new Map<object, string>(isObject(state) ? [[state, "state"]] : []);
+/** Every object of a state, with the first wanted path to it. */
+export function pathsOf(state: unknown, isWanted: (path: string) => boolean = () => true): Map<object, string> {
+  const paths = new Map<object, string>(isObject(state) && isWanted("state") ? [[state, "state"]] : []);
   for (const [object, path] of paths) {
     for (const [step, child] of childrenOf(object))
-      if (isObject(child) && !paths.has(child)) paths.set(child, path + step);
+      if (isObject(child) && !paths.has(child) && isWanted(path + step)) paths.set(child, path + step);
   }
   return paths;
 }

@@ -1,59 +1,35 @@
 /**
- * Members that share a module cannot show that a read has no effect: to them, a value that the module keeps is a constant. So each read of
- * a clock, of randomness or of the process gives a warning, unless isolated members have made it, or it is known or declared to be harmless.
+ * No run proves that a read is harmless: members try only some values, and a value that their shared module keeps looks like a constant. So
+ * each read of a clock, of randomness or of the process gives a warning, unless it is known or declared to be harmless.
  */
 
-import type { Machine } from "../../../host/machine/machine.js";
 import { type Call, subjectOf } from "../calls.js";
 import type { Read } from "../environment/environment.js";
 import { captureTrace, framesOf, libraryOf, ownerOf, stackOf } from "../environment/frames.js";
 
-const LOGGER = /pino|winston|bunyan|consola|\bdebug$|tslog|\blog(\b|g|4js|form|level|tape)/;
+const LOGGER = /\b(pino|winston|bunyan|consola|debug|tslog|log(ger|ging|4js|form|level|tape)?)\b/;
 /** A `Summary` of prom-client shuffles its samples in tdigest. */
-const METRICS = ["prom-client", "tdigest"];
+const HARMLESS_PACKAGES = ["lru-cache", "prom-client", "tdigest"];
 /** It reads the clock even for a complete date. */
 const LUXON_PARSER = /\bfromObject \(/;
 
 interface UncheckedRead {
   readonly name: string;
-  readonly caller: string;
-  readonly source: string;
-  readonly frames: string;
+  /** With its frames. It begins a new line. */
+  readonly text: string;
   /** It did not happen again when its call was repeated. */
   readonly isCached: boolean;
   readonly needsMachineFile: boolean;
 }
 
-/** Plain data, so a worker can send it. */
-export interface ReadCoverage {
-  /** By place in the code; undefined for a harmless one. */
-  readonly places: Map<string, UncheckedRead | undefined>;
-  /** The callers that isolated members have run, and the names of their reads. None had an effect. */
-  readonly clearedCallers: Set<string>;
-  readonly clearedNames: Set<string>;
-  /** The reason why isolated members could not run. */
-  isolationError: string | undefined;
-}
+/** By place in the code; undefined for a harmless one. */
+export type UncheckedReads = Map<string, UncheckedRead | undefined>;
 
 interface Checked {
-  readonly machine: Machine;
   readonly generated: readonly Pick<Call, "kind" | "name">[];
   readonly harmlessReads: readonly string[];
   readonly machineFile: object | undefined;
-  readonly coverage: { readonly reads: ReadCoverage };
-}
-
-export function noReads(): ReadCoverage {
-  return { places: new Map(), clearedCallers: new Set(), clearedNames: new Set(), isolationError: undefined };
-}
-
-export function mergeReads(one: ReadCoverage, other: ReadCoverage): ReadCoverage {
-  return {
-    places: new Map([...one.places, ...other.places]),
-    clearedCallers: new Set([...one.clearedCallers, ...other.clearedCallers]),
-    clearedNames: new Set([...one.clearedNames, ...other.clearedNames]),
-    isolationError: one.isolationError ?? other.isolationError,
-  };
+  readonly coverage: { readonly reads: UncheckedReads };
 }
 
 /** Such as "Date.now() in luxon". It has no command, because any of several may be the first to fill a cache. */
@@ -67,62 +43,65 @@ export function isInLogger({ trace }: Read): boolean {
 
 /** A read without a trace must be in progress. */
 export function noteRead(simulation: Checked, read: Read, isCached = false): undefined {
-  const { places } = simulation.coverage.reads;
-  const { caller, origin, source } = read;
-  const place = `${caller} ${source} ${origin} ${isCached}`;
-  if (places.has(place)) return;
+  const { coverage } = simulation;
+  const place = `${read.caller} ${read.source} ${read.origin} ${isCached}`;
+  if (coverage.reads.has(place)) return;
   read.trace ??= captureTrace();
-  const [name, frames] = [nameOfRead(read), framesOf(read.trace)];
-  const isHarmless = simulation.harmlessReads.includes(name) || isKnownHarmless(read, isCached);
-  const unchecked = { name, caller, source, frames, isCached, needsMachineFile: needsMachineFile(simulation, read) };
-  places.set(place, isHarmless ? undefined : unchecked);
+  coverage.reads.set(
+    place,
+    isHarmless(simulation, read, isCached) ? undefined : describeRead(simulation, read, isCached),
+  );
 }
 
-/** One warning for all unchecked reads, with one place for each name. */
-export function warningOfReads({
-  clearedCallers,
-  clearedNames,
-  isolationError,
-  places,
-}: ReadCoverage): string | undefined {
-  const byName = new Map<string, UncheckedRead>();
-  for (const read of places.values()) {
-    if (read === undefined || (clearedCallers.has(read.caller) && clearedNames.has(read.name))) continue;
-    if (read.isCached || !byName.has(read.name)) byName.set(read.name, read);
-  }
-  const reads = [...byName.values()];
+export function warningOfReads(unchecked: UncheckedReads): string | undefined {
+  const reads = oneForEachName(unchecked);
   if (reads.length === 0) return undefined;
-  const lines = reads.map(
-    ({ caller, frames, isCached, source }) =>
-      `\n  ${caller} reads ${source}${isCached ? ", but not when the call is repeated" : ""}${frames}`,
-  );
   return [
-    "these reads showed no effect. But a value that a module keeps is the same for all simulated members, and differs for real ones.",
-    ...lines,
-    isolationError === undefined ? "" : `\n  ${isolationError}`,
+    "these reads showed no effect, but runs try only some of the values that real members get.",
+    ...reads.map(({ text }) => text),
+    "\n  If a state or a result depends on one, use context.now, context.random() or the input.",
     adviceOf(reads),
   ].join("");
 }
 
-/** The ways to clear a read. Each begins a new line. */
+/** For a disagreement that a variable of the module causes, such as a library's pool of random bytes. */
+export function hintOfCachedReads(unchecked: UncheckedReads): string {
+  const texts = oneForEachName(unchecked).flatMap(({ isCached, text }) => (isCached ? text : []));
+  return texts.length === 0 ? "" : `\n  A module may keep a value that was read:${texts.join("")}`;
+}
+
+/** The ways to settle a read. Each begins a new line. */
 export function adviceFor(simulation: Checked, read: Read): string {
-  return adviceOf([{ name: nameOfRead(read), needsMachineFile: needsMachineFile(simulation, read) }]);
+  return adviceOf([describeRead(simulation, read, true)]);
 }
 
-function adviceOf(reads: readonly Pick<UncheckedRead, "name" | "needsMachineFile">[]): string {
+function adviceOf(reads: readonly UncheckedRead[]): string {
   const names = reads.map(({ name }) => JSON.stringify(name)).join(", ");
-  const isolate = "\n  To check kept values, give machineFile: the module that exports the machine.";
-  const declare = `\n  If no state or result depends on a kept value, add to harmlessReads: ${names}`;
-  return reads.some((read) => read.needsMachineFile) ? isolate + declare : declare;
+  const isolate = "\n  If a module keeps a value, give machineFile to test its effect.";
+  const declare = `\n  If no state or result depends on a read, add to harmlessReads: ${names}`;
+  return reads.some(({ needsMachineFile }) => needsMachineFile) ? isolate + declare : declare;
 }
 
-function needsMachineFile({ generated, machine, machineFile }: Checked, { caller }: Read): boolean {
-  const timers = Object.keys(machine.due ?? {}).map((name) => ({ kind: "command", name }) as const);
-  return machineFile === undefined && ["initial()", ...[...generated, ...timers].map(subjectOf)].includes(caller);
+function describeRead({ generated, machineFile }: Checked, read: Read, isCached: boolean): UncheckedRead {
+  const { caller, source, trace } = read;
+  return {
+    name: nameOfRead(read),
+    text: `\n  ${caller} reads ${source}${isCached ? ", but not when the call is repeated" : ""}${framesOf(trace)}`,
+    isCached,
+    needsMachineFile: machineFile === undefined && ["initial()", ...generated.map(subjectOf)].includes(caller),
+  };
 }
 
-function isKnownHarmless(read: Read, isCached: boolean): boolean {
+function oneForEachName(unchecked: UncheckedReads): UncheckedRead[] {
+  const byName = new Map<string, UncheckedRead>();
+  for (const read of unchecked.values())
+    if (read !== undefined && (read.isCached || !byName.has(read.name))) byName.set(read.name, read);
+  return [...byName.values()];
+}
+
+export function isHarmless({ harmlessReads }: Checked, read: Read, isCached: boolean): boolean {
+  if (harmlessReads.includes(nameOfRead(read))) return true;
   const library = libraryOf(read.trace) ?? "";
   if (library === "luxon") return !isCached && LUXON_PARSER.test(stackOf(read.trace)[1] ?? "");
-  return METRICS.includes(library) || isInLogger(read);
+  return HARMLESS_PACKAGES.includes(library) || isInLogger(read);
 }

@@ -94,6 +94,13 @@ export const PROFILE_COUNT = PROFILES.length;
 /** One member for each profile but the first. */
 export const OTHER_MEMBERS: readonly number[] = Array.from({ length: PROFILE_COUNT - 1 }, (_, at) => at + 2);
 
+/**
+ * Extreme clocks miss a window of time, such as a sale or a warm-up. This member is like the first, but has another date and uptime in each
+ * call. No cluster has its id.
+ */
+export const WANDERER = 3 * PROFILE_COUNT + 1;
+const WANDERING = { from: Date.UTC(2026, 0), span: 8 * YEAR };
+
 /** The time of day at which cluster runs and examples begin. */
 export const EPOCH = Date.UTC(2030, 0, 1);
 /** Separates the clocks of members with the same profile, in ms. */
@@ -114,11 +121,12 @@ export class CallEnvironment implements Environment {
   ) {}
 
   timeOfDay(source: string): number {
-    return this.#read(source, "clock", (member) => Math.floor(this.#clock(member)));
+    const wander = (fraction: number) => WANDERING.from + fraction * WANDERING.span;
+    return this.#read(source, "clock", (member) => Math.floor(this.#clock(member, wander)));
   }
 
   monotonicTime(source: string): number {
-    return this.#read(source, "clock", (member) => this.#clock(member));
+    return this.#read(source, "clock", (member) => this.#clock(member, (fraction) => YEAR ** fraction));
   }
 
   random<Value>(source: string, convert: (fraction: number, more: Random) => Value): Value {
@@ -137,9 +145,10 @@ export class CallEnvironment implements Environment {
     return profileOf(this.#memberFor(this.#note(source, setting)))[setting];
   }
 
-  #clock(member: number): number {
+  #clock(member: number, wander: (fraction: number) => number): number {
     const { now, seed } = this.occasion;
     const { skew, tick } = profileOf(member);
+    if (member === WANDERER) return wander(new Random(seed + member * 2 ** 32).float()) + this.#count * tick;
     // A clock that was never set is also below the small times that a generator may draw.
     const start = skew < 0 && seed % 2 === 0 ? 1 : now + skew + member * CLOCK_ERROR;
     return start + this.#count * tick;

@@ -103,7 +103,8 @@ function patchProcess(patches: Patches): void {
   patches.define(process, "pid", {
     get: () => currentEnvironment()?.identity("process.pid", (member) => FIRST_PID + member) ?? pid,
   });
+  // Code may take any part of the name.
   patches.method(os, "hostname", (environment) =>
-    environment.identity("os.hostname()", (member) => `host-of-member-${member}`),
+    environment.identity("os.hostname()", (member) => `m${member}-host${member}-${member}`),
   );
 }

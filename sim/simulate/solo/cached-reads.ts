@@ -15,7 +15,7 @@
  */
 
 import { checkCachedReads } from "../checks/cause.js";
-import { adviceFor, isInLogger, nameOfRead, noteRead } from "../checks/unchecked-reads.js";
+import { adviceFor, isHarmless, isInLogger, nameOfRead, noteRead } from "../checks/unchecked-reads.js";
 import { OTHER_MEMBERS, type Read } from "../environment/environment.js";
 import { captureTrace, libraryOf, stackOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
@@ -76,10 +76,9 @@ export class CachedReads implements ReadWatcher {
     return this.#sites.size;
   }
 
-  /** A read that has happened only once so far, and whose trial could not check it. */
-  get suspicion(): Verdict | undefined {
-    const { clearedNames } = this.simulation.coverage.reads;
-    return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !clearedNames.has(name))?.suspicion;
+  /** A read that has happened only once so far, and that neither its trial nor isolated members could test. */
+  suspicion(tested: ReadonlySet<string> | undefined): Verdict | undefined {
+    return [...this.#loneReads.values()].find(({ name, suspicion }) => suspicion && !tested?.has(name))?.suspicion;
   }
 
   /** Runs a trial if the read is the first at its site. */
@@ -175,7 +174,7 @@ export class CachedReads implements ReadWatcher {
     const lone = this.#loneReads.get(read.origin);
     // Spare stores open only after `initial`.
     const isStoreSetup = prefix.store !== undefined && prefix.calls.length === 0;
-    if (lone === undefined || isStoreSetup || this.simulation.harmlessReads.includes(lone.name)) return;
+    if (lone === undefined || isStoreSetup || isHarmless(this.simulation, read, true)) return;
     const playRound = async () => {
       const round = this.#playRound(scriptsOf(prefix));
       await this.copies.settle();

@@ -6,7 +6,14 @@ import { copyValue, lazyRandom, subjectOf } from "../calls.js";
 import { type Runner, runnerOf } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
-import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, type ReadListener } from "../environment/environment.js";
+import {
+  CallEnvironment,
+  EPOCH,
+  PROFILE_COUNT,
+  type Read,
+  type ReadListener,
+  WANDERER,
+} from "../environment/environment.js";
 import { invoke, invokeSetup } from "../environment/invoke.js";
 import { dumpTables, isConnection } from "../environment/sqlite.js";
 import { LoneStore } from "../lone-store.js";
@@ -27,6 +34,13 @@ export interface Effect {
 /** Two further members have the environment of the first, and come by their states in another way. */
 export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
 export const RESTORING_MEMBER = PROFILE_COUNT + 2;
+/** It has the environment of {@link WANDERER}. */
+export const WANDERING_MEMBER = PROFILE_COUNT + 3;
+const ENVIRONMENTS: Readonly<Record<number, number>> = {
+  [REPLAYING_MEMBER]: 1,
+  [RESTORING_MEMBER]: 1,
+  [WANDERING_MEMBER]: WANDERER,
+};
 const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
   [REPLAYING_MEMBER]: {
     origin: "applied the old log with the new code",
@@ -135,7 +149,7 @@ export class SoloMember {
   }
 
   #environment(caller: string, now: number, seed: number): CallEnvironment {
-    const member = this.id > PROFILE_COUNT ? 1 : this.id;
+    const member = ENVIRONMENTS[this.id] ?? this.id;
     return new CallEnvironment(this.simulation, {
       member,
       caller,

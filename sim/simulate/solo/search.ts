@@ -64,17 +64,21 @@ export class SoloSearch {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
     const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
-    let suspected = { seed, verdict: this.#cachedReads.suspicion };
+    let suspected = { seed, verdict: this.#suspicion };
     for (let next = seed; ; next = seeds.next()) {
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
       const run = await this.#try(next, () => exceeds(limit), totals);
       if (run !== undefined) return { seed: next, run };
-      const verdict = this.#cachedReads.suspicion;
+      const verdict = this.#suspicion;
       if (verdict !== suspected.verdict) suspected = { seed: next, verdict };
       if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) break;
     }
-    const found = (await this.#isolated?.check()) ?? { seed: suspected.seed, verdict: this.#cachedReads.suspicion };
+    const found = (await this.#isolated?.check()) ?? { seed: suspected.seed, verdict: this.#suspicion };
     return found.verdict && { seed: found.seed, run: await this.#report(found.verdict) };
+  }
+
+  get #suspicion(): Verdict | undefined {
+    return this.#cachedReads.suspicion(this.#isolated?.testedReads);
   }
 
   async #try(seed: number, isLate: () => boolean, totals: SoloTotals): Promise<FailedRun | undefined> {

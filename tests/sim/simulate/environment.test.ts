@@ -32,7 +32,10 @@ describe("a read", () => {
     ["Date.now()", () => Date.now() > Date.UTC(2100, 0)],
     ["Date.now()", ({ random }) => random() < 1e-3 && Date.now()],
     ["performance.now()", () => [0, 1].map(() => performance.now()).reduce((start, end) => end - start) > 500],
+    ["new Date()", () => new Date().toISOString().startsWith("2027-11")],
+    ["process.uptime()", () => Math.abs(process.uptime() - 200) < 100],
     ["os.hostname()", () => hostname()],
+    ["os.hostname()", () => hostname().split("-")[0]],
     ["the time zone in getDay()", ({ now }) => new Date(now).getDay() === 0],
     ["the time zone in new Date(year, month)", () => new Date(2030, 0)],
     ["the time zone in Date.parse()", () => Date.parse("2030-01-01T10:00")],
@@ -55,6 +58,17 @@ describe("a read", () => {
       ),
     );
     expect(message).toContain("a variable of the module");
+  });
+
+  it("that fills a pool is named beside the variable", async () => {
+    const pool = new Uint8Array(999);
+    let used = 0;
+    const machine = keeper(() => {
+      if (used++ % pool.length === 0) pool.set(randomBytes(pool.length));
+      return pool[used % pool.length];
+    });
+    const { message } = await failureOf(simulate(machine, { generate }));
+    expect(message).toMatch(/a variable of the module.*reads crypto\.randomBytes\(\)/s);
   });
 
   it("is found if the module keeps its value", async () => {

@@ -56,25 +56,23 @@ it.each([
   ["is read after an await", stored, "await null; second ??= Math.floor(Math.random() * 8)"],
 ])("a kept value that %s fails only by its effect", (_, machineOf, body) => {
   expect(outputOf(machineOf(body, "second"))).toMatch(BLAMED);
-  expect(outputOf(machineOf(body, "1"))).toBe("warnings: 0\n");
+  expect(outputOf(machineOf(body, "1"))).toMatch(/^warnings: 1\n/);
 });
 
 it("a snapshot with a stamp raises no alarm", () => {
   expect(outputOf(stored("", "1", "Math.random()"))).toBe("warnings: 0\n");
 });
 
-it("a kept value that the threads cannot compare, or do not reach, keeps its warning", () => {
-  const body = "await null; second ??= Math.floor(Math.random() * 8)";
-  expect(outputOf(stored(body, "second", "Math.random()"))).toContain("warnings: 1");
-  expect(outputOf(stored(`if (!isMainThread) return; ${body}`, "second"))).toContain("warnings: 1");
+it("the failure for an obstacle ends only if threads reach the read, and can compare its effect", () => {
+  const body = "second ??= Math.random(); await null";
+  expect(outputOf(stored(body, "1"))).toMatch(/^warnings: 1\n/);
+  expect(outputOf(stored(body, "1", "Math.random()"))).toContain("Its effect is unknown");
+  expect(outputOf(stored(`if (!isMainThread) return; ${body}`, "1"))).toContain("Its effect is unknown");
 });
 
-it("threads do not clear a read for a command that only a program calls", () => {
-  const machine = `const year = () => new Date(Date.now()).getUTCFullYear();
-const commands = { keep: () => void year(), start: () => (first ??= year()) };
-export const machine = defineMachine({ name: "kept", initial: () => ({}), commands });
-export const program = (replica) => replica.commands.start();`;
-  expect(outputOf(machine, SIM)).toMatch(/warning: .*\n {2}command "start" reads Date\.now\(\)/);
+it("a read whose effect no member shows keeps its warning", () => {
+  const machine = inMemory("", "process.pid === 1");
+  for (const args of [undefined, SIM]) expect(outputOf(machine, args)).toContain('"process.pid in keep"');
 });
 
 it("a setup whose read is harmless runs once", () => {
@@ -95,7 +93,7 @@ it("the command line loads its file for each member", () => {
 
 it("the command line warns of a file that loads only once", () => {
   const lock = `(await import("node:fs")).writeFileSync("lock", "", { flag: "wx" });`;
-  expect(outputOf(lock + inMemory("Date.now()", "1"), SIM)).toMatch(/warning: .*EEXIST.*\nno rule is broken/s);
+  expect(outputOf(lock + inMemory("Date.now()", "1"), SIM)).toMatch(/warning: .*EEXIST.*\nno rule is broken/);
 });
 
 it.each([

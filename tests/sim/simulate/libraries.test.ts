@@ -3,7 +3,7 @@
 import { LRUCache } from "lru-cache";
 import { pino } from "pino";
 import { Histogram, Summary } from "prom-client";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { simulate } from "../../../sim/index.js";
 import { BRIEF, failureOf, keeper, none } from "./support.js";
 
@@ -23,20 +23,12 @@ it("pino passes", async () => {
   ).toEqual([]);
 });
 
-it("lru-cache passes, and the name in its warning ends the warning", async () => {
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation(none);
-  const run = async (harmlessReads: string[]) => {
-    const cache = new LRUCache<number, number>({ max: 50, ttl: 1e6, memoMethod: (key) => key * 2 });
-    return (
-      await simulate(
-        keeper(({ index }) => cache.memo(index % 20)),
-        { ...OPTIONS, harmlessReads },
-      )
-    ).warnings;
-  };
-  const name = "performance.now() in lru-cache";
-  expect(await run([]).finally(() => spy.mockRestore())).toEqual([expect.stringContaining(`"${name}"`)]);
-  expect(await run([name])).toEqual([]);
+it("lru-cache passes as a memo, and fails as a memory", async () => {
+  const cache = new LRUCache<number, number>({ max: 50, ttl: 1e6, memoMethod: (key) => key * 2 });
+  const memo = keeper(({ index }) => cache.memo(index % 20));
+  expect((await simulate(memo, OPTIONS)).warnings).toEqual([]);
+  const memory = keeper(({ index }) => [cache.has(-index), cache.memo(-index)]);
+  expect((await failureOf(simulate(memory, OPTIONS))).message).toContain("state.value[0]");
 });
 
 it.each([

@@ -361,3 +361,19 @@ it.each<[object, string]>([
 ])("bad options are refused: %j", async (options, message) => {
   await expect(simulate(list, { generate: { pop: none }, ...options })).rejects.toThrow(message);
 });
+
+it("an object of the module is named although the state holds it at many paths", async () => {
+  const defaults = { tags: [] as number[] };
+  const machine = defineMachine({
+    name: "tags",
+    initial: () => ({}) as Record<number, typeof defaults>,
+    commands: {
+      tag(items, key: number) {
+        items[key] ??= { ...defaults };
+        items[key].tags.push(key);
+      },
+    },
+  });
+  const { rule } = await failureOf(simulate(machine, { generate: { tag: (random) => random.below(20) } }));
+  expect(rule).toBe("members share nothing");
+});

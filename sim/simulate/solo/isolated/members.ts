@@ -35,6 +35,8 @@ interface Run {
 }
 
 export class IsolatedMembers {
+  /** The names of the reads that members have made without an effect. */
+  readonly testedReads = new Set<string>();
   readonly #runs: Run[] = [];
   #isDue: boolean;
   #calls = 0;
@@ -74,7 +76,7 @@ export class IsolatedMembers {
     } catch (error) {
       // The command line's file need not load several times at once: it may listen on a port.
       if (!this.file.isImplied) throw error;
-      this.simulation.coverage.reads.isolationError = reasonOf(error);
+      this.simulation.coverage.isolationWarning = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
       return undefined;
     }
   }
@@ -96,15 +98,9 @@ export class IsolatedMembers {
       return { seed, verdict: { calls: calls.map(({ call }) => call), finding } };
     }
     // Results alone may not show an effect.
-    if (this.#withSnapshots) this.#clear(runs, [first, ...others]);
+    if (this.#withSnapshots)
+      for (const read of [first, ...others].flatMap(({ reads }) => reads)) this.testedReads.add(nameOfRead(read));
     return undefined;
-  }
-
-  #clear(runs: readonly Run[], reports: readonly MemberReport[]): void {
-    const { clearedCallers, clearedNames } = this.simulation.coverage.reads;
-    clearedCallers.add("initial()");
-    for (const { call } of runs.flatMap(({ calls }) => calls)) clearedCallers.add(subjectOf(call));
-    for (const read of reports.flatMap(({ reads }) => reads)) clearedNames.add(nameOfRead(read));
   }
 
   async #shrink(member: number, failing: readonly Run[]): Promise<readonly Run[]> {
