@@ -7,16 +7,15 @@ import { type Call, subjectOf } from "../calls.js";
 import type { Read } from "../environment/environment.js";
 import { captureTrace, framesOf, libraryOf, ownerOf, stackOf } from "../environment/frames.js";
 
-const LOGGER = /\b(pino|winston|bunyan|consola|debug|tslog|log(ger|ging|4js|form|level|tape)?)\b/;
+const LOGGERS = ["bunyan", "consola", "debug", "log4js", "logform", "pino", "tslog", "winston"];
 /** A `Summary` of prom-client shuffles its samples in tdigest. */
 const HARMLESS_PACKAGES = ["lru-cache", "prom-client", "tdigest"];
 /** It reads the clock even for a complete date. */
 const LUXON_PARSER = /\bfromObject \(/;
 
-interface UncheckedRead {
+interface UncheckedRead extends Pick<Read, "caller" | "source"> {
   readonly name: string;
-  /** With its frames. It begins a new line. */
-  readonly text: string;
+  readonly frames: string;
   /** It did not happen again when its call was repeated. */
   readonly isCached: boolean;
   readonly needsMachineFile: boolean;
@@ -38,7 +37,7 @@ export function nameOfRead({ caller, source, trace }: Read): string {
 }
 
 export function isInLogger({ trace }: Read): boolean {
-  return LOGGER.test(libraryOf(trace) ?? "");
+  return LOGGERS.includes(libraryOf(trace) ?? "");
 }
 
 /** A read without a trace must be in progress. */
@@ -54,11 +53,11 @@ export function noteRead(simulation: Checked, read: Read, isCached = false): und
 }
 
 export function warningOfReads(unchecked: UncheckedReads): string | undefined {
-  const reads = oneForEachName(unchecked);
+  const reads = distinctReads(unchecked);
   if (reads.length === 0) return undefined;
   return [
     "these reads showed no effect, but runs try only some of the values that real members get.",
-    ...reads.map(({ text }) => text),
+    ...reads.map(textOf),
     "\n  If a state or a result depends on one, use context.now, context.random() or the input.",
     adviceOf(reads),
   ].join("");
@@ -66,7 +65,7 @@ export function warningOfReads(unchecked: UncheckedReads): string | undefined {
 
 /** For a disagreement that a variable of the module causes, such as a library's pool of random bytes. */
 export function hintOfCachedReads(unchecked: UncheckedReads): string {
-  const texts = oneForEachName(unchecked).flatMap(({ isCached, text }) => (isCached ? text : []));
+  const texts = distinctReads(unchecked).flatMap((read) => (read.isCached ? textOf(read) : []));
   return texts.length === 0 ? "" : `\n  A module may keep a value that was read:${texts.join("")}`;
 }
 
@@ -76,7 +75,7 @@ export function adviceFor(simulation: Checked, read: Read): string {
 }
 
 function adviceOf(reads: readonly UncheckedRead[]): string {
-  const names = reads.map(({ name }) => JSON.stringify(name)).join(", ");
+  const names = [...new Set(reads.map(({ name }) => JSON.stringify(name)))].join(", ");
   const isolate = "\n  If a module keeps a value, give machineFile to test its effect.";
   const declare = `\n  If no state or result depends on a read, add to harmlessReads: ${names}`;
   return reads.some(({ needsMachineFile }) => needsMachineFile) ? isolate + declare : declare;
@@ -86,17 +85,28 @@ function describeRead({ generated, machineFile }: Checked, read: Read, isCached:
   const { caller, source, trace } = read;
   return {
     name: nameOfRead(read),
-    text: `\n  ${caller} reads ${source}${isCached ? ", but not when the call is repeated" : ""}${framesOf(trace)}`,
+    caller,
+    source,
+    frames: framesOf(trace),
     isCached,
     needsMachineFile: machineFile === undefined && ["initial()", ...generated.map(subjectOf)].includes(caller),
   };
 }
 
-function oneForEachName(unchecked: UncheckedReads): UncheckedRead[] {
-  const byName = new Map<string, UncheckedRead>();
-  for (const read of unchecked.values())
-    if (read !== undefined && (read.isCached || !byName.has(read.name))) byName.set(read.name, read);
-  return [...byName.values()];
+/** Many callers may reach the same frames, as through a helper. */
+function distinctReads(unchecked: UncheckedReads): UncheckedRead[] {
+  const byFrames = new Map<string, UncheckedRead>();
+  for (const read of unchecked.values()) {
+    if (read === undefined) continue;
+    const key = read.name + read.frames;
+    if (read.isCached || !byFrames.has(key)) byFrames.set(key, read);
+  }
+  return [...byFrames.values()];
+}
+
+/** It begins a new line. */
+function textOf({ caller, frames, isCached, source }: UncheckedRead): string {
+  return `\n  ${caller} reads ${source}${isCached ? ", but not when the call is repeated" : ""}${frames}`;
 }
 
 export function isHarmless({ harmlessReads }: Checked, read: Read, isCached: boolean): boolean {

@@ -96,10 +96,10 @@ export const OTHER_MEMBERS: readonly number[] = Array.from({ length: PROFILE_COU
 
 /**
  * Extreme clocks miss a window of time, such as a sale or a warm-up. This member is like the first, but has another date and uptime in each
- * call. No cluster has its id.
+ * call. Its id is far above those of a cluster.
  */
-export const WANDERER = 3 * PROFILE_COUNT + 1;
-const WANDERING = { from: Date.UTC(2026, 0), span: 8 * YEAR };
+export const RANDOM_CLOCK = 20 * PROFILE_COUNT + 1;
+const RANDOM_DATES = { from: Date.UTC(2026, 0), span: 8 * YEAR };
 
 /** The time of day at which cluster runs and examples begin. */
 export const EPOCH = Date.UTC(2030, 0, 1);
@@ -121,8 +121,8 @@ export class CallEnvironment implements Environment {
   ) {}
 
   timeOfDay(source: string): number {
-    const wander = (fraction: number) => WANDERING.from + fraction * WANDERING.span;
-    return this.#read(source, "clock", (member) => Math.floor(this.#clock(member, wander)));
+    const randomTime = (fraction: number) => RANDOM_DATES.from + fraction * RANDOM_DATES.span;
+    return this.#read(source, "clock", (member) => Math.floor(this.#clock(member, randomTime)));
   }
 
   monotonicTime(source: string): number {
@@ -137,7 +137,7 @@ export class CallEnvironment implements Environment {
   }
 
   identity<Value>(source: string, convert: (member: number) => Value): Value {
-    return this.#read(source, "process", convert);
+    return this.#read(source, "process", (member) => convert(member === RANDOM_CLOCK ? 1 : member));
   }
 
   setting(source: string, setting: Setting): string | undefined {
@@ -145,10 +145,10 @@ export class CallEnvironment implements Environment {
     return profileOf(this.#memberFor(this.#note(source, setting)))[setting];
   }
 
-  #clock(member: number, wander: (fraction: number) => number): number {
+  #clock(member: number, randomTime: (fraction: number) => number): number {
     const { now, seed } = this.occasion;
     const { skew, tick } = profileOf(member);
-    if (member === WANDERER) return wander(new Random(seed + member * 2 ** 32).float()) + this.#count * tick;
+    if (member === RANDOM_CLOCK) return randomTime(new Random(seed + member * 2 ** 32).float()) + this.#count * tick;
     // A clock that was never set is also below the small times that a generator may draw.
     const start = skew < 0 && seed % 2 === 0 ? 1 : now + skew + member * CLOCK_ERROR;
     return start + this.#count * tick;

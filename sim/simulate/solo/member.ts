@@ -10,9 +10,9 @@ import {
   CallEnvironment,
   EPOCH,
   PROFILE_COUNT,
+  RANDOM_CLOCK,
   type Read,
   type ReadListener,
-  WANDERER,
 } from "../environment/environment.js";
 import { invoke, invokeSetup } from "../environment/invoke.js";
 import { dumpTables, isConnection } from "../environment/sqlite.js";
@@ -34,12 +34,12 @@ export interface Effect {
 /** Two further members have the environment of the first, and come by their states in another way. */
 export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
 export const RESTORING_MEMBER = PROFILE_COUNT + 2;
-/** It has the environment of {@link WANDERER}. */
-export const WANDERING_MEMBER = PROFILE_COUNT + 3;
+/** It has the environment of {@link RANDOM_CLOCK}. */
+export const RANDOM_CLOCK_MEMBER = PROFILE_COUNT + 3;
 const ENVIRONMENTS: Readonly<Record<number, number>> = {
   [REPLAYING_MEMBER]: 1,
   [RESTORING_MEMBER]: 1,
-  [WANDERING_MEMBER]: WANDERER,
+  [RANDOM_CLOCK_MEMBER]: RANDOM_CLOCK,
 };
 const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
   [REPLAYING_MEMBER]: {

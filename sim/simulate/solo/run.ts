@@ -24,7 +24,14 @@ import { handlersOf } from "../environment/invoke.js";
 import { GeneratorError, Inputs } from "../inputs.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
-import { type Effect, REPLAYING_MEMBER, RESTORING_MEMBER, SoloMember, versionsOf, WANDERING_MEMBER } from "./member.js";
+import {
+  type Effect,
+  RANDOM_CLOCK_MEMBER,
+  REPLAYING_MEMBER,
+  RESTORING_MEMBER,
+  SoloMember,
+  versionsOf,
+} from "./member.js";
 import type { StepSource } from "./sources.js";
 import { SETUP_INDEX, type SoloCall, type SoloStep, type Upgrade } from "./steps.js";
 import type { Prefix, PrefixListener, TrialCopies } from "./trial-copies.js";
@@ -335,7 +342,7 @@ class SoloRun {
     );
     if (this.#first.store.isDurable) others.push(new SoloMember(simulation, RESTORING_MEMBER, code, false));
     if (this.#taken.some(({ effect }) => effect.reads.some(({ aspect }) => aspect === "clock")))
-      others.push(new SoloMember(simulation, WANDERING_MEMBER, code, false));
+      others.push(new SoloMember(simulation, RANDOM_CLOCK_MEMBER, code, false));
     const standIn = versionsOf(simulation.machine).find(({ version }) => version >= code.version) ?? code;
     // A replica refuses that itself, as a cluster run shows.
     const migratesEarly =

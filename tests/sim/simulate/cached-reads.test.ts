@@ -73,7 +73,7 @@ const CACHES: Record<string, (use: (value: number) => unknown) => ReturnType<typ
     return simulate(machine, OPTIONS);
   },
   "a library whose name only resembles a logger's"(use) {
-    const shard = inLibrary("catalog", "{ let salt; () => Math.floor((salt ??= Math.random()) * 8) }");
+    const shard = inLibrary("event-log", "{ let salt; () => Math.floor((salt ??= Math.random()) * 8) }");
     return simulate(
       keeper(() => use(shard())),
       OPTIONS,

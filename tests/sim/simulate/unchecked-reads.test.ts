@@ -63,3 +63,10 @@ it("one warning names all reads that are not declared", async () => {
   expect(await run([])).toEqual([expect.stringContaining(`harmlessReads: "${NAME}", "Date.now() in stamp"`)]);
   expect(await run([NAME])).toEqual([expect.stringContaining('harmlessReads: "Date.now() in stamp"')]);
 });
+
+it("the warning has each place that a name covers", async () => {
+  const twice = () => void [Date.now(), Date.now()];
+  const [warning] = (await simulate(keeper(twice), OPTIONS)).warnings;
+  expect(warning?.match(/at twice/g)).toHaveLength(2);
+  expect(warning).toMatch(/harmlessReads: "Date\.now\(\) in twice"$/);
+});
