@@ -10,7 +10,7 @@ import { stripVTControlCharacters } from "node:util";
 import { transformSync } from "esbuild";
 import { expect, onTestFinished } from "vitest";
 import { makeProject } from "../../support/processes/example.js";
-import { eventually, MAIN } from "../../support/processes/harness.js";
+import { eventually, finalSignalOf, MAIN } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { freePort } from "../../support/processes/ports.js";
 import { type Command, shapeOf } from "./snippets.js";
@@ -166,7 +166,7 @@ export class Reader {
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", collect);
     child.stdin.on("error", () => undefined);
     onTestFinished(async ({ task }) => {
-      await shell.stop("SIGKILL");
+      await shell.stop(finalSignalOf(KEEPS_RUNNING.exec(line)?.[2]));
       if (task.result?.state === "fail") process.stderr.write(`--- ${line}\n${shell.output}\n`);
     });
     return shell;

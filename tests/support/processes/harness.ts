@@ -33,6 +33,11 @@ export function temporaryDirectory(lifetime = untilTestEnds): string {
   return directory;
 }
 
+/** The signal that ends a subcommand after a test. The nodes of a killed cluster would still write while their directory is removed. */
+export function finalSignalOf(subcommand: string | undefined): NodeJS.Signals {
+  return subcommand === "cluster" ? "SIGTERM" : "SIGKILL";
+}
+
 /** How a process ended. */
 export interface Ended {
   readonly code: number | null;
@@ -101,7 +106,7 @@ export class CliProcess {
       this.#child.once("close", (code, signal) => resolve({ code, signal }));
     });
     lifetime(async (hasFailed) => {
-      this.kill("SIGKILL");
+      this.kill(finalSignalOf(args[0]));
       await this.ended;
       if (!hasFailed) return;
       const errors = log === undefined ? this.#stderr : readFileSync(log, "utf8");
