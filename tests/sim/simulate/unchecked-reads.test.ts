@@ -1,4 +1,4 @@
-/** A kept value whose effect members cannot see never passes in silence. */
+/** The warning for reads whose effect no member shows. */
 
 import { beforeEach, expect, it, vi } from "vitest";
 import { defineMachine } from "../../../host/index.js";
