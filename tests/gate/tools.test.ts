@@ -13,6 +13,7 @@ import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude } from "../../host/tools/testing/test.mjs";
 import { readVitest } from "../../host/tools/testing/vitest.mjs";
+import { jsonOf, runProcess, temporaryDirectory } from "../support/processes/harness.js";
 
 describe("as-pect's summary", () => {
   const summary = (passed: number, tests: number) =>
@@ -64,9 +65,36 @@ describe("vitest's report", () => {
   });
 
   it("fails when there is none, when there was no test, and when only vitest itself says so", () => {
-    expect(readVitest(undefined, 0)).toEqual({ passed: 0, failed: 1 });
+    expect(readVitest(undefined, 0)).toEqual({
+      passed: 0,
+      failed: 1,
+      failures: [expect.stringContaining("no report")],
+    });
     expect(readVitest(report(0, 0, []), 0)).toMatchObject({ passed: 0, failed: 1 });
-    expect(readVitest(report(1, 0, [file("passed", "passed")]), 1)).toMatchObject({ passed: 1, failed: 1 });
+    expect(readVitest(report(1, 0, [file("passed", "passed")]), 1)).toMatchObject({
+      passed: 1,
+      failed: 1,
+      failures: ["vitest ended with status 1 after 1 passed tests"],
+    });
+  });
+
+  it("names an error outside of any test, with its stack", async () => {
+    const root = temporaryDirectory();
+    const body = 'Promise.reject(new Error("stray")); await new Promise(setImmediate);';
+    writeFileSync(join(root, "a.test.mjs"), `test("adds", async () => { ${body} });`);
+    // In a process of its own, so that the provoked error stays out of this run's output.
+    const script = join(root, "run.mjs");
+    writeFileSync(
+      script,
+      `import { runVitest } from "${new URL("../../host/tools/testing/vitest.mjs", import.meta.url)}";
+      console.log(JSON.stringify(await runVitest("quick", ...process.argv.slice(2))));`,
+    );
+    const args = ["--root", root, "--globals"];
+    expect(jsonOf(args, await runProcess(args, { script }))).toMatchObject({
+      passed: 1,
+      failed: 1,
+      failures: [expect.stringMatching(/^unhandled error during a.test.mjs > adds: Error: stray\n.*a.test.mjs:1/)],
+    });
   });
 });
 

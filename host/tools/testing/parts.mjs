@@ -19,7 +19,7 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} passed
  * @property {number} failed
  * @property {number} [skipped]
- * @property {readonly string[]} [failures] A line for each failed test that has a name.
+ * @property {readonly string[]} [failures] A text for each failure that has a name.
  * @property {import("./quick-record.mjs").PassedFiles} [files] Of a run of vitest.
  *
  * @typedef {object} Part

@@ -4,8 +4,9 @@ import { mkdtempSync, readFileSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { progress, runNode } from "../process.mjs";
+import { ROOT, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
+import { UNHANDLED_VARIABLE } from "./unhandled-reporter.mjs";
 
 /** @import { Extent, Tally } from "./parts.mjs" */
 
@@ -17,6 +18,7 @@ export const EXTENT_VARIABLE = "METALRAFT_TESTS";
  * @typedef {Outcome & { fullName: string, failureMessages: string[], meta: { isScaled?: boolean } }} TestOutcome
  */
 
+const REPORTERS = ["default", "json", join(ROOT, "host/tools/testing/unhandled-reporter.mjs")];
 const MAX_REASON_LENGTH = 200;
 const SHARED_MEMORY = "/dev/shm";
 const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
@@ -26,16 +28,21 @@ const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
  * of any test: each counts as one failure.
  * @param {string | undefined} report Undefined when vitest wrote none.
  * @param {number} status
+ * @param {readonly string[]} [unhandled] The errors outside of any test.
  * @returns {Tally}
  */
-export function readVitest(report, status) {
-  if (report === undefined) return { passed: 0, failed: 1 };
-  const { numPassedTests, numFailedTests, numPendingTests, numTodoTests, testResults } = JSON.parse(report);
+export function readVitest(report, status, unhandled = []) {
+  if (report === undefined)
+    return {
+      passed: 0,
+      failed: 1,
+      failures: [`vitest ended with status ${status} and no report: a test's process may have crashed`],
+    };
+  const { numPassedTests, numPendingTests, numTodoTests, testResults } = JSON.parse(report);
   /** @type {(Outcome & { name: string, message: string, assertionResults: TestOutcome[] })[]} */
   const files = testResults;
   const hasFailed = (/** @type {Outcome} */ result) => result.status === "failed";
   const unloaded = files.filter((file) => hasFailed(file) && !file.assertionResults.some(hasFailed));
-  const failed = numFailedTests + unloaded.length;
   const failures = [
     ...unloaded.map(({ message, name }) => failureLine(basename(name), message)),
     ...files.flatMap(({ assertionResults, name }) =>
@@ -43,11 +50,13 @@ export function readVitest(report, status) {
         .filter(hasFailed)
         .map(({ failureMessages, fullName }) => failureLine(`${basename(name)} > ${fullName}`, failureMessages[0])),
     ),
+    ...unhandled,
   ];
-  const broken = status !== 0 || numPassedTests + failed === 0;
+  if (failures.length === 0 && (status !== 0 || numPassedTests === 0))
+    failures.push(`vitest ended with status ${status} after ${numPassedTests} passed tests`);
   return {
     passed: numPassedTests,
-    failed: broken ? Math.max(failed, 1) : failed,
+    failed: failures.length,
     skipped: numPendingTests + numTodoTests,
     failures,
   };
@@ -98,14 +107,19 @@ export async function runVitest(extent, ...args) {
   const root = args.includes("--config") ? tmpdir() : temporaryRoot();
   const directory = mkdtempSync(join(root, "metalraft-test-"));
   const file = join(directory, "vitest.json");
+  const unhandledFile = join(directory, "unhandled.json");
   try {
-    const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
-    const env = { [EXTENT_VARIABLE]: extent, [BUILT_VARIABLE]: "yes", TMPDIR: root };
+    const reporters = [...REPORTERS.map((name) => `--reporter=${name}`), `--outputFile.json=${file}`];
+    const env = {
+      [EXTENT_VARIABLE]: extent,
+      [BUILT_VARIABLE]: "yes",
+      [UNHANDLED_VARIABLE]: unhandledFile,
+      TMPDIR: root,
+    };
     const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...reporters], { env });
     const report = readIfThere(file);
-    if (report === undefined)
-      progress(`vitest ended with status ${status} and no report: a test's process may have crashed`);
-    return { ...readVitest(report, status), files: passedFiles(report) };
+    const unhandled = JSON.parse(readIfThere(unhandledFile) ?? "[]");
+    return { ...readVitest(report, status, unhandled), files: passedFiles(report) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
