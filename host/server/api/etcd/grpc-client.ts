@@ -124,6 +124,8 @@ export class GrpcClient {
     const status: IncomingHttpHeaders = {};
     const collect = (fields: IncomingHttpHeaders) => Object.assign(status, fields);
     stream.on("response", collect).on("trailers", collect);
+    // The first read reports an earlier error.
+    stream.on("error", () => undefined);
     const responses = responsesOf(stream, type.response, status, () => this.#loss);
     return {
       send: (request) => void stream.write(frameOf(type.request, request as Fields)),
