@@ -2,12 +2,12 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { request as httpsRequest, type RequestOptions } from "node:https";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { filesOf } from "../../../host/cli/certs/certs-directory.js";
 import { longTest } from "../../support/extent.js";
 import { CliProcess, eventually, QUICK, runCli, temporaryDirectory } from "../../support/processes/harness.js";
+import { holdPort } from "../../support/processes/held-port.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 import { sharedByTests, untilTestEnds } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -144,11 +144,7 @@ longTest("goes on on other ports, also after a snapshot, and returns to its own 
   await command.ended;
 
   const before = readFileSync(join(data, "cluster.json"), "utf8");
-  for (const port of [http, raft]) {
-    const holder = createServer();
-    await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
-    onTestFinished(() => void holder.close());
-  }
+  for (const port of [http, raft]) await holdPort(port);
   const again = await startCluster(["--data", data]);
   expect(again.command.stderr).toContain(`port ${http} is taken: HTTP is on`);
   expect(again.command.stderr).toContain(`port ${raft} is taken: Raft is on`);
@@ -162,9 +158,7 @@ describe("a cluster that runs", () => {
   test("refuses another in its directory, as one refuses a port that is taken", async () => {
     const unused = join(temporaryDirectory(), "data");
     const port = await freePort(3);
-    const holder = createServer();
-    await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
-    onTestFinished(() => void holder.close());
+    await holdPort(port);
     const taken = await runCli(["cluster", "--data", unused, "--http-port", String(port)]);
     expect(taken.code).toBe(1);
     expect(taken.stderr).toContain(

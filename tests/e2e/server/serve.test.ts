@@ -1,12 +1,12 @@
 /** `metalraft serve` in small clusters of real processes. */
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { longTest } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually, runCli, STEADY, temporaryDirectory } from "../../support/processes/harness.js";
+import { holdPort } from "../../support/processes/held-port.js";
 import { HOST, type Reply } from "../../support/processes/http-client.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -129,10 +129,8 @@ describe("one node", () => {
 });
 
 longTest("a taken port is named, with a hint", async () => {
-  const holder = createServer();
   const port = await freePort();
-  await new Promise<void>((resolve) => holder.listen(port, HOST, resolve));
-  onTestFinished(() => void holder.close());
+  await holdPort(port);
   const data = temporaryDirectory();
   const free = await freePort();
   const serve = (raft: number, http: number) =>

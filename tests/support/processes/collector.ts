@@ -2,6 +2,7 @@
 
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
 import { onTestFinished } from "vitest";
 import { eventually } from "./harness.js";
 import { HOST } from "./http-client.js";
@@ -46,8 +47,9 @@ export class TestCollector {
   /** How the next requests are answered; 200 unless stated. */
   status = 200;
   readonly #server = createServer(async (request, response) => {
-    let body = "";
-    for await (const piece of request.setEncoding("utf8")) body += piece;
+    // A node may be killed while it sends.
+    const body = await text(request).catch(() => undefined);
+    if (body === undefined) return;
     this.paths.push(request.url ?? "");
     this.headers.push(request.headers);
     this.bodies.push(body);
