@@ -147,6 +147,8 @@ export class ClientListener {
   }
 
   #accept(socket: Socket): void {
+    // A client may reset the connection at any time. A "close" event follows.
+    socket.on("error", () => undefined);
     if (!this.#limiter.take(socket)) {
       socket.destroy();
       return;
@@ -168,8 +170,6 @@ export class ClientListener {
   }
 
   #serveLater(socket: Socket, admitted: Promise<boolean>): void {
-    // A "close" event follows.
-    socket.on("error", () => undefined);
     const decided = (isAdmitted: boolean) => {
       if (socket.destroyed) return;
       this.#silent.delete(socket);

@@ -23,6 +23,7 @@ export function protocolOf(first: Uint8Array): Protocol | undefined {
 /**
  * Waits for the first bytes, and puts them back, so that the next reader gets the connection from its start. The
  * connection is then paused, and its new owner resumes it. A connection that sends nothing in time is closed.
+ * The caller handles the socket's errors.
  */
 export function sniff(socket: Socket, timeoutMs: number, onProtocol: (protocol: Protocol) => void): void {
   let held: Buffer | undefined;
@@ -39,7 +40,7 @@ export function sniff(socket: Socket, timeoutMs: number, onProtocol: (protocol: 
   };
   const release = () => {
     clearTimeout(timer);
-    socket.off("data", look).off("end", close).off("error", close).off("close", release);
+    socket.off("data", look).off("end", close).off("close", release);
   };
-  socket.on("data", look).on("end", close).on("error", close).on("close", release);
+  socket.on("data", look).on("end", close).on("close", release);
 }

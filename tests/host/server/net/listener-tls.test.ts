@@ -128,6 +128,25 @@ test("tells those that speak no TLS, and is told where nobody speaks it", async 
   await expect(ask(plain, own, "client")).rejects.toThrow(/handshake failure/i);
 });
 
+test.each([
+  ["TLS", "\x16\x03\x01"],
+  ["HTTP/1.1", "GET / HTTP/1.1\r\nhost: x\r\n\r\n"],
+  ["HTTP/2", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"],
+])("a port with or without TLS survives a reset after the first bytes of %s", async (_, first) => {
+  const own = authority();
+  for (const options of [{}, { security: undefined }]) {
+    const port = await startSecure(own, options);
+    const askPlainly = () => raw(port, "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+    const socket = connectPlainly(port, HOST);
+    await once(socket, "connect");
+    // Connections are accepted in order.
+    const [status] = (await askPlainly()).split("\r\n");
+    socket.write(first);
+    await once(socket.resetAndDestroy(), "close");
+    expect((await askPlainly()).split("\r\n")[0]).toBe(status);
+  }
+});
+
 test("over HTTP/2, too, clients without a certificate may look whether the node lives, and no more", async () => {
   const own = authority();
   const port = await startSecure(own, { onCall: (_, response) => response.endWithHead({ ":status": 299 }) });
