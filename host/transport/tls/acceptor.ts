@@ -40,7 +40,9 @@ export class Acceptor {
     });
     this.#server.on("secureConnection", (secure) => {
       const accepted = this.#accepted.get(originOf(secure));
-      if (accepted !== undefined) options.onSecure(secure, accepted);
+      // A connection that was reset has no origin any more.
+      if (accepted === undefined) secure.destroy();
+      else options.onSecure(secure, accepted);
     });
     this.#server.on("tlsClientError", (error, secure) => {
       options.onFailure(originOf(secure), error);

@@ -1,0 +1,34 @@
+/** The server side of TLS handshakes. */
+
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { connect as connectTls } from "node:tls";
+import { expect, onTestFinished, test } from "vitest";
+import { Acceptor } from "../../../host/transport/tls/acceptor.js";
+import { TestAuthority } from "./certificates.js";
+
+const HOST = "127.0.0.1";
+
+test("a connection that is reset at the end of its handshake is closed", async () => {
+  const authority = new TestAuthority();
+  const acceptor = new Acceptor({
+    credentials: authority.credentials(1),
+    minVersion: "TLSv1.3",
+    timeoutMs: 300_000,
+    onSecure: (secure) => secure.destroy(),
+    onFailure: () => undefined,
+  });
+  const server = createServer({ allowHalfOpen: true }, (socket) => acceptor.accept(socket));
+  await once(server.listen(0, HOST), "listening");
+  onTestFinished(() => void server.close());
+  const socket = connect((server.address() as AddressInfo).port, HOST).setNoDelay();
+  const [accepted] = await once(server, "connection");
+  const client = connectTls({ socket, host: HOST, ca: readFileSync(authority.files(1).ca) });
+  await once(client, "secureConnect");
+  // The last message of the handshake leaves before the next turn.
+  await new Promise(setImmediate);
+  client.on("error", () => undefined);
+  socket.resetAndDestroy();
+  await expect.poll(() => accepted.destroyed).toBe(true);
+});
