@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { type Members, ServeCluster } from "../../support/processes/cluster.js";
-import { eventually, runCli } from "../../support/processes/harness.js";
+import { eventually, runCli, STEADY } from "../../support/processes/harness.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { type Lifetime, sharedByTests } from "../../support/processes/lifetime.js";
 
@@ -11,7 +11,7 @@ const PATIENT = ["--election-timeout", "3600000"];
 
 /** Node 1 leads, as the others have begun as learners. */
 async function three(flags: readonly string[] = [], lifetime?: Lifetime): Promise<ServeCluster> {
-  const cluster = await ServeCluster.growing([], lifetime);
+  const cluster = await ServeCluster.growing(STEADY, lifetime);
   await cluster.start(1);
   for (const id of [2, 3]) await cluster.start(id, { flags });
   await cluster.done("add", cluster.member(2), cluster.member(3));
@@ -76,7 +76,7 @@ test("a leader that is asked to stop hands over first", async () => {
 });
 
 test("two nodes and a witness survive the loss of either node, and leases are asked of the leader", async () => {
-  const cluster = await ServeCluster.growing(["--lease-drift", "100"]);
+  const cluster = await ServeCluster.growing([...STEADY, "--lease-drift", "100"]);
   for (const id of [1, 2, 3]) await cluster.start(id);
   await cluster.done("add", cluster.member(2), "--priority", "5");
   const { members } = await cluster.done<Members>("add", cluster.member(3), "--witness");

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { keyFileOf } from "../../../host/cli/certs/certs-directory.js";
 import { TestAuthority } from "../../host/transport/certificates.js";
 import { clientOf, ServeCluster } from "../../support/processes/cluster.js";
-import { eventually, runCli } from "../../support/processes/harness.js";
+import { eventually, runCli, STEADY } from "../../support/processes/harness.js";
 import { HOST, HttpClient } from "../../support/processes/http-client.js";
 
 /** ms between two requests of a writer: some fall into every moment, and the nodes have time for what is tested. */
@@ -25,7 +25,7 @@ function shownBy(port: number, certs: string): Promise<string | undefined> {
 test("certificates are replaced under load, and no request fails", async () => {
   const authority = new TestAuthority();
   const certs = authority.directory;
-  const cluster = await ServeCluster.start(3, ["--certs", certs]);
+  const cluster = await ServeCluster.start(3, [...STEADY, "--certs", certs]);
   const ports = cluster.ids.map((id) => cluster.port(id));
   const shown = () => Promise.all(ports.map((port) => shownBy(port, certs)));
 
