@@ -15,6 +15,7 @@ import { MachineTrapError } from "../../host/wasm-machine/program.js";
 import { loadMachine } from "../../host/wasm-machine/wasm-machine.js";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
 import { eventually, temporaryDirectory } from "../support/processes/harness.js";
+import { lockBoardPorts } from "../support/processes/held-port.js";
 import { freePorts } from "../support/processes/ports.js";
 import { agree, built, type Console, digestOf, until } from "./consoles.js";
 import { boardOf } from "./lone-board.js";
@@ -220,6 +221,7 @@ describe.skipIf(!boardIsBuilt)("boards and a Node member", () => {
 });
 
 it.skipIf(whyNoBoards() !== undefined)("metalraft boards runs the thermostat on three boards and in Node", async () => {
+  await lockBoardPorts();
   const child = spawn(process.execPath, [
     CLI,
     "boards",

@@ -10,6 +10,7 @@ import { expect, it } from "vitest";
 import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { lockBoardPorts } from "../../support/processes/held-port.js";
 import { HOST } from "../../support/processes/http-client.js";
 import { Kept } from "../../support/processes/kept.js";
 import { freePort } from "../../support/processes/ports.js";
@@ -62,6 +63,7 @@ it.skipIf(!canRun)(
 it.skipIf(!canRun)(
   "metalraft boards shows them over HTTP, takes what is typed, and goes on from their flash, with one key for all",
   async () => {
+    await lockBoardPorts();
     const http = await freePort();
     const url = `http://${HOST}:${http}/v1/kv/greeting`;
     const args = ["boards", "--data", temporaryDirectory(), "--http-port", String(http)];
