@@ -16,7 +16,11 @@ import {
 import type { ServerHost } from "../../../sim/host-world/servers/host.js";
 import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
-import type { ServerScenario, ServerWorldSettings } from "../../../sim/host-world/servers/settings.js";
+import {
+  REQUEST_TIMEOUT_MS,
+  type ServerScenario,
+  type ServerWorldSettings,
+} from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
 
@@ -139,6 +143,29 @@ it("a request that outlasts its node is refused, and is no internal error", asyn
   void server.node.stop();
   await until(world, () => status !== undefined);
   expect(status).toBe(503);
+});
+
+it("a write waits for the next leader if the first one steps down before it has caught up", async () => {
+  const world = await quietWorld();
+  await until(world, () => world.hosts.some(({ up }) => up?.node.isLeader));
+  const first = world.hosts.find(({ up }) => up?.node.isLeader) as ServerHost;
+  const server = first.up as Server;
+  for (const { id } of world.hosts) {
+    world.network.cut(first.id, id);
+    world.network.cut(id, first.id);
+  }
+  const pass = (ms: number, end = world.milliseconds + ms) => until(world, () => world.milliseconds >= end);
+  await pass(SERVER_WORLD_CAPACITY.electionTimeout);
+  expect(server.node.isLeader).toBe(true);
+  let status: number | undefined;
+  void server.handle({ method: "PUT", url: "/v1/kv/k", body: "v" }).then((response) => {
+    status = response.status;
+  });
+  await pass(REQUEST_TIMEOUT_MS / 2);
+  expect(server.node.isLeader).toBe(false);
+  world.network.heal();
+  await until(world, () => status !== undefined);
+  expect(status).toBe(200);
 });
 
 it("a new cluster agrees on its version although the leader cannot reach a member's HTTP address", async () => {

@@ -8,6 +8,7 @@ import { encodeCommand, encodeLimited, isLater, type KvCommand } from "../../../
 import { StoreError } from "../../../kv/errors.js";
 import { guarded } from "../../../kv/guard.js";
 import type { KvResult } from "../../../kv/machine.js";
+import { NotLeaderError } from "../../../node/errors.js";
 import { encodeEnvelope } from "../../../session/envelope.js";
 import type { Permit } from "../../auth/access-control.js";
 import { commandTooLarge, KEYED_HINT, outcomeUnknown, WRITE_HINT } from "../../cluster/cluster-error.js";
@@ -85,6 +86,8 @@ export class CommandWriter {
           return node.propose(guarded(entry, revision));
         } catch (error) {
           if (!(error instanceof StoreError)) throw error;
+          // A leader that steps down before it has caught up cannot tell who may write. The next one decides.
+          if (!node.isLeader) throw new NotLeaderError(node.status.leader);
           denial = error;
           return undefined;
         }
