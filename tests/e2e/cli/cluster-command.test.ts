@@ -139,7 +139,11 @@ longTest("goes on on other ports, also after a snapshot, and returns to its own 
   const ports = ["--http-port", String(http), "--raft-port", String(raft)];
   const { command, nodes } = await startCluster(["--data", data, ...ports]);
   expect(await request(nodes[0], "PUT", "/v1/kv/a", "1")).toMatchObject({ status: 200 });
-  for (const node of nodes) expect(await request(node, "POST", "/v1/snapshot")).toMatchObject({ status: 200 });
+  for (const node of nodes) {
+    // A node that has applied nothing yet takes no snapshot.
+    expect(await request(node, "GET", "/v1/kv/a")).toEqual({ status: 200, text: "1" });
+    expect(await request(node, "POST", "/v1/snapshot")).toMatchObject({ status: 200 });
+  }
   command.kill("SIGINT");
   await command.ended;
 

@@ -21,7 +21,7 @@ interface Line {
 
 test("a log has a line for each event, and none for requests", async () => {
   const collector = await TestCollector.start();
-  const cluster = await ServeCluster.start(3, ["--otlp", collector.url, "--election-timeout", "1000"]);
+  const cluster = await ServeCluster.start(3, ["--otlp", collector.url]);
   const linesOf = (id: number): Line[] =>
     readFileSync(join(cluster.directory, `node-${id}.log`), "utf8")
       .trimEnd()

@@ -114,9 +114,9 @@ export class ServeCluster extends ProcessCluster {
     return ServeCluster.#create({ name: "growing", kinds, initial: "first", flags, lifetime });
   }
 
-  /** Plans nodes 1, 2, ... of these kinds, which speak UDP. */
+  /** Plans nodes 1, 2, ... of these kinds, which speak UDP. Servers get the election timeout of the boards. */
   static mixed(...kinds: Kind[]): Promise<ServeCluster> {
-    const flags = ["--transport", "udp"];
+    const flags = ["--transport", "udp", "--election-timeout", "300"];
     return ServeCluster.#create({ name: BOARDS_CLUSTER, kinds, initial: "given", flags, lifetime: untilTestEnds });
   }
 

@@ -17,9 +17,9 @@ const CLIENT_OF_COMMANDS = new URL("../../../dist/host/client/admin-client.js", 
 const TIMEOUT_MS = 90_000;
 const POLL_MS = 20;
 
-/** Short election times: the tests wait for elections. */
-export const QUICK = ["--election-timeout", "300", "--election-jitter", "300", "--heartbeat", "50"];
-/** Overrides {@link QUICK} for tests that count on their leader: a busy machine pauses a process for longer than its timeout. */
+/** Little jitter: the tests wait for elections. The timeout is the default, because a busy machine deposes leaders at a shorter one. */
+export const QUICK = ["--election-jitter", "300", "--heartbeat", "50"];
+/** Overrides {@link QUICK} for tests that count on their leader: an overloaded machine pauses a process for over a second. */
 export const STEADY = ["--election-timeout", "2500", "--election-jitter", "1000"];
 
 export function assertBuilt(): void {
