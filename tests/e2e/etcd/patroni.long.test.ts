@@ -19,7 +19,8 @@ const COUNT = "SELECT count(*) FROM kept";
 test("the primary outlives the store's leader, and the replica takes over from the primary", {
   timeout: TIMEOUT,
 }, async () => {
-  const store = await ServeCluster.start(3);
+  // Several elections must fit into Patroni's `retry_timeout`.
+  const store = await ServeCluster.start(3, ["--election-timeout", "300"]);
   const addresses = store.members.map(({ http }) => `${HOST}:${http}`);
   const first = await PatroniNode.plan("pg1", addresses);
   const second = await PatroniNode.plan("pg2", addresses);
