@@ -3,6 +3,8 @@
 import type { InputIssue } from "../../machine/inputs.js";
 
 export const CBOR_TYPE = "application/cbor";
+/** The response to a query that accepts this type is `null` as soon as the query starts, and then the {@link Reply}. */
+export const CBOR_SEQUENCE_TYPE = "application/cbor-seq";
 export const EVENT_STREAM_TYPE = "text/event-stream";
 export const Path = {
   COMMAND: "/v1/commands/",
@@ -11,16 +13,24 @@ export const Path = {
   BATCH: "/v1/commands",
   SESSIONS: "/v1/sessions",
 } as const;
+/** One stream for several live queries. A member of 0.3.0 takes it for an unknown name. */
+export const WATCH_MANY_PATH = "/v1/watch/@many";
 
 export const MAX_BATCH_COMMANDS = 256;
 /** A batch of several commands has at most this many bytes of input. */
 export const MAX_BATCH_BYTES = 256 << 10;
+export const MAX_STREAM_QUERIES = 1024;
 /** The longest time limit that a request may name. */
 export const MAX_REQUEST_MS = 60_000;
 /** A live query sends something this often. */
 export const HEARTBEAT_MS = 1500;
 /** The last event of a live query that has failed. */
 export const FAILURE_EVENT = "failure";
+/** The last event of a stream that the client must open again, so that its queries are authorized again. */
+export const RENEW_EVENT = "renew";
+
+/** The input is in CBOR. The query's position in the request is the id of its events. */
+export type StreamQuery = readonly [name: string, input: Uint8Array, consistency: "linearizable" | "local"];
 
 /** The input is in CBOR. */
 export type BatchCommand = readonly [sequence: number, name: string, input: Uint8Array, key: string | null];
