@@ -1,7 +1,7 @@
 /** The library in a browser or in workerd: the parts of index.ts that need neither files nor sockets. */
 
 import type { Machine } from "./machine/machine.js";
-import { type ReplicaOptions, startOn } from "./replica/start.js";
+import { type ReplicaOptions, startOn } from "./replica/start/start.js";
 
 export * as abi from "./core/abi.js";
 export { decodeConfiguration, encodeConfiguration } from "./core/configuration.js";

@@ -35,8 +35,8 @@ export type {
   ReplicaNotice,
   ReplicaNoticeKind,
 } from "./replica/events.js";
-export type { ReplicaOptions } from "./replica/start.js";
-export { startReplica } from "./replica/start-replica.js";
+export type { ReplicaOptions } from "./replica/start/start.js";
+export { startReplica } from "./replica/start/start-replica.js";
 export type { KeySettings } from "./replica/state/deduplication.js";
 export { MachineFileError } from "./wasm-machine/layout.js";
 export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";

@@ -3,18 +3,18 @@
  * {@link GatedTransport}, and call this class.
  */
 
+import { repeat, sleep } from "../base/runtime.js";
 import type { MemberInfo } from "../core/configuration.js";
 import type { NodeNotice } from "../node/options.js";
 import type { NodeId } from "../traits/transport.js";
+import { AddressRegistration } from "./address-registration.js";
 import type { ClusterContext } from "./context.js";
 import { ListCheck, type ListOptions } from "./list-check.js";
 import { removalNotice } from "./notices.js";
 import { RemovalMonitor } from "./removal-monitor.js";
 import { Roster, type RosterOptions } from "./roster.js";
-import { repeat, sleep } from "./runtime.js";
-import { Standing } from "./standing.js";
 
-export interface LifecycleOptions<Release> extends RosterOptions<Release>, ListOptions {
+export interface LifecycleOptions<MachineVersion> extends RosterOptions<MachineVersion>, ListOptions {
   /** This member's address in the present settings, if the cluster is to record it. */
   readonly address: string | undefined;
   /** Whether the member has a {@link RemovalMonitor} of its own. */
@@ -22,22 +22,22 @@ export interface LifecycleOptions<Release> extends RosterOptions<Release>, ListO
   readonly onRemoved?: () => void;
 }
 
-export class MemberLifecycle<Release = undefined> {
-  readonly roster: Roster<Release>;
+export class MemberLifecycle<MachineVersion = undefined> {
+  readonly roster: Roster<MachineVersion>;
   readonly #context: ClusterContext;
-  readonly #options: LifecycleOptions<Release>;
-  readonly #standing: Standing;
+  readonly #options: LifecycleOptions<MachineVersion>;
+  readonly #registration: AddressRegistration;
   readonly #list: ListCheck;
   #removal: RemovalMonitor | undefined;
   #advertising: Promise<void> | undefined;
 
-  constructor(context: ClusterContext, options: LifecycleOptions<Release>) {
+  constructor(context: ClusterContext, options: LifecycleOptions<MachineVersion>) {
     this.#context = context;
     this.#options = options;
     this.#list = new ListCheck(context, options);
     this.roster = new Roster(context, options, (peer, reason) => this.#list.unreachable(peer, reason));
     if (options.mayBeOutdated === true) context.transport.addresses.addFallbacks(options.listed);
-    this.#standing = new Standing(context);
+    this.#registration = new AddressRegistration(context);
     context.signal.addEventListener("abort", () => this.#removal?.stop());
   }
 
@@ -142,7 +142,7 @@ export class MemberLifecycle<Release = undefined> {
     this.#removal?.stop();
     this.#removal = new RemovalMonitor({
       node,
-      ask: (peer) => this.#standing.listingAt(peer),
+      ask: (peer) => this.#registration.listingAt(peer),
       runtime: { every: (ms, task) => repeat(runtime, ms, task) },
       onRemoved: () => {
         notice(removalNotice(id));
@@ -154,7 +154,7 @@ export class MemberLifecycle<Release = undefined> {
 
   /** Resolves when the cluster has this member's present address. */
   advertise(): Promise<void> {
-    this.#advertising ??= this.#standing.advertise(this.#options.address ?? "", this.#options.mayBeOutdated);
+    this.#advertising ??= this.#registration.advertise(this.#options.address ?? "", this.#options.mayBeOutdated);
     return this.#advertising;
   }
 }

@@ -3,12 +3,12 @@
  * strangers, those found a second one.
  */
 
+import { sleep } from "../base/runtime.js";
 import type { MemberInfo } from "../core/configuration.js";
 import type { NodeId } from "../traits/transport.js";
 import { isIdentityMismatch } from "../transport/cluster-identity.js";
 import type { ClusterContext } from "./context.js";
 import type { Roster } from "./roster.js";
-import { sleep } from "./runtime.js";
 
 export interface ListOptions {
   /** The initial members in the operator's present settings; none for a member that joins. */

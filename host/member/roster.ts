@@ -10,6 +10,7 @@
  * may be empty. So an empty member that meets the data notes how long a leader's log must be, and helps no candidate with a shorter one.
  */
 
+import { sleep } from "../base/runtime.js";
 import { MemberRole } from "../core/abi.js";
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
@@ -18,7 +19,6 @@ import { PeerRequestError, RequestKind } from "../transport/requests/peer-reques
 import { ask, type ClusterContext, serve } from "./context.js";
 import type { GateListener } from "./gate.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
-import { sleep } from "./runtime.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
 /** A peer that may lack peer requests counts as mute after so many requests without a response. They share one election timeout. */
@@ -28,9 +28,9 @@ const MAX_SILENT_REQUESTS = 3;
 export const MAX_REDIAL_MS = 800;
 
 /** The response to a request, which holds the sender's storage ids. */
-interface Description<Release> {
+interface Description<MachineVersion> {
   readonly storages: Storages;
-  readonly release: Release;
+  readonly release: MachineVersion;
   /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
   readonly members?: readonly NodeId[] | undefined;
   /** With `members`, if they include the sender. */
@@ -39,9 +39,9 @@ interface Description<Release> {
   readonly identity?: bigint;
 }
 
-export interface RosterOptions<Release> {
-  /** Plain data about this member's program, for {@link Roster.releaseOf}. */
-  readonly release: Release;
+export interface RosterOptions<MachineVersion> {
+  /** Plain data about this member's program, for {@link Roster.versionOf}. */
+  readonly release: MachineVersion;
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   /** Whether the member has its cluster's identity, which it gets only after a commit. */
@@ -66,9 +66,9 @@ export class LostDataError extends Error {
   }
 }
 
-export class Roster<Release> {
+export class Roster<MachineVersion> {
   readonly #context: ClusterContext;
-  readonly #options: RosterOptions<Release>;
+  readonly #options: RosterOptions<MachineVersion>;
   readonly #restore: RestoreGuard;
   /** The members that have stored this member's storage id. */
   readonly #confirmed = new Set<NodeId>();
@@ -88,7 +88,11 @@ export class Roster<Release> {
   #hasBegun = false;
   #hasReportedCluster = false;
 
-  constructor(context: ClusterContext, options: RosterOptions<Release>, onUnreachable: GateListener["unreachable"]) {
+  constructor(
+    context: ClusterContext,
+    options: RosterOptions<MachineVersion>,
+    onUnreachable: GateListener["unreachable"],
+  ) {
     const { record, signal, transport } = context;
     this.#context = context;
     this.#options = options;
@@ -116,7 +120,7 @@ export class Roster<Release> {
       for (const request of this.#asking.values()) request.abort();
       void this.#noteLog();
     });
-    serve<Storages, Description<Release>>(context, RequestKind.DESCRIBE, (storages, from) =>
+    serve<Storages, Description<MachineVersion>>(context, RequestKind.DESCRIBE, (storages, from) =>
       this.#describe(storages, from),
     );
   }
@@ -149,10 +153,10 @@ export class Roster<Release> {
     const open = [...peers, ...callers].filter((peer) => !this.#isSettled(peer));
     const known = await Promise.all(open.map((peer) => this.#confirm(peer)));
     // Only now, because a leader among them may have accepted this directory.
-    const witness = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
-    if (witness !== undefined) {
+    const peer = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
+    if (peer !== undefined) {
       transport.isOpen = false;
-      throw new LostDataError(id, `member ${witness} knows it with other data`, this.#restore.isActive);
+      throw new LostDataError(id, `member ${peer} knows it with other data`, this.#restore.isActive);
     }
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
@@ -180,7 +184,7 @@ export class Roster<Release> {
   async announce(members: readonly NodeId[], peers: readonly NodeId[]): Promise<void> {
     const { electionTimeout, runtime, signal } = this.#context;
     this.#announced = members;
-    for (const peer of peers) void this.releaseOf(peer);
+    for (const peer of peers) void this.versionOf(peer);
     await sleep(runtime, 2 * electionTimeout, signal);
   }
 
@@ -196,13 +200,13 @@ export class Roster<Release> {
   }
 
   /** The release that a member runs; undefined if it does not respond. */
-  async releaseOf(peer: NodeId): Promise<Release | undefined> {
-    return (await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
+  async versionOf(peer: NodeId): Promise<MachineVersion | undefined> {
+    return (await ask<Description<MachineVersion>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
   }
 
   /** Whether a peer responds with the identity of another cluster. */
   async isForeign(peer: NodeId): Promise<boolean> {
-    const found = await ask<Description<Release>>(this.#context, peer, RequestKind.DESCRIBE, {});
+    const found = await ask<Description<MachineVersion>>(this.#context, peer, RequestKind.DESCRIBE, {});
     return found?.identity !== undefined && !identitiesMatch(this.#restore.identity(), found.identity);
   }
 
@@ -222,7 +226,7 @@ export class Roster<Release> {
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 
-  async #describe(theirs: Storages, from: NodeId): Promise<Description<Release>> {
+  async #describe(theirs: Storages, from: NodeId): Promise<Description<MachineVersion>> {
     const { node, record } = this.#context;
     const { hasIdentity, readmitsLearners, release } = this.#options;
     if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
@@ -271,7 +275,7 @@ export class Roster<Release> {
   }
 
   /** Notes that a cluster exists, if the peer has one. */
-  async #isListedBy(peer: NodeId, { members }: Description<Release>): Promise<boolean> {
+  async #isListedBy(peer: NodeId, { members }: Description<MachineVersion>): Promise<boolean> {
     const { id, notice } = this.#context;
     if (members === undefined) return true;
     await this.#requireIndex(1);
@@ -294,7 +298,7 @@ export class Roster<Release> {
   }
 
   /** @returns undefined without a response */
-  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<Release> | undefined> {
+  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<MachineVersion> | undefined> {
     const { electionTimeout, node, signal } = this.#context;
     if (signal.aborted) return undefined;
     const mayBeMute = this.#options.mayBeMute?.(peer) === true;
@@ -303,7 +307,7 @@ export class Roster<Release> {
     this.#asking.set(peer, controller);
     try {
       const response = await node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
-      const found = decodeData(response) as Description<Release>;
+      const found = decodeData(response) as Description<MachineVersion>;
       return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";

@@ -14,30 +14,3 @@ export const PROCESS_RUNTIME: MemberRuntime = {
   now: () => performance.now(),
   timeOfDay: () => Date.now(),
 };
-
-/** Resolves after `ms` ms, or as soon as the signal is aborted. Never rejects. */
-export function sleep(runtime: Pick<Runtime, "after">, ms: number, signal?: AbortSignal): Promise<void> {
-  if (signal?.aborted === true) return Promise.resolve();
-  return new Promise((resolve) => {
-    const wake = () => {
-      cancel();
-      signal?.removeEventListener("abort", wake);
-      resolve();
-    };
-    const cancel = runtime.after(ms, wake);
-    signal?.addEventListener("abort", wake);
-  });
-}
-
-/**
- * Runs a task every `ms` ms.
- * @returns a function that cancels it
- */
-export function repeat(runtime: Pick<Runtime, "after">, ms: number, task: () => void): () => void {
-  const run = () => {
-    cancel = runtime.after(ms, run);
-    task();
-  };
-  let cancel = runtime.after(ms, run);
-  return () => cancel();
-}

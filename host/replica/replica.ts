@@ -2,6 +2,7 @@
 
 import { expectFunction } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
+import { sleep } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
@@ -11,7 +12,6 @@ import type { ClusterContext } from "../member/context.js";
 import { GatedTransport } from "../member/gate.js";
 import { bootstrapMembers, MemberLifecycle } from "../member/lifecycle.js";
 import { LostDataError } from "../member/roster.js";
-import { sleep } from "../member/runtime.js";
 import { closeAll } from "../node/engine.js";
 import { NodeFailedError, StoppedError } from "../node/errors.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
@@ -30,15 +30,15 @@ import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
 import { checkRecoveredStore, StoreAheadError } from "./cluster/store-position.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
+import { ProgramGuards } from "./guards.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { restoreIfNew } from "./operations/restore.js";
 import { addressBytesFor, clusterOf, DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
-import { ProgramGuards } from "./program/guards.js";
 import { EntryKind, encodeEntry } from "./state/entry.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
-import { type Release, releaseOf } from "./state/versions.js";
+import { type MachineVersion, versionOf } from "./state/versions.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
 export async function openReplica(machine: Machine, parts: ReplicaParts): Promise<Replica> {
@@ -87,7 +87,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #interpreter: Interpreter;
   readonly #queue: QueuedMachine;
   readonly #submitter: Submitter;
-  readonly #lifecycle: MemberLifecycle<Release>;
+  readonly #lifecycle: MemberLifecycle<MachineVersion>;
   /** The members that the directory names as the initial ones. */
   readonly #initial: readonly NodeId[] | undefined;
   readonly #membership: MemberChanges;
@@ -152,7 +152,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.queries = this.calls.queries;
     this.watch = this.calls.watch;
 
-    const release = releaseOf(machine);
+    const release = versionOf(machine);
     this.#context = {
       id,
       node,
@@ -359,7 +359,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         notice: (notice) => this.#events.notice(notice),
         peers: () => this.#lifecycle.roster.peers(),
       },
-      { releaseOf: (peer) => this.#lifecycle.roster.releaseOf(peer), propose: (entry) => forwarding.propose(entry) },
+      { versionOf: (peer) => this.#lifecycle.roster.versionOf(peer), propose: (entry) => forwarding.propose(entry) },
     );
   }
 
@@ -469,7 +469,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   async #join(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
     if (this.#membership.isVoter) return void this.#membership.findCluster((signal) => join.contact(signal));
     const { signal, timeout = DEFAULT_TIMEOUT } = this.#parts;
-    const request = { address: join.address, replaces: this.#parts.replaces, release: releaseOf(this.#machine) };
+    const request = { address: join.address, replaces: this.#parts.replaces, release: versionOf(this.#machine) };
     await this.#membership.join(await join.contact(), request, { timeout, signal }, async (peer) => {
       await this.#lifecycle.roster.round([peer]);
       return this.#context.transport.isOpen;

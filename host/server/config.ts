@@ -28,7 +28,7 @@ export interface ServerConfig extends Partial<ServerTuning>, QuotaSettings {
   readonly members: readonly MemberSpec[];
   /** The new addresses, if all members have moved. */
   readonly moved?: readonly MemberSpec[] | undefined;
-  /** Members whose addresses override the stored ones. The node has its own recorded (member/standing.ts). */
+  /** Members whose addresses override the stored ones. The node has its own recorded (member/address-registration.ts). */
   readonly addresses?: readonly MemberSpec[] | undefined;
   /** The members as the flags of `serve` list them. They may be out of date (member/list-check.ts). */
   readonly listed?: readonly MemberSpec[] | undefined;

@@ -4,8 +4,8 @@
  * trusted networks.
  */
 
+import { sleep } from "../base/runtime.js";
 import type { KvResult } from "../kv/machine.js";
-import { sleep } from "../member/runtime.js";
 import type { SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import { adminRoutes } from "./api/v1/admin-routes.js";

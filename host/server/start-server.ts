@@ -2,9 +2,9 @@
 
 import { pino } from "#included/pino";
 import { expectFunction, expectNodeId, expectObject, expectText, expectTime, expectWhole } from "../base/checks.js";
+import { sleep } from "../base/runtime.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { StoreError } from "../kv/errors.js";
-import { sleep } from "../member/runtime.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
 import { checkHostPattern } from "./auth/host-check.js";
 import { Passwords } from "./auth/passwords.js";

@@ -1,8 +1,9 @@
 /** A client's requests to the members. It stays with one member until that fails, and then takes the next. */
 
 import { concat } from "../../base/bytes.js";
+import { sleep } from "../../base/runtime.js";
 import { decodeData } from "../../machine/codec.js";
-import { type MemberRuntime, sleep } from "../../member/runtime.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import { TIMEOUT_HEADER } from "../headers.js";
 import { CBOR_TYPE, EVENT_STREAM_TYPE, type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
 

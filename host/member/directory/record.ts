@@ -19,7 +19,7 @@ export interface MemberFacts {
   readonly minLeaderIndex?: number;
   /** The index of the backup that this member began with. Up to there, its log counts as empty. */
   readonly restoredIndex?: number;
-  /** This member's address as the cluster last recorded it (standing.ts). */
+  /** This member's address as the cluster last recorded it (address-registration.ts). */
   readonly advertised?: string;
   /** The cluster's identity, in decimal. A server has it here only if a recovery has found no node.json. */
   readonly identity?: string | undefined;

@@ -7,7 +7,7 @@ import { type MemberFacts, MemberRecord, NO_FACTS } from "./record.js";
 
 export const RECORD_FILE = "replica.json";
 
-/** See replica/program/failed-activations.ts. */
+/** See replica/upgrades/failed-activations.ts. */
 export type ActivationFailure = "failed" | "stands" | "cancelled";
 
 export interface Facts extends MemberFacts {

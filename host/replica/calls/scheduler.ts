@@ -6,12 +6,13 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeData } from "../../machine/codec.js";
 import { dueTime } from "../../machine/due.js";
 import { type Footprint, footprintOf } from "../../machine/footprint.js";
 import { isPromise, type StateStore } from "../../machine/machine.js";
-import { type MemberRuntime, sleep } from "../../member/runtime.js";
+import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { KnownNotice } from "../events.js";

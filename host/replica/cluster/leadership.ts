@@ -1,8 +1,7 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
+import { sleep } from "../../base/runtime.js";
 import type { ClusterContext } from "../../member/context.js";
-import { sleep } from "../../member/runtime.js";
-import type { Upgrades } from "../program/upgrades.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 
 /**
@@ -14,10 +13,11 @@ export type LeaderWork = (signal: AbortSignal, token: number) => unknown;
 
 export interface LeadershipOptions {
   readonly queue: QueuedMachine;
-  readonly upgrades: Upgrades;
+  /** See upgrades/upgrades.ts. */
+  readonly upgrades: { prepare(signal: AbortSignal): Promise<void>; pursue(signal: AbortSignal): Promise<void> };
 }
 
-interface Tenure {
+interface LeaderTerm {
   readonly term: number;
   readonly controller: AbortController;
   /** The state has all commands of earlier terms. */
@@ -27,8 +27,8 @@ interface Tenure {
 export class Leadership {
   readonly #context: ClusterContext;
   readonly #options: LeadershipOptions;
-  #tenure: Tenure | undefined;
-  /** Called when a tenure is ready, and when the replica stops. */
+  #leaderTerm: LeaderTerm | undefined;
+  /** Called when a term is ready, and when the replica stops. */
   readonly #waiting = new Set<() => void>();
 
   constructor(context: ClusterContext, options: LeadershipOptions) {
@@ -44,17 +44,21 @@ export class Leadership {
   changed(): void {
     const { node, signal } = this.#context;
     const term = node.isLeader && !signal.aborted ? node.term : undefined;
-    const before = this.#tenure;
+    const before = this.#leaderTerm;
     if (term === before?.term) return;
-    this.#tenure = term === undefined ? undefined : { term, controller: new AbortController(), isReady: false };
+    this.#leaderTerm = term === undefined ? undefined : { term, controller: new AbortController(), isReady: false };
     before?.controller.abort();
-    if (this.#tenure !== undefined) void this.#lead(this.#tenure);
+    if (this.#leaderTerm !== undefined) void this.#lead(this.#leaderTerm);
   }
 
-  /** Runs the work once in each tenure, never twice at a time, until the replica stops or the signal is aborted. Rejects if the work fails. */
+  /** Runs the work once in each term, never twice at a time, until the replica stops or the signal is aborted. Rejects if the work fails. */
   async whileLeader(work: LeaderWork, signal: AbortSignal | undefined): Promise<void> {
-    for (let tenure = await this.next(0, signal); tenure !== undefined; tenure = await this.next(tenure.term, signal)) {
-      const sources = signal === undefined ? [tenure.controller.signal] : [tenure.controller.signal, signal];
+    for (
+      let leaderTerm = await this.next(0, signal);
+      leaderTerm !== undefined;
+      leaderTerm = await this.next(leaderTerm.term, signal)
+    ) {
+      const sources = signal === undefined ? [leaderTerm.controller.signal] : [leaderTerm.controller.signal, signal];
       if (sources.some(({ aborted }) => aborted)) continue;
       const own = new AbortController();
       const abort = () => {
@@ -63,7 +67,7 @@ export class Leadership {
       };
       for (const source of sources) source.addEventListener("abort", abort);
       try {
-        await work(own.signal, tenure.term);
+        await work(own.signal, leaderTerm.term);
       } catch (error) {
         // Work that is aborted usually ends with an error.
         if (own.signal.aborted) continue;
@@ -73,10 +77,10 @@ export class Leadership {
     }
   }
 
-  /** The next ready tenure after a term; undefined if the replica stops or the signal is aborted first. */
-  async next(after: number, signal?: AbortSignal): Promise<Tenure | undefined> {
+  /** The next ready term after a term; undefined if the replica stops or the signal is aborted first. */
+  async next(after: number, signal?: AbortSignal): Promise<LeaderTerm | undefined> {
     while (!this.#context.signal.aborted && signal?.aborted !== true) {
-      if (this.#tenure?.isReady === true && this.#tenure.term > after) return this.#tenure;
+      if (this.#leaderTerm?.isReady === true && this.#leaderTerm.term > after) return this.#leaderTerm;
       await new Promise<void>((resolve) => {
         const wake = () => {
           this.#waiting.delete(wake);
@@ -95,16 +99,16 @@ export class Leadership {
   }
 
   /** Catches up, and then keeps the log in step with the members' programs. */
-  async #lead(tenure: Tenure): Promise<void> {
+  async #lead(leaderTerm: LeaderTerm): Promise<void> {
     const { heartbeat, node, runtime } = this.#context;
     const { queue, upgrades } = this.#options;
-    const { signal } = tenure.controller;
+    const { signal } = leaderTerm.controller;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
         await node.read("index");
         await queue.drained();
         await upgrades.prepare(signal);
-        tenure.isReady = true;
+        leaderTerm.isReady = true;
         this.#wake();
         await upgrades.pursue(signal);
       } catch {

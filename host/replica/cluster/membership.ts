@@ -5,9 +5,9 @@
  * leader last reported, and changes no newer one.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import { ask, type ClusterContext, serve } from "../../member/context.js";
-import { sleep } from "../../member/runtime.js";
 import {
   BadChangeError,
   BadConfigurationError,
@@ -18,7 +18,7 @@ import {
 } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
-import type { Release, Versions } from "../state/versions.js";
+import type { MachineVersion, Versions } from "../state/versions.js";
 
 export interface Member {
   readonly id: NodeId;
@@ -27,7 +27,7 @@ export interface Member {
 
 interface JoinRequest {
   readonly address: string;
-  readonly release: Release;
+  readonly release: MachineVersion;
   /** The member whose place the new one takes. */
   readonly replaces?: NodeId | undefined;
 }

@@ -14,7 +14,7 @@ import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
-import { releaseOf } from "../state/versions.js";
+import { versionOf } from "../state/versions.js";
 
 const BATCH_ENTRIES = 256;
 
@@ -106,7 +106,7 @@ export class Replay {
     const { index, versions } = this.#interpreter;
     // A leader raises it first, and it decides how a store runs migrations.
     versions.clusterVersion = NEWEST_CLUSTER_VERSION;
-    const activation = versions.activationOf(releaseOf(this.options.machine));
+    const activation = versions.activationOf(versionOf(this.options.machine));
     return this.#apply([{ index: index + 1, bytes: encodeEntry(EntryKind.ACTIVATE, encodeData(activation)) }]);
   }
 

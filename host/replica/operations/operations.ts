@@ -1,10 +1,10 @@
 /** The side of a running replica that operators use: readiness, backups, counters, and the administration of other members. */
 
 import { expectText } from "../../base/checks.js";
+import { sleep } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import { checkReadiness } from "../../member/readiness.js";
-import { sleep } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";

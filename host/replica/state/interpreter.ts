@@ -32,8 +32,8 @@ import type { ResponseFiles } from "./response-files.js";
 import {
   type Activation,
   ActivationError,
+  type MachineVersion,
   MigrationError,
-  type Release,
   type SavedVersions,
   Versions,
 } from "./versions.js";
@@ -104,7 +104,7 @@ export interface InterpreterOptions {
   /** Those of earlier runs. */
   readonly failedActivations?: Facts["failedActivations"];
   /** An activation has been applied. */
-  onActivated?(before: Release, index: number): void;
+  onActivated?(before: MachineVersion, index: number): void;
   /** Gets each entry that changes the version of the machine or of the cluster. */
   onVersionEntry?(index: number, entry: Uint8Array): void;
   /** The listener for changes, if there is one at present. Without a command, the whole state has changed. */

@@ -9,7 +9,7 @@ import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo 
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
 
 /** A version of a machine, as members compare it. */
-export interface Release {
+export interface MachineVersion {
   readonly version: number;
   /** A program may gain commands without a new version. They, too, wait until all members have them. */
   readonly commands: readonly string[];
@@ -19,7 +19,7 @@ export interface Release {
   readonly clusterVersion?: number;
 }
 
-export interface Activation extends Release {
+export interface Activation extends MachineVersion {
   /** The version before ran with its own code, which a later version cannot stand in for. */
   readonly needsPrevious: boolean;
   /** At the founding: the member whose store is the first state, in place of `initial`. */
@@ -45,14 +45,14 @@ export class ActivationError extends Error {
 }
 
 /** The part of a snapshot's head that is about versions. */
-export interface SavedVersions extends Release {
+export interface SavedVersions extends MachineVersion {
   /** Above `version` if the state was migrated before the activation. Only 0.2.0 wrote such snapshots. */
   readonly stateVersion: number;
 }
 
 const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
 
-export function releaseOf({ codeDigest, commands, version }: Machine): Release {
+export function versionOf({ codeDigest, commands, version }: Machine): MachineVersion {
   return {
     version,
     commands: Object.keys(commands),
@@ -62,13 +62,13 @@ export function releaseOf({ codeDigest, commands, version }: Machine): Release {
 }
 
 /** Whether a member with one release can apply all commands of another. */
-export function supports(own: Release, other: Release): boolean {
+export function supports(own: MachineVersion, other: MachineVersion): boolean {
   if (own.version !== other.version) return own.version > other.version;
   if (own.codeDigest && other.codeDigest && own.codeDigest !== other.codeDigest) return false;
   return other.commands.every((name) => own.commands.includes(name));
 }
 
-function describeOtherCode({ codeDigest, version }: Release): string {
+function describeOtherCode({ codeDigest, version }: MachineVersion): string {
   const file = codeDigest === undefined ? "another file" : `the file with the sha256 ${codeDigest}`;
   return `the cluster runs version ${version} of its machine, from ${file}: use that file, or one that was built with it as --previous`;
 }
@@ -90,7 +90,7 @@ export class Versions {
   }
 
   /** The release that the log has activated; version 0 before the first. */
-  get active(): Release {
+  get active(): MachineVersion {
     return { version: this.#version, commands: [...this.#commands], ...digestField(this.#machine.codeDigest) };
   }
 
@@ -134,7 +134,7 @@ export class Versions {
   }
 
   /** @returns why a member with this release cannot join */
-  checkJoin(release: Release): string | undefined {
+  checkJoin(release: MachineVersion): string | undefined {
     const { active } = this;
     if ((release.clusterVersion ?? ClusterVersion.V0_2) < this.clusterVersion)
       return "all members run a later release of metalraft: upgrade it";
@@ -144,7 +144,7 @@ export class Versions {
   }
 
   /** The entry with which a leader activates its release. */
-  activationOf({ codeDigest, commands, version }: Release): Activation {
+  activationOf({ codeDigest, commands, version }: MachineVersion): Activation {
     return { version, commands, needsPrevious: this.#machine.version === this.#version, ...digestField(codeDigest) };
   }
 
@@ -189,7 +189,7 @@ export class Versions {
     if (version > 0) await this.#migrate(stateVersion);
   }
 
-  #expectCode(release: Release): void {
+  #expectCode(release: MachineVersion): void {
     if (this.#machine.codeDigest === undefined || release.version === 0) return;
     const own = this.#machines.find(({ version }) => version === release.version)?.codeDigest;
     if (own === undefined || own !== (release.codeDigest ?? own)) throw new Error(describeOtherCode(release));

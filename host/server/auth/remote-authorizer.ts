@@ -7,11 +7,11 @@
  * member with a leader or a majority (users-poll.ts) has said that there are no users.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RequiredPermission } from "../../kv/auth/authorize.js";
 import { StoreError } from "../../kv/errors.js";
-import { sleep } from "../../member/runtime.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { decodeError } from "../cluster/error-codec.js";

@@ -5,6 +5,7 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import { LeaderService } from "../../boards/leader-service.js";
 import { responseOf } from "../../boards/rpc-outcome.js";
 import { MEMBERS_PATH } from "../../client/admin-body.js";
@@ -14,7 +15,6 @@ import type { Capacity } from "../../core/plan.js";
 import type { KvCommand } from "../../kv/command.js";
 import type { KvResult } from "../../kv/machine.js";
 import type { KvStoreResult } from "../../kv/store.js";
-import { sleep } from "../../member/runtime.js";
 import {
   BadConfigurationError,
   NotLeaderError,

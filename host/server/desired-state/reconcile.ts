@@ -3,6 +3,7 @@
  * change of leader, a lost response, or the repetition of an interrupted command does no harm.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
 import type { ChangedBody, MembersBody } from "../../client/admin-body.js";
 import {
@@ -13,7 +14,6 @@ import {
   failureOf,
   MIN_WRITE_MS,
 } from "../../client/admin-client.js";
-import { sleep } from "../../member/runtime.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../environment/runtime.js";
 
 /** ms between two checks: doubles from the first to the second. */

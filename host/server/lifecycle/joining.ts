@@ -4,10 +4,10 @@
  */
 
 import type { Logger } from "#included/pino";
+import { sleep } from "../../base/runtime.js";
 import { UsageError } from "../../base/usage-error.js";
 import { MEMBERS_PATH, membersSchema } from "../../client/admin-body.js";
 import { AdminClient, type AdminTransport, failureOf, parseBody } from "../../client/admin-client.js";
-import { sleep } from "../../member/runtime.js";
 import type { Runtime } from "../../node/runtime.js";
 import type { Transport } from "../../traits/transport.js";
 import { formatAddress, type SocketAddress } from "../../transport/address.js";

@@ -4,8 +4,8 @@
  * writes them into the log. Only addresses from before the start are replaced: a later change takes precedence.
  */
 
+import { sleep } from "../../base/runtime.js";
 import type { MemberInfo } from "../../core/configuration.js";
-import { sleep } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { Runtime } from "../../node/runtime.js";

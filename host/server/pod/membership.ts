@@ -8,11 +8,11 @@
 
 import type { Logger } from "#included/pino";
 import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { MembersBody, NewMember } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import { sleep } from "../../member/runtime.js";
 import type { SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { parseMemberAddress } from "../cluster/member-address.js";

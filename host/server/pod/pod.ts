@@ -6,9 +6,9 @@
  */
 
 import type { Logger } from "#included/pino";
+import { sleep } from "../../base/runtime.js";
 import { UsageError } from "../../base/usage-error.js";
 import { SERVER_CAPACITY } from "../../core/plan.js";
-import { sleep } from "../../member/runtime.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { ServerConfig } from "../config.js";

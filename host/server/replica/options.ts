@@ -3,7 +3,7 @@
 import { expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
 import { checkToken } from "../../client/headers.js";
 import { expectKnownFields, type Machine } from "../../machine/machine.js";
-import type { ReplicaOptions } from "../../replica/start.js";
+import type { ReplicaOptions } from "../../replica/start/start.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
 

@@ -7,7 +7,7 @@ import { MemoryBudget } from "../../base/memory-budget.js";
 import type { AsyncDispose, Replica } from "../../replica/api.js";
 import { Events } from "../../replica/events.js";
 import { RunningReplica } from "../../replica/replica.js";
-import { credentialsOf } from "../../replica/tcp-connection.js";
+import { credentialsOf } from "../../replica/start/tcp-connection.js";
 import { formatAddress } from "../../transport/address.js";
 import { CLOSE_GRACE_MS, DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../api/v1/dispatcher.js";
 import { probeRoutes } from "../api/v1/node-routes.js";

@@ -3,7 +3,7 @@
  * knows the cluster version. Clients would take an earlier error as final, and lose their watches.
  */
 
-import { sleep } from "../../member/runtime.js";
+import { sleep } from "../../base/runtime.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";
 

@@ -3,8 +3,8 @@
  * that a request needs. Where that is likely to come true in a moment, the request waits for it.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { StoreError } from "../../kv/errors.js";
-import { sleep } from "../../member/runtime.js";
 import { CorruptError } from "../../node/errors.js";
 import type { ServerRuntime } from "../environment/runtime.js";
 import type { StoreBackend } from "./backend.js";

@@ -5,6 +5,7 @@
 
 import { crc32c } from "../../base/crc32c.js";
 import { MemoryBudget, Reservation } from "../../base/memory-budget.js";
+import { sleep } from "../../base/runtime.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RequiredPermission } from "../../kv/auth/authorize.js";
@@ -26,7 +27,6 @@ import type {
   TxnRequest,
   TxnResult,
 } from "../../kv/types.js";
-import { sleep } from "../../member/runtime.js";
 import { Access } from "../auth/access.js";
 import type { CallOptions } from "../auth/access-control.js";
 import { Authenticator } from "../auth/authenticator.js";

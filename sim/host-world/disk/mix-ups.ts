@@ -7,7 +7,7 @@ import { defineMachine } from "../../../host/machine/plain.js";
 import { openBackup } from "../../../host/member/backup-file.js";
 import type { BackupOwner } from "../../../host/member/backup-label.js";
 import { StoppedMember } from "../../../host/recovery/stopped-member.js";
-import { openDataDirectory } from "../../../host/replica/data-directory.js";
+import { openDataDirectory } from "../../../host/replica/start/data-directory.js";
 import { CheckedFileSystem } from "../../../host/storage/fs/checked-file-system.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { FileWriter } from "../../../host/storage/snapshot/writer.js";

@@ -2,8 +2,8 @@
 
 import { CLUSTER_VERSION, encodeRequest, NOBODY } from "../../../host/kv/request.js";
 import { StoppedMember } from "../../../host/recovery/stopped-member.js";
-import { openDataDirectory } from "../../../host/replica/data-directory.js";
 import { backupOwnerOf } from "../../../host/replica/parts.js";
+import { openDataDirectory } from "../../../host/replica/start/data-directory.js";
 import type { FileSystem } from "../../../host/storage/fs/file-system.js";
 import { recover } from "../../../host/storage/wal/recovery.js";
 import { damageEntry } from "../disk/log-damage.js";

@@ -107,7 +107,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   {
     name: "member-hides-a-torn-tail",
     rule: "A replica reports a torn tail.",
-    file: "host/replica/data-directory.ts",
+    file: "host/replica/start/data-directory.ts",
     text: "listener(TORN_TAIL)",
     instead: "void [listener, TORN_TAIL]",
     title: "a torn tail",
@@ -141,7 +141,7 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   {
     name: "member-misses-its-removal",
     rule: "A member without a leader asks whether it is still listed.",
-    file: "host/member/standing.ts",
+    file: "host/member/address-registration.ts",
     text: "member: address !== undefined",
     instead: 'member: address !== ""',
     ...REPLICAS,

@@ -89,7 +89,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-stop-takes-no-snapshot",
     rule: "A clean stop leaves no command for edited code to replay.",
-    file: "host/replica/program/guards.ts",
+    file: "host/replica/guards.ts",
     text: "node.snapshot().then(abort, abort);",
     instead: "abort();",
     ...FOUND_BY_REPLICAS,
@@ -105,7 +105,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-activates-a-failed-migration",
     rule: "A version is activated only if its migration has passed on all members.",
-    file: "host/replica/program/rehearsals.ts",
+    file: "host/replica/upgrades/rehearsals.ts",
     text: 'verdicts.every((verdict) => verdict === "passed")',
     instead: "true",
     ...FOUND_BY_REPLICAS,
@@ -113,7 +113,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-keeps-half-a-migration",
     rule: "A migration that fails at its index leaves the state as it was.",
-    file: "host/replica/program/rehearsals.ts",
+    file: "host/replica/upgrades/rehearsals.ts",
     text: "await undo?.();",
     instead: "",
     ...FOUND_BY_REPLICAS,
@@ -137,7 +137,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-rollback-stops-at-a-newer-command",
     rule: "A member whose program lacks a command of the log takes the state of a peer.",
-    file: "host/replica/program/guards.ts",
+    file: "host/replica/guards.ts",
     text: "isDamage || error instanceof StateNeededError",
     instead: "isDamage",
     ...FOUND_BY_REPLICAS,
@@ -145,7 +145,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-leader-trusts-its-clock",
     rule: "A leader stamps no time far beyond the clocks of a majority.",
-    file: "host/replica/program/cluster-clock.ts",
+    file: "host/replica/cluster/cluster-clock.ts",
     text: "own - this.#lead",
     instead: "own",
     ...FOUND_BY_REPLICAS,

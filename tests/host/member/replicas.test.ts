@@ -52,11 +52,11 @@ it("a replica that is alone starts although it gains a peer and loses the lead b
   await cluster.settle((await cluster.start(journal, 1)).stop());
   cluster.onCreated = ({ id, node }) => {
     if (id !== 1) return;
-    // The first read of its tenure is slow.
+    // The first read of its term is slow.
     vi.spyOn(node, "read").mockImplementationOnce(async () => {
       await cluster.open(journal, 2, { contact: 1 });
       await node.transfer(2);
-      throw new Error("the tenure is over");
+      throw new Error("the term is over");
     });
   };
   const first = await cluster.start(journal, 1);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { CorruptError, DiskSnapshotStore, defineMachine, type Machine, WalStorage } from "../../../host/index.js";
-import { openDataDirectory } from "../../../host/replica/data-directory.js";
+import { openDataDirectory } from "../../../host/replica/start/data-directory.js";
 import { compileMachine } from "../../../host/wasm-machine/compile.js";
 import { type WasmState, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { FaultyDisk } from "../storage/faulty-disk.js";

@@ -1,8 +1,8 @@
 /** Live queries as server-sent events. */
 
+import { repeat } from "../../../base/runtime.js";
 import { EVENT_STREAM_TYPE, FAILURE_EVENT, HEARTBEAT_MS } from "../../../client/replica/protocol.js";
 import { encodeData } from "../../../machine/codec.js";
-import { repeat } from "../../../member/runtime.js";
 import { StoppedError } from "../../../node/errors.js";
 import type { QueryOptions } from "../../../replica/calls/queries.js";
 import type { WatchResult } from "../../../replica/calls/watches.js";

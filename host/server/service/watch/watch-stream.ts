@@ -4,10 +4,10 @@
  */
 
 import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
+import { sleep } from "../../../base/runtime.js";
 import type { StoreError } from "../../../kv/errors.js";
 import type { KeySpace } from "../../../kv/key-space.js";
 import type { Header, KeyRange } from "../../../kv/types.js";
-import { sleep } from "../../../member/runtime.js";
 import type { Permit } from "../../auth/access-control.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 import { memoryBusy } from "../limits.js";

@@ -1,20 +1,20 @@
 /** A replica's data directory: its log, its snapshots, its record, and `machine/` for the files of a durable machine. */
 
-import type { Machine } from "../machine/machine.js";
-import { lockDirectory } from "../member/directory/lock.js";
-import { RECORD_FILE, ReplicaRecord } from "../member/directory/replica-record.js";
-import { TORN_TAIL } from "../member/notices.js";
-import type { NodeNotice } from "../node/options.js";
-import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
-import type { FileSystem } from "../storage/fs/file-system.js";
-import { NodeFileSystem } from "../storage/fs/node-file-system.js";
-import { OwnerFile } from "../storage/fs/owner-file.js";
-import { DiskSnapshotStore } from "../storage/snapshot/disk.js";
-import { type WalOptions, WalStorage } from "../storage/wal/wal.js";
-import type { NodeId } from "../traits/transport.js";
-import { clusterOf, fullNameOf, type ReplicaData } from "./parts.js";
-import { OutcomeFile } from "./state/outcome-file.js";
-import { ResponseFiles } from "./state/response-files.js";
+import type { Machine } from "../../machine/machine.js";
+import { lockDirectory } from "../../member/directory/lock.js";
+import { RECORD_FILE, ReplicaRecord } from "../../member/directory/replica-record.js";
+import { TORN_TAIL } from "../../member/notices.js";
+import type { NodeNotice } from "../../node/options.js";
+import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { OwnerFile } from "../../storage/fs/owner-file.js";
+import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
+import { type WalOptions, WalStorage } from "../../storage/wal/wal.js";
+import type { NodeId } from "../../traits/transport.js";
+import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
+import { OutcomeFile } from "../state/outcome-file.js";
+import { ResponseFiles } from "../state/response-files.js";
 
 /** Locks the directory first, so that a second process does not even open the machine's store. */
 export async function openDataDirectory(

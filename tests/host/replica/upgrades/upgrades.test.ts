@@ -1,10 +1,10 @@
 /** Migrations that fail, and programs that go back. */
 
 import { expect, it, onTestFinished, vi } from "vitest";
+import { sleep } from "../../../../host/base/runtime.js";
 import { defineDurableMachine, defineMachine } from "../../../../host/index.js";
-import { sleep } from "../../../../host/member/runtime.js";
 import { IdentityMonitor } from "../../../../host/node/monitors/identity-monitor.js";
-import { Rehearsals } from "../../../../host/replica/program/rehearsals.js";
+import { Rehearsals } from "../../../../host/replica/upgrades/rehearsals.js";
 import { Deployment } from "./deployment.js";
 
 type List = { items: string[] };

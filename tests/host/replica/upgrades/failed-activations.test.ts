@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { FailedActivations } from "../../../../host/replica/program/failed-activations.js";
 import { ActivationError, MigrationError } from "../../../../host/replica/state/versions.js";
+import { FailedActivations } from "../../../../host/replica/upgrades/failed-activations.js";
 
 it("an activation that a peer has passed stands after that peer's removal", async () => {
   const facts = { failedActivations: { 7: "failed" } };

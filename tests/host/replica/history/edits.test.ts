@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { defineMachine } from "../../../../host/index.js";
 import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
 import { JOURNAL_BYTES, OutcomeJournal, SLOTS } from "../../../../host/replica/state/outcome-journal.js";
-import { Deployment } from "./deployment.js";
+import { Deployment } from "../upgrades/deployment.js";
 
 type Account = { balance: number };
 const take = (account: Account, amount: number) => Object.assign(account, { balance: account.balance - amount });

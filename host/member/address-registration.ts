@@ -1,5 +1,5 @@
 /**
- * A member's standing in the leader's configuration: whether it is listed, and at which address.
+ * A member's registration in the leader's configuration: whether it is listed, and at which address.
  *
  * Each member has only its own address recorded. If leaders recorded their lists, one with an outdated list would undo a move.
  *
@@ -7,13 +7,13 @@
  * member that has moved asks for an entry in any case.
  */
 
+import { sleep } from "../base/runtime.js";
 import { BadConfigurationError } from "../node/errors.js";
 import type { NodeId } from "../traits/transport.js";
 import { RequestKind } from "../transport/requests/peer-requests.js";
 import { AddressExchange } from "./address-exchange.js";
 import { ask, type ClusterContext, serve } from "./context.js";
 import type { Listing } from "./removal-monitor.js";
-import { sleep } from "./runtime.js";
 
 /** An address that only says where to listen. */
 const WILDCARD = /(^|=)(0\.0\.0\.0|\[::\]):/;
@@ -38,7 +38,7 @@ interface Response {
   readonly isRecorded: boolean;
 }
 
-export class Standing {
+export class AddressRegistration {
   readonly #exchange: AddressExchange;
 
   constructor(private readonly context: ClusterContext) {

@@ -5,13 +5,13 @@
  * The receiver pulls the pieces of a snapshot by number. The sender keeps the last piece, so a request may be lost or repeated.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
-import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { ProgramContext } from "./context.js";
+import type { ProgramContext } from "../context.js";
 
 const PIECE_BYTES = 256 << 10;
 /** Election timeouts without a message after which either side gives a transfer up. */

@@ -6,8 +6,8 @@
 import { hashOf } from "../../machine/equality.js";
 import type { Machine } from "../../machine/machine.js";
 import type { NodeId } from "../../traits/transport.js";
+import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
-import { nameCommands, nameMembers, type ProgramContext } from "./context.js";
 
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;

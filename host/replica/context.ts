@@ -1,12 +1,12 @@
 /** The context of the parts that guard a cluster while its programs change. */
 
-import type { Machine, StateStore } from "../../machine/machine.js";
-import type { ClusterContext } from "../../member/context.js";
-import type { ReplicaRecord } from "../../member/directory/replica-record.js";
-import type { NodeId } from "../../traits/transport.js";
-import type { KnownNotice } from "../events.js";
-import type { Interpreter } from "../state/interpreter.js";
-import type { QueuedMachine } from "../state/queued-machine.js";
+import type { Machine, StateStore } from "../machine/machine.js";
+import type { ClusterContext } from "../member/context.js";
+import type { ReplicaRecord } from "../member/directory/replica-record.js";
+import type { NodeId } from "../traits/transport.js";
+import type { KnownNotice } from "./events.js";
+import type { Interpreter } from "./state/interpreter.js";
+import type { QueuedMachine } from "./state/queued-machine.js";
 
 export interface ProgramContext extends ClusterContext {
   /** The newest machine of this program. */

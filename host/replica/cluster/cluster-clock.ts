@@ -5,7 +5,7 @@
 
 import { MemberRole } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { ProgramContext } from "./context.js";
+import type { ProgramContext } from "../context.js";
 
 /** Clocks that differ by less agree. */
 export const CLOCK_TOLERANCE_MS = 30_000;

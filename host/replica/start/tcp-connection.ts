@@ -3,18 +3,19 @@
 import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { join as joinPath } from "node:path";
-import { expectObject, expectText } from "../base/checks.js";
-import { exposureNotice, isExposed } from "../member/notices.js";
-import { MAX_REDIAL_MS } from "../member/roster.js";
-import { PROCESS_RUNTIME, sleep } from "../member/runtime.js";
-import { type NodeId, TransportError } from "../traits/transport.js";
-import { formatAddress, parseAddress } from "../transport/address.js";
-import type { Notice } from "../transport/notice.js";
-import { type Greeting, greet } from "../transport/tcp/greet.js";
-import { TcpTransport } from "../transport/tcp/tcp.js";
-import { type CredentialSource, Credentials } from "../transport/tls/credentials.js";
-import type { Events } from "./events.js";
-import { clusterOf, DEFAULT_TIMEOUT } from "./parts.js";
+import { expectObject, expectText } from "../../base/checks.js";
+import { sleep } from "../../base/runtime.js";
+import { exposureNotice, isExposed } from "../../member/notices.js";
+import { MAX_REDIAL_MS } from "../../member/roster.js";
+import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { type NodeId, TransportError } from "../../traits/transport.js";
+import { formatAddress, parseAddress } from "../../transport/address.js";
+import type { Notice } from "../../transport/notice.js";
+import { type Greeting, greet } from "../../transport/tcp/greet.js";
+import { TcpTransport } from "../../transport/tcp/tcp.js";
+import { type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
+import type { Events } from "../events.js";
+import { clusterOf, DEFAULT_TIMEOUT } from "../parts.js";
 import type { Connection, ConnectionRequest, ReplicaOptions } from "./start.js";
 
 /** ms between two attempts to reach the cluster. */

@@ -1,12 +1,12 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
-import type { Machine } from "../machine/machine.js";
-import { openBackup, writeBackup } from "../member/backup-file.js";
-import { kindsIn } from "../storage/fs/directory-kind.js";
-import { NodeFileSystem } from "../storage/fs/node-file-system.js";
-import type { Replica } from "./api.js";
+import type { Machine } from "../../machine/machine.js";
+import { openBackup, writeBackup } from "../../member/backup-file.js";
+import { kindsIn } from "../../storage/fs/directory-kind.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import type { Replica } from "../api.js";
+import { type BackupContents, backupOwnerOf } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
-import { type BackupContents, backupOwnerOf } from "./parts.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
 

@@ -1,20 +1,20 @@
 /** Puts together the parts that keep a machine's past as it was while its programs change. */
 
-import { reasonOf } from "../../base/fs-errors.js";
-import { isMalformed } from "../../machine/store-errors.js";
-import { sleep } from "../../member/runtime.js";
-import type { ReplicaSettings } from "../parts.js";
-import { StateNeededError } from "../state/interpreter.js";
-import { ChangedOutcomeError } from "../state/outcome-journal.js";
-import { ActivationError, type Release, releaseOf } from "../state/versions.js";
-import { ClusterClock } from "./cluster-clock.js";
+import { reasonOf } from "../base/fs-errors.js";
+import { sleep } from "../base/runtime.js";
+import { isMalformed } from "../machine/store-errors.js";
+import { ClusterClock } from "./cluster/cluster-clock.js";
 import type { ProgramContext } from "./context.js";
-import { EditDetector } from "./edit-detector.js";
-import { FailedActivations } from "./failed-activations.js";
-import { PeerMonitor, type PeerMonitorOptions } from "./peer-monitor.js";
-import { Rehearsals } from "./rehearsals.js";
-import { StateTransfer } from "./state-transfer.js";
-import { Upgrades, type UpgradesOptions } from "./upgrades.js";
+import { EditDetector } from "./history/edit-detector.js";
+import { StateTransfer } from "./history/state-transfer.js";
+import type { ReplicaSettings } from "./parts.js";
+import { StateNeededError } from "./state/interpreter.js";
+import { ChangedOutcomeError } from "./state/outcome-journal.js";
+import { ActivationError, type MachineVersion, versionOf } from "./state/versions.js";
+import { FailedActivations } from "./upgrades/failed-activations.js";
+import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
+import { Rehearsals } from "./upgrades/rehearsals.js";
+import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
 /** A larger state in memory is by default compared only after a snapshot. */
 const MAX_PERIODIC_BYTES = 1 << 20;
@@ -33,10 +33,10 @@ export class ProgramGuards {
   #isMalformed = false;
   #joinSnapshot: "none" | "begun" | "ended" = "none";
 
-  constructor(context: ProgramContext, options: Pick<PeerMonitorOptions & UpgradesOptions, "releaseOf" | "propose">) {
+  constructor(context: ProgramContext, options: Pick<PeerMonitorOptions & UpgradesOptions, "versionOf" | "propose">) {
     const { interpreter, machine } = context;
     const [clock, edits, rehearsals] = [new ClusterClock(context), new EditDetector(context), new Rehearsals(context)];
-    const release = releaseOf(machine);
+    const release = versionOf(machine);
     const ownStatus = () => ({
       release,
       code: edits.status(),
@@ -49,7 +49,7 @@ export class ProgramGuards {
     this.#context = context;
     this.#clock = clock;
     if (context.record.facts.hasLog) context.queue.beforeEntries ??= () => this.#borrowOutcomes();
-    this.#monitor = new PeerMonitor(context, { clock, edits, ownStatus, releaseOf: options.releaseOf });
+    this.#monitor = new PeerMonitor(context, { clock, edits, ownStatus, versionOf: options.versionOf });
     this.#rehearsals = rehearsals;
     this.#failedActivations = new FailedActivations(context, this.#monitor, rehearsals);
     this.#transfer = new StateTransfer(context);
@@ -85,7 +85,7 @@ export class ProgramGuards {
     return time;
   }
 
-  activated(before: Release, index: number): void {
+  activated(before: MachineVersion, index: number): void {
     if (before.version > 0 && index > this.#replayEnd) this.upgrades.reportActivation(before, index);
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.#snapshotSoon();

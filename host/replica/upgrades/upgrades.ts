@@ -3,13 +3,13 @@
  * when all members have it, and withdraws a command when a member no longer has it.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
-import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
+import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
-import { type Activation, type Release, releaseOf, supports } from "../state/versions.js";
-import { nameCommands, nameMembers, type ProgramContext } from "./context.js";
+import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
 import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
 import type { Rehearsals } from "./rehearsals.js";
 
@@ -22,15 +22,15 @@ export interface UpgradesOptions {
 export class Upgrades {
   readonly #context: ProgramContext;
   readonly #options: UpgradesOptions;
-  readonly #release: Release;
-  /** The signal of the tenure that waits for a rehearsal. */
+  readonly #release: MachineVersion;
+  /** The signal of the term that waits for a rehearsal. */
   #rehearsing: AbortSignal | undefined;
   #lastWait = "";
 
   constructor(context: ProgramContext, options: UpgradesOptions) {
     this.#context = context;
     this.#options = options;
-    this.#release = releaseOf(context.machine);
+    this.#release = versionOf(context.machine);
   }
 
   /** A migration must meet exactly the state that it was rehearsed on. */
@@ -45,7 +45,7 @@ export class Upgrades {
     else await this.#withdraw(signal);
   }
 
-  /** The work for the rest of its tenure. */
+  /** The work for the rest of its term. */
   async pursue(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#step(signal);
@@ -66,7 +66,7 @@ export class Upgrades {
     this.#lastWait = wait;
   }
 
-  reportActivation(before: Release, index: number): void {
+  reportActivation(before: MachineVersion, index: number): void {
     const { interpreter, notice } = this.#context;
     const { active } = interpreter.versions;
     if (!supports(before, active)) {
@@ -144,18 +144,18 @@ export class Upgrades {
   }
 
   /** The members that hold an activation up. A member of 0.2.0 cannot rehearse. */
-  #awaited(wanted: Release): NodeId[] {
+  #awaited(wanted: MachineVersion): NodeId[] {
     const migrates = this.#context.interpreter.versions.migratesTo(wanted.version);
     const isReady = (status: ProgramStatus | undefined) =>
       status !== undefined && supports(status.release, wanted) && (!migrates || hasNewestLibrary(status));
     return this.#options.monitor.statuses().flatMap(([member, status]) => (isReady(status) ? [] : [member]));
   }
 
-  #releases(): Release[] {
+  #releases(): MachineVersion[] {
     return this.#options.monitor.statuses().flatMap(([, status]) => status?.release ?? []);
   }
 
-  #activate(release: Release, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
+  #activate(release: MachineVersion, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
     const activation = this.#context.interpreter.versions.activationOf(release);
     return this.#propose(EntryKind.ACTIVATE, { ...activation, ...more }, signal);
   }
@@ -172,7 +172,7 @@ function hasNewestLibrary(status: ProgramStatus | undefined): boolean {
 }
 
 /** The version or the commands that one release has beyond another. */
-function nameChange(from: Release, to: Release): string {
+function nameChange(from: MachineVersion, to: MachineVersion): string {
   if (to.version !== from.version) return `version ${to.version}`;
   return nameCommands(to.commands.filter((name) => !from.commands.includes(name)));
 }

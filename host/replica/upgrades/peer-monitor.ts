@@ -3,20 +3,20 @@
  * carries their clocks and their recent outcomes.
  */
 
+import { sleep } from "../../base/runtime.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
 import type { Facts } from "../../member/directory/replica-record.js";
-import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { Release } from "../state/versions.js";
-import type { ClusterClock } from "./cluster-clock.js";
-import type { ProgramContext } from "./context.js";
-import type { CodeStatus, EditDetector, OutcomeRange } from "./edit-detector.js";
+import type { ClusterClock } from "../cluster/cluster-clock.js";
+import type { ProgramContext } from "../context.js";
+import type { CodeStatus, EditDetector, OutcomeRange } from "../history/edit-detector.js";
+import type { MachineVersion } from "../state/versions.js";
 
 /** A member of 0.2.0 tells only its release. */
 export interface ProgramStatus {
-  readonly release: Release;
+  readonly release: MachineVersion;
   readonly code?: CodeStatus;
   /** See `Interpreter.resumedAt`. */
   readonly resumedAt?: number;
@@ -48,7 +48,7 @@ export interface PeerMonitorOptions {
   readonly edits: EditDetector;
   ownStatus(): ProgramStatus;
   /** Asks a member of 0.2.0. */
-  releaseOf(peer: NodeId): Promise<Release | undefined>;
+  versionOf(peer: NodeId): Promise<MachineVersion | undefined>;
 }
 
 export class PeerMonitor {
@@ -129,7 +129,7 @@ export class PeerMonitor {
       ) as Response;
     } catch (error) {
       if (!(error instanceof PeerRequestError) || error.reason !== "unsupported") return undefined;
-      const release = await this.#options.releaseOf(peer);
+      const release = await this.#options.versionOf(peer);
       return release && { status: { release } };
     }
   }

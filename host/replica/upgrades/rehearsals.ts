@@ -1,13 +1,13 @@
 /** Each member tries a migration on its own state, with its own program, before the leader activates the version. */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { sleep } from "../../base/runtime.js";
 import type { Undo } from "../../machine/machine.js";
 import { ask, serve } from "../../member/context.js";
-import { sleep } from "../../member/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
+import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
-import type { ProgramContext } from "./context.js";
 
 /** Commands may repair the data, so a failed migration is tried again: after this many election timeouts, or this many times its duration. */
 const RETRY_TIMEOUTS = 5;

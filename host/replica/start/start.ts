@@ -1,20 +1,20 @@
 /** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
 
-import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
-import { warnOfUnknownOptions } from "../base/warning.js";
-import { expectKnownFields, expectMachine, type Machine } from "../machine/machine.js";
-import { ReplicaRecord } from "../member/directory/replica-record.js";
-import { PROCESS_RUNTIME } from "../member/runtime.js";
-import { MemoryStorage } from "../storage/memory.js";
-import { MemorySnapshotStore } from "../storage/snapshot/memory.js";
-import { RealTimers } from "../timer/real.js";
-import type { NodeId, Transport } from "../traits/transport.js";
-import { MemoryNetwork, MemoryTransport } from "../transport/memory.js";
-import type { CredentialFiles, CredentialSource } from "../transport/tls/credentials.js";
-import type { Replica } from "./api.js";
-import { checkSignal, checkTimeout } from "./calls/limits.js";
-import type { Member } from "./cluster/membership.js";
-import { Events, type ReplicaNotice } from "./events.js";
+import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
+import { warnOfUnknownOptions } from "../../base/warning.js";
+import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
+import { ReplicaRecord } from "../../member/directory/replica-record.js";
+import { PROCESS_RUNTIME } from "../../member/runtime.js";
+import { MemoryStorage } from "../../storage/memory.js";
+import { MemorySnapshotStore } from "../../storage/snapshot/memory.js";
+import { RealTimers } from "../../timer/real.js";
+import type { NodeId, Transport } from "../../traits/transport.js";
+import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
+import type { CredentialFiles, CredentialSource } from "../../transport/tls/credentials.js";
+import type { Replica } from "../api.js";
+import { checkSignal, checkTimeout } from "../calls/limits.js";
+import type { Member } from "../cluster/membership.js";
+import { Events, type ReplicaNotice } from "../events.js";
 import {
   COMPARE_MODES,
   clusterOf,
@@ -22,9 +22,9 @@ import {
   type ReplicaData,
   type ReplicaParts,
   type ReplicaSettings,
-} from "./parts.js";
-import { openReplica } from "./replica.js";
-import { BYTES_PER_KEY, type KeySettings } from "./state/deduplication.js";
+} from "../parts.js";
+import { openReplica } from "../replica.js";
+import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */

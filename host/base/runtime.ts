@@ -1,0 +1,33 @@
+/** Waiting and repeating on the alarms of a runtime, so that a simulator can supply the clock. */
+
+interface Alarms {
+  /** @returns a function that cancels the task */
+  after(ms: number, task: () => void): () => void;
+}
+
+/** Resolves after `ms` ms, or as soon as the signal is aborted. Never rejects. */
+export function sleep(runtime: Alarms, ms: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted === true) return Promise.resolve();
+  return new Promise((resolve) => {
+    const wake = () => {
+      cancel();
+      signal?.removeEventListener("abort", wake);
+      resolve();
+    };
+    const cancel = runtime.after(ms, wake);
+    signal?.addEventListener("abort", wake);
+  });
+}
+
+/**
+ * Runs a task every `ms` ms.
+ * @returns a function that cancels it
+ */
+export function repeat(runtime: Alarms, ms: number, task: () => void): () => void {
+  const run = () => {
+    cancel = runtime.after(ms, run);
+    task();
+  };
+  let cancel = runtime.after(ms, run);
+  return () => cancel();
+}
