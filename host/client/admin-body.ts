@@ -137,6 +137,6 @@ export type TransferredBody = v.InferOutput<typeof transferredSchema>;
 export const snapshotTakenSchema = v.object({ id, index, term: index });
 export type SnapshotTakenBody = v.InferOutput<typeof snapshotTakenSchema>;
 
-/** The body of an error; see host/server/net/http/http-error.ts. */
+/** The body of an error; see host/http/http-error.ts. */
 export const errorSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });
 export type ErrorBody = v.InferOutput<typeof errorSchema>;

@@ -5,6 +5,8 @@
  */
 
 import { sleep } from "../base/runtime.js";
+import type { HttpErrorName } from "../http/http-error.js";
+import type { RequestHandler } from "../http/message.js";
 import type { KvResult } from "../kv/machine.js";
 import type { SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
@@ -27,9 +29,7 @@ import type { LeaderRouter } from "./cluster/leader-router.js";
 import type { AdministeredNode, ServedNode } from "./cluster/served-node.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "./environment/runtime.js";
 import { ConnectionLimiter } from "./net/connection-limiter.js";
-import type { HttpErrorName } from "./net/http/http-error.js";
 import { type LocalRequest, type LocalResponse, requestInProcess } from "./net/http/in-process.js";
-import type { RequestHandler } from "./net/http/message.js";
 import type { RequestContext } from "./net/http/request-context.js";
 import type { Route, RouteAccess } from "./net/http/route.js";
 import { ClientListener, type ClientListenerOptions } from "./net/listener.js";

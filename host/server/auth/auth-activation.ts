@@ -7,6 +7,8 @@
  * bound to its leader's term, so none that is older than this word can still take effect.
  */
 
+import { unavailable } from "../../http/http-error.js";
+import { jsonResponse } from "../../http/response.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -16,8 +18,6 @@ import { type ForwardedRequest, type Forwarder, question } from "../cluster/forw
 import { httpAddressOf, isMajority } from "../cluster/served-node.js";
 import type { MemberResponse } from "../environment/member-client.js";
 import { ACCESS_PATH, USERS_PATH } from "../net/http/forwarded-paths.js";
-import { unavailable } from "../net/http/http-error.js";
-import { jsonResponse } from "../net/http/response.js";
 import type { Route } from "../net/http/route.js";
 
 /** The fact that a node keeps across restarts. */

@@ -4,8 +4,8 @@
  */
 
 import { isIP } from "node:net";
+import { HttpError } from "../../http/http-error.js";
 import { VERSION_PATH } from "../net/http/forwarded-paths.js";
-import { HttpError } from "../net/http/http-error.js";
 
 /** These tell nothing of the data. A node that joins is asked for its version under a name that it does not know yet. */
 const OPEN_PATHS = ["/healthz", "/livez", "/readyz", VERSION_PATH];

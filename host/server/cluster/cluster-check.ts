@@ -4,9 +4,9 @@
  */
 
 import { IDENTITY_HEADER, MISDIRECTED } from "../../client/admin-body.js";
+import { badRequest, HttpError } from "../../http/http-error.js";
 import { type ClusterIds, checkCluster, formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ACCESS_PATH, MEMBER_PATH, VERSION_PATH } from "../net/http/forwarded-paths.js";
-import { badRequest, HttpError } from "../net/http/http-error.js";
 
 const CLUSTER_HEADER = "metalraft-cluster";
 /** Questions that a node may ask before it knows the identity: while it joins, or after it has missed the upgrade. */

@@ -1,13 +1,13 @@
 /** The two kinds of cluster: servers alone, over TCP, and a cluster with boards, over UDP. All that differs between them is here. */
 
 import type { Capacity } from "../../core/plan.js";
+import { HttpError } from "../../http/http-error.js";
+import { jsonResponse } from "../../http/response.js";
 import { RaftError } from "../../node/errors.js";
 import { NO_SESSIONS, SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import type { DatagramOptions } from "../environment/environment.js";
 import type { ServerRuntime } from "../environment/runtime.js";
-import { HttpError } from "../net/http/http-error.js";
 import { expectParameters, memberId } from "../net/http/request-target.js";
-import { jsonResponse } from "../net/http/response.js";
 import type { Handler, Route } from "../net/http/route.js";
 import { type BoardBody, type BoardPlan, Boards, type BoardsOptions, SilentBoardError } from "./boards.js";
 

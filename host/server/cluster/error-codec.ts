@@ -7,9 +7,9 @@
 
 import * as v from "#included/valibot";
 import { DEFINITE_HEADER } from "../../client/headers.js";
+import { type HttpError, LIMIT_HEADER } from "../../http/http-error.js";
+import { type BufferedResponse, jsonResponse } from "../../http/response.js";
 import type { MemberResponse } from "../environment/member-client.js";
-import { type HttpError, LIMIT_HEADER } from "../net/http/http-error.js";
-import { type BufferedResponse, jsonResponse } from "../net/http/response.js";
 import { CLUSTER_ERROR_CODES, ClusterError } from "./cluster-error.js";
 
 export const CLUSTER_ERROR_TYPE = "application/vnd.metalraft.cluster-error+json";

@@ -7,13 +7,13 @@
 import { createServer, type Server, type Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { MemoryBudget } from "../../base/memory-budget.js";
+import { HttpError, type HttpErrorName } from "../../http/http-error.js";
+import type { HttpRequest, RequestHandler } from "../../http/message.js";
+import { errorResponse, sendResponse } from "../../http/response.js";
 import { checkBrackets, formatAddress, type SocketAddress } from "../../transport/address.js";
 import { Acceptor } from "../../transport/tls/acceptor.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
 import { ConnectionLimiter } from "./connection-limiter.js";
-import { HttpError, type HttpErrorName } from "./http/http-error.js";
-import type { HttpRequest, RequestHandler } from "./http/message.js";
-import { errorResponse, sendResponse } from "./http/response.js";
 import { Http1Server } from "./http1/server.js";
 import { type CallHandler, Http2Server } from "./http2/server.js";
 import type { RateLimiter } from "./rate-limiter.js";

@@ -2,10 +2,10 @@
 
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { badRequest, HttpError } from "../../http/http-error.js";
+import type { HttpRequest } from "../../http/message.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { isTrustedPeer, verifyPeer } from "../../transport/tls/trust.js";
-import { badRequest, HttpError } from "./http/http-error.js";
-import type { HttpRequest } from "./http/message.js";
 import { rawResponse } from "./http1/server.js";
 
 export interface ClientSecurity {

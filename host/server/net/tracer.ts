@@ -1,11 +1,11 @@
 /** The interface by which the server's parts trace requests. host/server/tracing/ implements it, and is loaded only with `--otlp`. */
 
 import type { IncomingHttpHeaders } from "node:http";
+import type { HttpRequest } from "../../http/message.js";
 import type { KvResult } from "../../kv/machine.js";
 import type { RaftNode, RaftNodeOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { SocketAddress } from "../../transport/address.js";
-import type { HttpRequest } from "./http/message.js";
 
 /** Traces requests. Each method returns undefined for a request that is not part of a recorded trace. */
 export interface Tracer {

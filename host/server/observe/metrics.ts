@@ -6,11 +6,11 @@
 import { statfs } from "node:fs/promises";
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from "#included/prom-client";
 import { RoleName } from "../../core/abi.js";
+import type { HttpErrorName } from "../../http/http-error.js";
 import type { NodeHealth, NodeReport, NodeStatus } from "../../node/raft-node.js";
 import type { WalStats } from "../../storage/wal/wal.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
-import type { HttpErrorName } from "../net/http/http-error.js";
 import type { TracerStats } from "../net/tracer.js";
 
 /** The sources of the numbers. */

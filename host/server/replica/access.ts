@@ -1,10 +1,10 @@
 /** Access to a replica's port: the origin of a request, and the proof that its caller may make calls or administer. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
+import { isForeignPage } from "../../http/browsers.js";
+import { HttpError } from "../../http/http-error.js";
 import { foreignHostOf, isLoopbackHost } from "../auth/host-check.js";
 import type { Caller } from "../net/caller.js";
-import { isForeignPage } from "../net/http/browsers.js";
-import { HttpError } from "../net/http/http-error.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 
 const CHALLENGE = { "www-authenticate": 'Bearer realm="metalraft"' };

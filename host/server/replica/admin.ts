@@ -1,6 +1,8 @@
 /** The server's administration routes at a replica. Its members have no HTTP addresses, so peer requests reach them. */
 
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
+import { HttpError } from "../../http/http-error.js";
+import { type BufferedResponse, jsonResponse } from "../../http/response.js";
 import { CorruptError, NotLeaderError, RaftError } from "../../node/errors.js";
 import { NotAppliedError } from "../../replica/calls/limits.js";
 import type { MemberView } from "../../replica/operations/remote-admin.js";
@@ -17,9 +19,7 @@ import { Forwarder } from "../cluster/forwarder.js";
 import { LeaderRouter } from "../cluster/leader-router.js";
 import { httpAddressIn } from "../cluster/served-node.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
-import { HttpError } from "../net/http/http-error.js";
 import { expectParameters, memberId } from "../net/http/request-target.js";
-import { type BufferedResponse, jsonResponse } from "../net/http/response.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 
 /** How long a member may take for its status, in ms: a user wants to see soon that it does not respond. */

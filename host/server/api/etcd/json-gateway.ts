@@ -2,15 +2,15 @@
 
 import type { DescMessage } from "#included/protobuf";
 import { reasonOf } from "../../../base/fs-errors.js";
+import { writePieces } from "../../../http/backpressure.js";
+import type { HttpResponse } from "../../../http/message.js";
+import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
-import { writePieces } from "../../net/backpressure.js";
 import { Call } from "../../net/grpc/call.js";
 import { checkTimeout, DEADLINE_EXCEEDED, timeoutOf } from "../../net/grpc/deadline.js";
 import { FanOut, type Method } from "../../net/grpc/method.js";
 import { Code, HTTP_STATUS, RpcError } from "../../net/grpc/status.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
-import type { HttpResponse } from "../../net/http/message.js";
-import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { Fields } from "../../net/protobuf/codec.js";
 import { decodeJson, encodeJson } from "../../net/protobuf/json.js";

@@ -1,8 +1,8 @@
 /** etcd's routes `/version` and `/health`. */
 
 import { reasonOf } from "../../../base/fs-errors.js";
+import { jsonResponse } from "../../../http/response.js";
 import { THIS_NODE } from "../../net/caller.js";
-import { jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { ETCD_CLUSTER_VERSION, ETCD_VERSION } from "./version.js";

@@ -1,5 +1,7 @@
 /** Requests between the nodes of a cluster for the store (see service/node-backend.ts). */
 
+import { badRequest, unavailable } from "../../../http/http-error.js";
+import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import { unguarded } from "../../../kv/guard.js";
 import { CLUSTER_VERSION, decodeRequest, StoreRequestError } from "../../../kv/request.js";
 import type { AccessControl } from "../../auth/access-control.js";
@@ -9,9 +11,7 @@ import { WRITE_HINT } from "../../cluster/cluster-error.js";
 import type { LeaderRouter } from "../../cluster/leader-router.js";
 import type { AdministeredNode } from "../../cluster/served-node.js";
 import { ACCESS_PATH, LEASE_PATH, MEMBER_PATH, REQUESTS_PATH, VERSION_PATH } from "../../net/http/forwarded-paths.js";
-import { badRequest, unavailable } from "../../net/http/http-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
-import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { NodeBackend } from "../../service/node-backend.js";
 import { permit, withStore } from "../v1/errors.js";

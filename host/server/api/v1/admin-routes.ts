@@ -14,6 +14,8 @@ import {
   wantedMembersSchema,
 } from "../../../client/admin-body.js";
 import { BASE_HEADER } from "../../../client/headers.js";
+import { badRequest } from "../../../http/http-error.js";
+import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import { formatCluster, NO_IDENTITY } from "../../../transport/cluster-identity.js";
 import { exactly, membersBody, withChange, withMember, withoutMember } from "../../cluster/admin-members.js";
 import {
@@ -23,10 +25,8 @@ import {
   type Edit,
   refusing,
 } from "../../cluster/administration.js";
-import { badRequest } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { expectParameters, memberId } from "../../net/http/request-target.js";
-import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 
 /** The longest JSON of a request: the maximum number of members, with long addresses. */

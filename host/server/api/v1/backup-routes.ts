@@ -3,11 +3,11 @@
  * backup` writes it to a file.
  */
 
+import { sendPieces, sendStream } from "../../../http/backpressure.js";
+import type { BufferedResponse } from "../../../http/response.js";
 import type { EntryPosition } from "../../../traits/machine.js";
 import type { BackupSource } from "../../cluster/backup-source.js";
-import { sendPieces, sendStream } from "../../net/backpressure.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 
 export const BACKUP_PATH = "/v1/backup";

@@ -1,5 +1,6 @@
 /** The route for the status of the whole cluster. This node asks every member, so a user needs to reach only one. */
 
+import { jsonResponse } from "../../../http/response.js";
 import { CLUSTER_PATH, type ClusterBody } from "../../cluster/cluster-body.js";
 import type { ClusterKind } from "../../cluster/cluster-kind.js";
 import { type Forwarder, question } from "../../cluster/forwarder.js";
@@ -7,7 +8,6 @@ import type { LeaderHistory } from "../../cluster/leader-history.js";
 import { type AdministeredNode, httpAddressOf } from "../../cluster/served-node.js";
 import type { Caller } from "../../net/caller.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import { jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StatusBody } from "./node-routes.js";
 

@@ -1,15 +1,15 @@
 /** The path of an HTTP request at a server or a replica: its route, its checks, its response or error, and its metrics. */
 
 import type { MemoryBudget } from "../../../base/memory-budget.js";
+import { refuseForeignPage, withoutDialog } from "../../../http/browsers.js";
+import { HttpError } from "../../../http/http-error.js";
+import type { HttpRequest, HttpResponse, RequestHandler } from "../../../http/message.js";
+import { type BufferedResponse, errorResponse, jsonResponse, sendResponse } from "../../../http/response.js";
 import { StoppedError } from "../../../node/errors.js";
 import { ClusterError, outcomeUnknown } from "../../cluster/cluster-error.js";
 import { CLUSTER_ERROR_TYPE, encodeError, fromHttp } from "../../cluster/error-codec.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
-import { refuseForeignPage, withoutDialog } from "../../net/http/browsers.js";
-import { HttpError } from "../../net/http/http-error.js";
-import type { HttpRequest, HttpResponse, RequestHandler } from "../../net/http/message.js";
 import { RequestContext } from "../../net/http/request-context.js";
-import { type BufferedResponse, errorResponse, jsonResponse, sendResponse } from "../../net/http/response.js";
 import { findHandler, findRoute, type Route, type RouteAccess } from "../../net/http/route.js";
 import type { Tracer } from "../../net/tracer.js";
 import type { Metrics } from "../../observe/metrics.js";

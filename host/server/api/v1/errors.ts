@@ -1,10 +1,10 @@
 /** The errors of the store's service and of the cluster, as HTTP errors. */
 
+import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../../http/http-error.js";
 import type { RequiredPermission } from "../../../kv/auth/authorize.js";
 import { StoreError, type StoreErrorName } from "../../../kv/errors.js";
 import type { AccessControl, CallOptions, Permit } from "../../auth/access-control.js";
 import { type ClusterError, type ClusterErrorCode, outcomeUnknown, WRITE_HINT } from "../../cluster/cluster-error.js";
-import { badRequest, HttpError, type HttpErrorName, LIMIT_HEADER, unavailable } from "../../net/http/http-error.js";
 
 const UNAVAILABLE: Readonly<Partial<Record<StoreErrorName, HttpErrorName>>> = {
   ErrNoLeader: "no leader",

@@ -3,13 +3,13 @@
  * and gets the first response again. docs/adr/R20-client-request-semantics.md says what keys promise.
  */
 
+import { badRequest, HttpError } from "../../../http/http-error.js";
+import type { BufferedResponse } from "../../../http/response.js";
 import type { KvResult } from "../../../kv/machine.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import { checkIdempotencyKey } from "../../../session/envelope.js";
 import { KEYED_HINT, outcomeUnknown } from "../../cluster/cluster-error.js";
 import { IDEMPOTENCY_HEADER } from "../../cluster/forwarder.js";
-import { badRequest, HttpError } from "../../net/http/http-error.js";
-import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext } from "../../net/http/route.js";
 
 /** "true" on a response that was given before. */

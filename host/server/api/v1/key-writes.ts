@@ -3,15 +3,15 @@
  * becomes the response.
  */
 
+import { badRequest, HttpError, storeFull } from "../../../http/http-error.js";
+import { type BufferedResponse, errorResponse, jsonResponse } from "../../../http/response.js";
 import { type KvCommand, KvCommandError, type KvCompare, type KvOperation } from "../../../kv/command.js";
 import type { KvStoreResult } from "../../../kv/store.js";
 import type { TxnRequest } from "../../../kv/types.js";
 import type { ForwardedRequest } from "../../cluster/forwarder.js";
-import { badRequest, HttpError, storeFull } from "../../net/http/http-error.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
 import type { RequestContext } from "../../net/http/request-context.js";
 import { expectParameters, keyOf } from "../../net/http/request-target.js";
-import { type BufferedResponse, errorResponse, jsonResponse } from "../../net/http/response.js";
 import type { StoreService } from "../../service/store-service.js";
 import { CommandWriter, type CommandWriterOptions } from "../../service/write/command-writer.js";
 import { refuse, withStore } from "./errors.js";

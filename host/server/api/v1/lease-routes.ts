@@ -6,11 +6,11 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
-import { badRequest, HttpError } from "../../net/http/http-error.js";
+import { badRequest, HttpError } from "../../../http/http-error.js";
+import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
 import { expectParameters, KEY_PREFIX, keyOf } from "../../net/http/request-target.js";
-import { type BufferedResponse, jsonResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import { withStore } from "./errors.js";

@@ -2,14 +2,14 @@
  * The routes for key ranges: `GET /v1/keys` lists the keys with a prefix, and `GET /v1/watch` streams their changes.
  */
 
+import { joined, writePieces } from "../../../http/backpressure.js";
+import { badRequest, HttpError, unavailable } from "../../../http/http-error.js";
+import type { HttpResponse } from "../../../http/message.js";
+import type { BufferedResponse } from "../../../http/response.js";
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type { KeyRange, RangeResult } from "../../../kv/types.js";
-import { joined, writePieces } from "../../net/backpressure.js";
-import { badRequest, HttpError, unavailable } from "../../net/http/http-error.js";
 import { longJsonResponse } from "../../net/http/long-response.js";
-import type { HttpResponse } from "../../net/http/message.js";
 import { ANY_LENGTH, CONSISTENCIES, checkKey, expectParameters } from "../../net/http/request-target.js";
-import type { BufferedResponse } from "../../net/http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import type { StoreService } from "../../service/store-service.js";
 import type { WatchEvent, WatchMessage, WatchStream } from "../../service/watch/watch-types.js";

@@ -1,6 +1,7 @@
 /** The routes for a node's own status, metrics, liveness and readiness. These requests are never forwarded. */
 
 import { type MemberBody, STATUS_PATH } from "../../../client/admin-body.js";
+import { type BufferedResponse, jsonResponse, textResponse } from "../../../http/response.js";
 import { checkReadiness } from "../../../member/readiness.js";
 import type { NodeStatus } from "../../../node/raft-node.js";
 import type { WalStats } from "../../../storage/wal/wal.js";
@@ -9,7 +10,6 @@ import type { TransportStats } from "../../../transport/stats.js";
 import { membersBody } from "../../cluster/admin-members.js";
 import { type AdministeredNode, isWitness } from "../../cluster/served-node.js";
 import { expectParameters } from "../../net/http/request-target.js";
-import { type BufferedResponse, jsonResponse, textResponse } from "../../net/http/response.js";
 import type { Handler, Route, RouteAccess } from "../../net/http/route.js";
 import type { Metrics } from "../../observe/metrics.js";
 import type { LocalState } from "./local-state.js";

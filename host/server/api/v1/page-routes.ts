@@ -1,7 +1,7 @@
 /** The explorer's page, at `/`. */
 
-import { HttpError } from "../../net/http/http-error.js";
-import { type BufferedResponse, textResponse } from "../../net/http/response.js";
+import { HttpError } from "../../../http/http-error.js";
+import { type BufferedResponse, textResponse } from "../../../http/response.js";
 import type { RequestContext, Route } from "../../net/http/route.js";
 import { PageFiles } from "./page-files.js";
 

@@ -6,10 +6,10 @@
  * the comparison and the write.
  */
 
+import { badRequest, HttpError } from "../../../http/http-error.js";
+import { type BufferedResponse, errorResponse } from "../../../http/response.js";
 import type { KvCompare } from "../../../kv/command.js";
-import { badRequest, HttpError } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/request-context.js";
-import { type BufferedResponse, errorResponse } from "../../net/http/response.js";
 
 /** The index in a response that identifies the value. */
 export const MOD_INDEX_HEADER = "metalraft-mod-index";

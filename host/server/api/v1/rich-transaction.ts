@@ -10,6 +10,7 @@
  */
 
 import * as v from "#included/valibot";
+import { badRequest } from "../../../http/http-error.js";
 import { NO_END, prefixEnd } from "../../../kv/key-range.js";
 import type {
   Compare,
@@ -20,7 +21,6 @@ import type {
   TxnRequest,
   TxnResult,
 } from "../../../kv/types.js";
-import { badRequest } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { entryTexts } from "./entry-json.js";
 import { base64, newKey as newKeyText, text } from "./txn-json.js";

@@ -11,8 +11,8 @@
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../../base/fs-errors.js";
+import { badRequest } from "../../../http/http-error.js";
 import { type KvCompare, type KvOperation, MAX_KEY_BYTES } from "../../../kv/command.js";
-import { badRequest } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-error.js";
 import { ANY_LENGTH, checkKey } from "../../net/http/request-target.js";
 

@@ -2,8 +2,8 @@
 
 import type { DescMessage } from "#included/protobuf";
 import { Reservation } from "../../../base/memory-budget.js";
-import { type ClientResources, Inbox, writePieces } from "../backpressure.js";
-import { HttpError } from "../http/http-error.js";
+import { type ClientResources, Inbox, writePieces } from "../../../http/backpressure.js";
+import { HttpError } from "../../../http/http-error.js";
 import { FREE_REQUEST_BYTES, type Http2Request, type Http2Response } from "../http2/stream.js";
 import type { Fields } from "../protobuf/codec.js";
 import { isLong, retainedBytes } from "../protobuf/parts.js";

@@ -2,7 +2,7 @@
 
 import { EventEmitter } from "node:events";
 import type { TimeSlicer } from "../../../base/time-slicer.js";
-import type { BodyReader, HttpResponse, RequestHandler } from "./message.js";
+import type { BodyReader, HttpResponse, RequestHandler } from "../../../http/message.js";
 
 /** A body arrives in chunks of this size, as it does over a socket. */
 const CHUNK_BYTES = 64 << 10;

@@ -1,8 +1,8 @@
 /** Long JSON responses, which are made and sent in pieces. */
 
-import { joined, sendPieces } from "../backpressure.js";
-import type { HttpResponse } from "./message.js";
-import { type BufferedResponse, jsonResponse } from "./response.js";
+import { joined, sendPieces } from "../../../http/backpressure.js";
+import type { HttpResponse } from "../../../http/message.js";
+import { type BufferedResponse, jsonResponse } from "../../../http/response.js";
 
 /** The memory that a page of keys holds while it is sent: the longest value. */
 const USUAL_RETAINED_BYTES = 2 << 20;

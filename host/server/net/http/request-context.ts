@@ -2,10 +2,10 @@
 
 import type { MemoryBudget } from "../../../base/memory-budget.js";
 import { TIMEOUT_HEADER } from "../../../client/headers.js";
+import type { HttpRequest, HttpResponse } from "../../../http/message.js";
+import { type BodyLimits, RequestBody } from "../../../http/request-body.js";
 import { type ServerRuntime, SYSTEM_RUNTIME } from "../../environment/runtime.js";
 import { type Caller, callerOf, FORWARDED_HEADER } from "../caller.js";
-import type { HttpRequest, HttpResponse } from "./message.js";
-import { type BodyLimits, RequestBody } from "./request-body.js";
 import { splitTarget, type Target } from "./request-target.js";
 
 export interface RequestContextOptions {

@@ -1,7 +1,7 @@
 /** Reads the target of a request. `URL` is not used, because it would resolve "..", which is a valid key. */
 
+import { badRequest } from "../../../http/http-error.js";
 import { MAX_KEY_BYTES } from "../../../kv/command.js";
-import { badRequest } from "./http-error.js";
 
 export const KEY_PREFIX = "/v1/kv/";
 

@@ -1,8 +1,8 @@
 /** Routes, and the lookup of a handler by path and method. */
 
-import { HttpError, methodNotAllowed } from "./http-error.js";
+import { HttpError, methodNotAllowed } from "../../../http/http-error.js";
+import type { BufferedResponse } from "../../../http/response.js";
 import type { RequestContext } from "./request-context.js";
-import type { BufferedResponse } from "./response.js";
 
 export type { RequestContext } from "./request-context.js";
 

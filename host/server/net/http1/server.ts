@@ -14,12 +14,12 @@ import {
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { codeOf, reasonOf } from "../../../base/fs-errors.js";
-import type { ClientResources } from "../backpressure.js";
-import { badRequest, type HttpError, type HttpErrorName, tooLarge, tooSlow } from "../http/http-error.js";
-import type { RequestHandler } from "../http/message.js";
-import { errorResponse, sendResponse } from "../http/response.js";
+import type { ClientResources } from "../../../http/backpressure.js";
+import { badRequest, type HttpError, type HttpErrorName, tooLarge, tooSlow } from "../../../http/http-error.js";
+import type { RequestHandler } from "../../../http/message.js";
+import { checkHost, Http1Request, Http1Response } from "../../../http/node-messages.js";
+import { errorResponse, sendResponse } from "../../../http/response.js";
 import { LINGER_MS, type Timeouts } from "../timeouts.js";
-import { checkHost, Http1Request, Http1Response } from "./messages.js";
 
 /** The limit of `node:http` for the extensions of a chunk, in bytes. */
 const MAX_EXTENSION_BYTES = 16 << 10;

@@ -8,8 +8,8 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import type { Socket } from "node:net";
-import type { ClientResources } from "../backpressure.js";
-import type { RequestHandler } from "../http/message.js";
+import type { ClientResources } from "../../../http/backpressure.js";
+import type { RequestHandler } from "../../../http/message.js";
 import { LINGER_MS, type Timeouts } from "../timeouts.js";
 import { destroySoon } from "./destroy.js";
 import { NEEDS_RESET_FILTER, withoutResets } from "./reset-filter.js";

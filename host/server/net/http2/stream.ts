@@ -4,9 +4,9 @@ import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type Ser
 import type { Socket } from "node:net";
 import { type MemoryBudget, Reservation } from "../../../base/memory-budget.js";
 import { TIME_SLICER } from "../../../base/time-slicer.js";
-import { type ClientResources, Outbox } from "../backpressure.js";
-import { cutShort, type HttpError, noRoom, tooSlow } from "../http/http-error.js";
-import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
+import { type ClientResources, Outbox } from "../../../http/backpressure.js";
+import { cutShort, type HttpError, noRoom, tooSlow } from "../../../http/http-error.js";
+import type { BodyReader, HttpRequest, HttpResponse } from "../../../http/message.js";
 import { LINGER_MS } from "../timeouts.js";
 import { destroySoon } from "./destroy.js";
 

@@ -3,8 +3,8 @@
 import * as cbor from "#included/cborg";
 import { reasonOf } from "../../../base/fs-errors.js";
 import { CBOR_TYPE } from "../../../client/replica/protocol.js";
+import { badRequest } from "../../../http/http-error.js";
 import { checkData, decodeData, encodeData, TAG_DECODERS } from "../../../machine/codec.js";
-import { badRequest } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/route.js";
 
 /** The time for a bigint grows with the square of its length. */

@@ -2,12 +2,12 @@
 
 import { repeat } from "../../../base/runtime.js";
 import { EVENT_STREAM_TYPE, FAILURE_EVENT, HEARTBEAT_MS } from "../../../client/replica/protocol.js";
+import { unavailable } from "../../../http/http-error.js";
 import { encodeData } from "../../../machine/codec.js";
 import { StoppedError } from "../../../node/errors.js";
 import type { QueryOptions } from "../../../replica/calls/queries.js";
 import type { WatchResult } from "../../../replica/calls/watches.js";
 import type { RunningReplica } from "../../../replica/replica.js";
-import { unavailable } from "../../net/http/http-error.js";
 import type { RequestContext } from "../../net/http/route.js";
 import { failureOf } from "./failures.js";
 import { type Format, responseFormat } from "./formats.js";

@@ -12,6 +12,8 @@ import {
   Path,
   type Reply,
 } from "../../../client/replica/protocol.js";
+import { badRequest, HttpError } from "../../../http/http-error.js";
+import type { BufferedResponse } from "../../../http/response.js";
 import { handlerOf } from "../../../machine/machine.js";
 import { TICKET } from "../../../replica/calls/commands.js";
 import type { QueryOptions } from "../../../replica/calls/queries.js";
@@ -19,9 +21,7 @@ import type { RunningReplica } from "../../../replica/replica.js";
 import { checkIdempotencyKey } from "../../../session/envelope.js";
 import { DEFAULT_REQUEST_TIMEOUT_MS } from "../../api/v1/dispatcher.js";
 import { idempotencyKeyOf } from "../../api/v1/idempotency.js";
-import { badRequest, HttpError } from "../../net/http/http-error.js";
 import { describeIssue } from "../../net/http/json-error.js";
-import type { BufferedResponse } from "../../net/http/response.js";
 import type { Handler, RequestContext, Route } from "../../net/http/route.js";
 import { type AccessPolicy, crossOriginHeaders, expectCaller } from "../access.js";
 import { failureOf } from "./failures.js";

@@ -3,11 +3,11 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { type BufferedResponse, errorResponse } from "../../../../host/http/response.js";
 import { toRpcError } from "../../../../host/server/api/etcd/errors.js";
 import { fromCluster } from "../../../../host/server/api/v1/errors.js";
 import { CLUSTER_ERROR_CODES, ClusterError } from "../../../../host/server/cluster/cluster-error.js";
 import { CLUSTER_ERROR_TYPE, decodeError, encodeError } from "../../../../host/server/cluster/error-codec.js";
-import { type BufferedResponse, errorResponse } from "../../../../host/server/net/http/response.js";
 import { HOST, startService } from "../api/v1/http-fixture.js";
 
 function received({ body, headers, status }: BufferedResponse) {

@@ -8,7 +8,7 @@ import { connect as connectPlainly } from "node:net";
 import { type ConnectionOptions, connect } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeCertificates } from "../../../../host/cli/certs/certs-directory.js";
-import { sendResponse, textResponse } from "../../../../host/server/net/http/response.js";
+import { sendResponse, textResponse } from "../../../../host/http/response.js";
 import { destroySoon } from "../../../../host/server/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { TestAuthority } from "../../transport/certificates.js";

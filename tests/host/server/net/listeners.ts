@@ -2,10 +2,10 @@
 
 import { onTestFinished } from "vitest";
 import { MemoryBudget } from "../../../../host/base/memory-budget.js";
-import { HttpError } from "../../../../host/server/net/http/http-error.js";
-import type { HttpRequest, HttpResponse } from "../../../../host/server/net/http/message.js";
+import { HttpError } from "../../../../host/http/http-error.js";
+import type { HttpRequest, HttpResponse } from "../../../../host/http/message.js";
+import { errorResponse, jsonResponse, sendResponse } from "../../../../host/http/response.js";
 import { RequestContext } from "../../../../host/server/net/http/request-context.js";
-import { errorResponse, jsonResponse, sendResponse } from "../../../../host/server/net/http/response.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 
 const MAX_BODY_BYTES = 1000;

@@ -1,7 +1,7 @@
 /** The server never destroys a stream while Node reads one of its frames: Node would then use freed memory, mostly without a crash. */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { RequestHandler } from "../../../../../host/server/net/http/message.js";
+import type { RequestHandler } from "../../../../../host/http/message.js";
 import { startListener } from "../listeners.js";
 import { DATA, END_STREAM, frame, headers, RawClient, RST_STREAM } from "./raw-client.js";
 

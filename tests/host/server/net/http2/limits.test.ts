@@ -5,7 +5,7 @@ import { connect, constants } from "node:http2";
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { MemoryBudget } from "../../../../../host/base/memory-budget.js";
-import type { HttpResponse } from "../../../../../host/server/net/http/message.js";
+import type { HttpResponse } from "../../../../../host/http/message.js";
 import { MAX_CANCELLED, MAX_STREAMS } from "../../../../../host/server/net/http2/server.js";
 import { streamWindow } from "../../../../../host/server/net/http2/stream.js";
 import { serveEtcd } from "../../api/etcd/served.js";

@@ -2,9 +2,8 @@
 
 import { PassThrough } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { MemoryBudget } from "../../../../host/base/memory-budget.js";
-import { TimeSlicer } from "../../../../host/base/time-slicer.js";
-import { SYSTEM_RUNTIME } from "../../../../host/server/environment/runtime.js";
+import { MemoryBudget } from "../../../host/base/memory-budget.js";
+import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import {
   Inbox,
   MAX_WAIT_MS,
@@ -12,9 +11,10 @@ import {
   SLOW_CLIENT_MS,
   STALLED_READER_MS,
   sendPieces,
-} from "../../../../host/server/net/backpressure.js";
-import { requestInProcess } from "../../../../host/server/net/http/in-process.js";
-import type { RequestHandler } from "../../../../host/server/net/http/message.js";
+} from "../../../host/http/backpressure.js";
+import type { RequestHandler } from "../../../host/http/message.js";
+import { SYSTEM_RUNTIME } from "../../../host/server/environment/runtime.js";
+import { requestInProcess } from "../../../host/server/net/http/in-process.js";
 
 const MIB = 1 << 20;
 

@@ -1,7 +1,7 @@
 /** Reads the body of a request. One that is too long is refused as soon as that is known, and is never buffered. */
 
-import { SMALL_BYTES } from "../../../base/memory-budget.js";
-import { type ClientResources, Inbox } from "../backpressure.js";
+import { SMALL_BYTES } from "../base/memory-budget.js";
+import { type ClientResources, Inbox } from "./backpressure.js";
 import { noRoom, tooLarge } from "./http-error.js";
 import type { HttpRequest } from "./message.js";
 

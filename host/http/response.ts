@@ -1,6 +1,6 @@
 /** Responses that are sent whole, with their standard headers. */
 
-import { DEFINITE_HEADER } from "../../../client/headers.js";
+import { DEFINITE_HEADER } from "../client/headers.js";
 import { type HttpError, RETRY_AFTER_SECONDS } from "./http-error.js";
 import type { HttpRequest, HttpResponse } from "./message.js";
 

@@ -2,7 +2,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
-import type { TimeSlicer } from "../../../base/time-slicer.js";
+import type { TimeSlicer } from "../base/time-slicer.js";
 
 export interface HttpRequest {
   readonly method: string;

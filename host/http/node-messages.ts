@@ -1,10 +1,10 @@
 /** The requests and responses of `node:http` in the form that handlers use. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { TIME_SLICER } from "../../../base/time-slicer.js";
-import { type ClientResources, Outbox } from "../backpressure.js";
-import { badRequest, cutShort, type HttpError } from "../http/http-error.js";
-import type { BodyReader, HttpRequest, HttpResponse } from "../http/message.js";
+import { TIME_SLICER } from "../base/time-slicer.js";
+import { type ClientResources, Outbox } from "./backpressure.js";
+import { badRequest, cutShort, type HttpError } from "./http-error.js";
+import type { BodyReader, HttpRequest, HttpResponse } from "./message.js";
 
 /**
  * How many bytes of a refused body are read and discarded, and for how many ms. A client may read the response only after

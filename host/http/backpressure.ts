@@ -4,9 +4,9 @@
  */
 
 import type { Writable } from "node:stream";
-import { type MemoryBudget, SMALL_BYTES, type Transfer } from "../../base/memory-budget.js";
-import type { ServerRuntime } from "../environment/runtime.js";
-import type { HttpResponse } from "./http/message.js";
+import { type MemoryBudget, SMALL_BYTES, type Transfer } from "../base/memory-budget.js";
+import type { MemberRuntime } from "../member/runtime.js";
+import type { HttpResponse } from "./message.js";
 
 /** {@link joined} ends a piece once it has this many characters. */
 const PIECE_LENGTH = 16 << 10;
@@ -30,7 +30,7 @@ export const MAX_WAIT_MS = 20_000;
 export interface ClientResources {
   /** The total for all that is held for clients. */
   readonly budget: MemoryBudget;
-  readonly runtime: Pick<ServerRuntime, "after" | "now">;
+  readonly runtime: Pick<MemberRuntime, "after" | "now">;
 }
 
 /** {@link Transfer.acquire}, with a time limit. */
