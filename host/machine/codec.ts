@@ -1,18 +1,17 @@
 /** The codec of inputs and results: CBOR (RFC 8949), with tags for the plain data that has no type of its own there. */
 
 import * as cbor from "#included/cborg";
-import { isSimpleData, walk } from "./plain-data.js";
-import { decodeSmall, encodeSmall, UNSUPPORTED } from "./small-cbor.js";
+import { dateOf, decodeDirectly, dictionaryOf, UNSUPPORTED } from "./cbor/decoder.js";
+import { encodeDirectly } from "./cbor/encoder.js";
+import { LONE_SURROGATE, Tag } from "./cbor/format.js";
+import { cloneData, isPlainData, walk } from "./plain-data.js";
 
 /** The encoder and the decoder are recursive. */
 const MAX_DEPTH = 256;
 /** An object counts each time that it occurs, so a small value with shared parts can be a huge one. */
 const MAX_OBJECTS = 1 << 24;
-/** Registered: JSON in a byte string. It carries a string with half of a surrogate pair, which UTF-8 cannot. */
-const TAG_JSON = 262;
-/** Private: an object without a prototype. */
-const TAG_DICTIONARY = 0x4d52_0001;
-const LONE_SURROGATE = /\p{Surrogate}/u;
+/** The time to print a bigint grows with the square of its length. */
+const MAX_UNTRUSTED_BIGINT_BYTES = 256;
 
 export type EncodeOptions = NonNullable<Parameters<typeof cbor.encode>[1]>;
 export type DecodeOptions = NonNullable<Parameters<typeof cbor.decode>[1]>;
@@ -25,22 +24,21 @@ export const TYPE_ENCODERS: Readonly<Record<string, TypeEncoder>> = {
   Map: cbor.mapEncoder,
   Set: cbor.setEncoder,
   string: (text: string) =>
-    LONE_SURROGATE.test(text) ? tagged(TAG_JSON, new TextEncoder().encode(JSON.stringify(text))) : null,
+    LONE_SURROGATE.test(text) ? tagged(Tag.JSON, new TextEncoder().encode(JSON.stringify(text))) : null,
   Object: (object: object, _type, options) => {
     if (Object.getPrototypeOf(object) !== null) return null;
-    return tagged(TAG_DICTIONARY, Object.entries(object), options);
+    return tagged(Tag.DICTIONARY, Object.entries(object), options);
   },
 };
 
 export const TAG_DECODERS: NonNullable<DecodeOptions["tags"]> = {
-  [cbor.TAG_BIGINT_POS]: cbor.bigIntDecoder,
-  [cbor.TAG_BIGINT_NEG]: cbor.bigNegIntDecoder,
-  [cbor.TAG_MAP]: cbor.mapDecoder,
-  [cbor.TAG_SET]: cbor.setDecoder,
-  // Seconds with a fraction are not exact.
-  [cbor.TAG_DATE_EPOCH]: (decode) => new Date(Math.round((decode() as number) * 1000)),
-  [TAG_JSON]: (decode) => JSON.parse(new TextDecoder().decode(decode() as Uint8Array)),
-  [TAG_DICTIONARY]: (decode) => Object.setPrototypeOf(Object.fromEntries(decode() as [string, unknown][]), null),
+  [Tag.BIGINT]: cbor.bigIntDecoder,
+  [Tag.NEGATIVE_BIGINT]: cbor.bigNegIntDecoder,
+  [Tag.MAP]: cbor.mapDecoder,
+  [Tag.SET]: cbor.setDecoder,
+  [Tag.DATE]: (decode) => dateOf(decode() as number),
+  [Tag.JSON]: (decode) => JSON.parse(new TextDecoder().decode(decode() as Uint8Array)),
+  [Tag.DICTIONARY]: (decode) => dictionaryOf(decode() as [string, unknown][]),
 };
 
 /** Keys keep their order, because a command can see it. */
@@ -54,13 +52,20 @@ export function tagged(tag: number, content: unknown, options?: EncodeOptions) {
 
 const ENCODE = encodeOptions(TYPE_ENCODERS);
 const DECODE: DecodeOptions = { tags: TAG_DECODERS };
+const DECODE_UNTRUSTED: DecodeOptions = {
+  tags: {
+    ...TAG_DECODERS,
+    [Tag.BIGINT]: (decode) => magnitudeOf(decode()),
+    [Tag.NEGATIVE_BIGINT]: (decode) => -1n - magnitudeOf(decode()),
+  },
+};
 
 /**
  * @param subject and `root` name the value in an error
  * @throws {DataError} unless the value is plain data
  */
 export function checkData(value: unknown, subject: string, root: string): void {
-  if (isSimpleData(value)) return;
+  if (isPlainData(value, MAX_DEPTH, MAX_OBJECTS)) return;
   let objects = 0;
   const enter = (_: object, depth: number) => {
     if (++objects > MAX_OBJECTS) return `one of more than ${MAX_OBJECTS} objects`;
@@ -71,22 +76,40 @@ export function checkData(value: unknown, subject: string, root: string): void {
 
 /** @param value plain data; see {@link checkData} */
 export function encodeData(value: unknown): Uint8Array {
-  return encodeSmall(value)?.slice() ?? cbor.encode(value, ENCODE);
+  return encodeDirectly(value)?.slice() ?? cbor.encode(value, ENCODE);
 }
 
 /** Like {@link encodeData}, for a caller that copies the bytes before anything else is encoded. */
 export function encodeTransient(value: unknown): Uint8Array {
-  return encodeSmall(value) ?? cbor.encode(value, ENCODE);
+  return encodeDirectly(value) ?? cbor.encode(value, ENCODE);
 }
 
 /** The value shares no memory with the bytes. */
 export function decodeData(bytes: Uint8Array): unknown {
-  const value = decodeSmall(bytes);
+  const value = decodeDirectly(bytes);
   return value === UNSUPPORTED ? cbor.decode(bytes, DECODE) : value;
 }
 
-/** @throws {DataError} */
+/**
+ * Like {@link decodeData}, for a caller's bytes. The value still needs {@link checkData}.
+ * @throws if the bytes are malformed; a RangeError if they are nested too deeply
+ */
+export function decodeUntrusted(bytes: Uint8Array): unknown {
+  const value = decodeDirectly(bytes);
+  return value === UNSUPPORTED ? cbor.decode(bytes, DECODE_UNTRUSTED) : value;
+}
+
+/**
+ * Gives the value that encoding and decoding would give.
+ * @throws {DataError}
+ */
 export function copyData(value: unknown, subject: string, root: string): unknown {
   checkData(value, subject, root);
-  return typeof value === "object" ? decodeData(encodeTransient(value)) : value;
+  return cloneData(value);
+}
+
+function magnitudeOf(bytes: unknown): bigint {
+  if (bytes instanceof Uint8Array && bytes.length <= MAX_UNTRUSTED_BIGINT_BYTES)
+    return BigInt(bytes.reduce((hex, byte) => hex + byte.toString(16).padStart(2, "0"), "0x0"));
+  throw new Error(`a bigint has at most ${MAX_UNTRUSTED_BIGINT_BYTES} bytes`);
 }

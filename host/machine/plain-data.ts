@@ -6,8 +6,6 @@ const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 const PATH_ENDS = 8;
 /** Values that are checked between two pauses. */
 const VALUES_PER_STEP = 1024;
-/** Below every limit on the depth, so a simple value needs no check of that. */
-const MAX_SIMPLE_VALUES = 200;
 
 export type DataKind = "Array" | "Object" | "Map" | "Set" | "Date" | "Uint8Array";
 
@@ -68,22 +66,58 @@ export function* walk(root: unknown, options: WalkOptions): Generator<undefined,
   }
 }
 
-/** A quick check for a small input or result that consists of objects, arrays and bytes. If it fails, {@link walk} decides. */
-export function isSimpleData(value: unknown): boolean {
-  return spend(value, MAX_SIMPLE_VALUES) >= 0;
+/** A quick, recursive check of an input or a result. If it fails, {@link walk} finds the reason. */
+export function isPlainData(value: unknown, maxDepth: number, maxObjects: number): boolean {
+  return spend(value, maxDepth, maxObjects) >= 0;
 }
 
-/** @returns the budget that is left after one for each value; negative if a value is not simple */
-function spend(value: unknown, budget: number): number {
-  if (budget <= 0 || typeof value === "function" || typeof value === "symbol") return -1;
-  let left = budget - 1;
-  if (typeof value !== "object" || value === null) return left;
+/** @returns the budget that is left after one for each object; negative if a value is refused */
+function spend(value: unknown, levels: number, budget: number): number {
+  if (typeof value !== "object" || value === null) return isScalar(value) ? budget : -1;
   const kind = dataKindOf(value);
-  if (kind === "Uint8Array") return left;
-  if ((kind !== "Object" && kind !== "Array") || checkKeys(value, kind) !== undefined) return -1;
-  const items = Array.isArray(value) ? value : Object.values(value);
-  for (let at = 0; at < items.length && left >= 0; at++) left = at in items ? spend(items[at], left) : -1;
+  if (levels === 0 || kind === undefined || checkKeys(value, kind) !== undefined) return -1;
+  const items = kind === "Object" ? Object.values(value) : itemsOf(value, kind);
+  let left = budget - 1;
+  for (let at = 0; at < items.length && left >= 0; at++) {
+    const item = items[at];
+    left = item === undefined && !(at in items) ? -1 : spend(item, levels - 1, left);
+  }
   return left;
+}
+
+/** A deep copy of plain data, in this realm. An object that occurs twice becomes two, and a Buffer becomes a Uint8Array. */
+export function cloneData(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  switch (dataKindOf(value)) {
+    case "Array":
+      return [...(value as unknown[])].map(cloneData);
+    case "Set":
+      return new Set([...(value as Set<unknown>)].map(cloneData));
+    case "Map":
+      return cloneMap(value as Map<unknown, unknown>);
+    case "Date":
+      return new Date((value as Date).getTime());
+    case "Uint8Array":
+      return new Uint8Array(value as Uint8Array);
+    default:
+      return cloneObject(value);
+  }
+}
+
+function cloneMap(map: Map<unknown, unknown>): Map<unknown, unknown> {
+  const copy = new Map<unknown, unknown>();
+  for (const [key, item] of map) copy.set(cloneData(key), cloneData(item));
+  return copy;
+}
+
+function cloneObject(object: object): object {
+  // The spread defines each key, so an assignment to `__proto__` does not reach the prototype.
+  const copy: Record<string, unknown> = { ...object };
+  for (const key of Object.keys(copy)) {
+    const item = copy[key];
+    if (typeof item === "object") copy[key] = cloneData(item);
+  }
+  return Object.getPrototypeOf(object) === null ? Object.setPrototypeOf(copy, null) : copy;
 }
 
 /** The kind of a plain object, also of one from another realm; undefined for an instance of any other class. */

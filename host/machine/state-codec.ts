@@ -12,10 +12,10 @@
 import * as cbor from "#included/cborg";
 import { FieldWriter } from "../base/bytes.js";
 import type { ByteReader } from "./byte-stream.js";
+import { BasicEncoder } from "./cbor/encoder.js";
 import { encodeOptions, TAG_DECODERS, TYPE_ENCODERS, type TypeEncoder, tagged } from "./codec.js";
 import { sortedItemsOf } from "./equality.js";
 import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
-import { SmallEncoder } from "./small-cbor.js";
 
 /** Private. */
 const TAG_REFERENCE = 0x4d52_0002;
@@ -66,7 +66,7 @@ export function* encodeState(state: unknown, shared: ReadonlySet<object>, sortsK
   const sharedIds = new Map<object, number>();
   /** By id. */
   const containers: object[] = [[state]];
-  const shortcut = new SmallEncoder(new Uint8Array(SMALL_FRAME_BYTES), shared.size > 0 ? shared : undefined);
+  const shortcut = new BasicEncoder(new Uint8Array(SMALL_FRAME_BYTES), shared.size > 0 ? shared : undefined);
   let room = 0;
   const encoders = { ...TYPE_ENCODERS };
   let frame: unknown[] = [];

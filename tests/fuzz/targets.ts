@@ -1,5 +1,6 @@
 /** The parsers of this project that read bytes from disks, other nodes or clients, by their names for `npm run fuzz`. */
 
+import { codec } from "./codec-target.js";
 import { backupImages, backups, groupHeads, groupLog, log } from "./file-targets.js";
 import type { Target } from "./fuzzer.js";
 import { commands, snapshots } from "./store-targets.js";
@@ -13,6 +14,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   backups,
   "backup-images": backupImages,
   commands,
+  codec,
   "tcp-frames": tcpFrames,
   "peer-messages": peerMessages,
   grpc,
