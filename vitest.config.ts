@@ -10,6 +10,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
 import { finishedFiles, REST_FLAG } from "./host/tools/testing/quick-record.mjs";
+import { LONG_FILES, TIER_VARIABLE } from "./host/tools/testing/tiers.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 300_000;
@@ -27,12 +28,9 @@ const APART = [
 ];
 
 /** Files that wait for the processes that they start. */
-const WAITING = /[\\/]tests[\\/](e2e|firmware)[\\/]/;
+const WAITING = /[\\/]tests[\\/](e2e|firmware|smoke)[\\/]/;
 
-/** Long tests are for `npm run test:all`, and for who names them. */
-const LONG = "tests/**/*.long.test.ts";
-const takesLong =
-  process.env["METALRAFT_TESTS"] === "all" || process.argv.some((argument) => argument.includes("long"));
+const isQuick = process.env[TIER_VARIABLE] === "quick";
 const isRest = process.argv.includes(REST_FLAG);
 
 const exclude = [
@@ -43,7 +41,7 @@ const exclude = [
   "tests/e2e/kubernetes/**",
   "tests/e2e/upgrade/**",
   "tests/runtimes/**",
-  ...(takesLong ? [] : [LONG]),
+  ...(isQuick ? LONG_FILES : []),
   ...skippedOn().flatMap(({ files }) => files),
   ...(isRest ? finishedFiles().map((file) => relative(".", file)) : []),
 ];

@@ -4,6 +4,9 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "43 3 * * 0"
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -24,18 +27,10 @@ jobs:
       - run: npm test
 
   long:
-    strategy:
-      fail-fast: false
-      matrix:
-        parts:
-          - firmware spec vitest
-          - firmware firmware-c guide upgrade
-          - campaign explorer runtimes reference windows
-          - etcd kubernetes
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container: rust:1-bookworm
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
@@ -46,4 +41,7 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-      - run: npm run test:all -- build ${{ matrix.parts }}
+      - run: bash .ci/run
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+      - run: npm run test:all
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

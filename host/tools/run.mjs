@@ -14,9 +14,9 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   start [arguments]     build, then run a three-node durable cluster on loopback (metalraft cluster)
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run benchmarks; --help lists them
-  test [part ...]       build, then run the tests that need only Node, or the named parts; with --all, install the programs that
-                        the other parts need and run everything: every engine, whole searches, more random runs;
-                        with --rest, all but what the last npm test has passed
+  test [part ...]       build, then run the quick tests, or the named parts; with --long, install programs and run all tests
+                        of our own code; with --all, also those with outside counterparts; with --rest, all but what the last
+                        npm test has passed
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
@@ -100,10 +100,9 @@ const TASKS = {
   },
   async test(args) {
     const { test } = await import("./testing/test.mjs");
-    const names = args.filter((argument) => !["--all", "--rest"].includes(argument));
-    process.exitCode = (await test(names, names.length < args.length ? "all" : "quick", args.includes("--rest")))
-      ? 0
-      : 1;
+    const names = args.filter((argument) => !["--long", "--all", "--rest"].includes(argument));
+    const tier = args.includes("--all") ? "all" : names.length < args.length ? "long" : "quick";
+    process.exitCode = (await test(names, tier, args.includes("--rest"))) ? 0 : 1;
   },
   async build() {
     const { buildOrThrow } = await import("./build.mjs");

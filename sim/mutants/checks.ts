@@ -73,7 +73,7 @@ export async function checkHost(
 ): Promise<Finding> {
   if (check === "tests") {
     // The test of a rule may be a long one.
-    const env = { METALRAFT_TESTS: "all" };
+    const env = { METALRAFT_TESTS: "long" };
     return runTests({ root: directory, directory, env, files: tests, title, together: false, limit: LIMITS.tests });
   }
   const module = join(directory, "build/metalraft.wasm");

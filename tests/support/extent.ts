@@ -1,13 +1,14 @@
-/**
- * The extent of a test run, for tests that could go on for ever. `npm test` takes a part that fits a few minutes; `npm
- * run test:all` takes all of it, and the files whose names end in `.long.test.ts` too.
- */
+/** The extent of a test run, which follows from its tier (host/tools/testing/tiers.mjs). */
 
 import { type TestAPI, test } from "vitest";
 import { getCurrentTest } from "vitest/suite";
+import { includes, TIER_VARIABLE } from "../../host/tools/testing/tiers.mjs";
 
-/** Whether this run takes all. It chooses which tests exist. */
-export const TAKES_ALL = process.env["METALRAFT_TESTS"] === "all";
+/** Whether this run takes all tests of the project's own code. It chooses which tests exist. */
+export const TAKES_ALL = includes(process.env[TIER_VARIABLE], "long");
+
+/** Whether this run also takes the outside counterparts. */
+export const TAKES_COUNTERPARTS = includes(process.env[TIER_VARIABLE], "all");
 
 /** The size of the running test. Such a test runs again after `npm test`, at full size. */
 export function byExtent<T>(choice: { readonly quick: T; readonly all: T }): T {

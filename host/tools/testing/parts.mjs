@@ -1,7 +1,6 @@
 /**
- * The parts of the tests. `npm test` runs those that need only Node. `npm run test:all` runs all of them, with every engine,
- * more random runs, and whole searches. A part whose programs are missing is left out, and its line says how to get them.
- * Under CI that is a failure.
+ * The parts of the tests, each with its tier. A part whose programs are missing is left out, and its line says how to get
+ * them. Under CI that is a failure.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,6 +12,8 @@ import { style } from "../lint/lint.mjs";
 import { runNode } from "../process.mjs";
 import { REST_FLAG } from "./quick-record.mjs";
 import { runVitest } from "./vitest.mjs";
+
+/** @import { Tier } from "./tiers.mjs" */
 
 /**
  * @typedef {object} Tally
@@ -27,13 +28,11 @@ import { runVitest } from "./vitest.mjs";
  * @property {string} title
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
- * @property {boolean} [isLong] It needs more than Node, or takes long: `npm test` runs it only by name.
+ * @property {Tier} tier The first tier that runs it. A run that names it runs it in any case.
  * @property {boolean} [isScaled] `npm test` runs only some of it.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
- * @property {(extent: Extent, isRest: boolean) => Promise<Tally>} run Shows what failed on standard error.
- *
- * @typedef {"quick" | "all"} Extent How much of what could go on for ever is run.
+ * @property {(tier: Tier, isRest: boolean) => Promise<Tally>} run Shows what failed on standard error.
  */
 
 /**
@@ -108,10 +107,10 @@ async function browserIsMissing() {
 }
 
 /** @returns {Promise<Tally>} */
-async function runExplorer(/** @type {Extent} */ extent) {
+async function runExplorer(/** @type {Tier} */ tier) {
   const { buildExplorer } = await import("../build.mjs");
   await buildExplorer();
-  return runVitest(extent, "--config", "tests/sim/explorer/browser/vitest.config.ts");
+  return runVitest(tier, "--config", "tests/sim/explorer/browser/vitest.config.ts");
 }
 
 /**
@@ -156,8 +155,8 @@ async function etcdClientsAreMissing() {
 }
 
 /** @returns {Promise<Tally>} */
-function runEtcdClients(/** @type {Extent} */ extent) {
-  return runVitest(extent, "--config", "tests/e2e/etcd/vitest.config.ts");
+function runEtcdClients(/** @type {Tier} */ tier) {
+  return runVitest(tier, "--config", "tests/e2e/etcd/vitest.config.ts");
 }
 
 async function runtimesAreMissing() {
@@ -201,18 +200,18 @@ async function upgradeIsMissing() {
 }
 
 /** @returns {Promise<Tally>} */
-async function runUpgrade(/** @type {Extent} */ extent) {
+async function runUpgrade(/** @type {Tier} */ tier) {
   const { buildPreviousRelease } = await import("./previous-release.mjs");
   await buildPreviousRelease();
-  return runWithBoards(extent, "tests/e2e/upgrade/vitest.config.ts");
+  return runWithBoards(tier, "tests/e2e/upgrade/vitest.config.ts");
 }
 
 /** @returns {Promise<Tally>} */
-async function runWithBoards(/** @type {Extent} */ extent, /** @type {string} */ config) {
+async function runWithBoards(/** @type {Tier} */ tier, /** @type {string} */ config) {
   const { buildFirmware } = await import("../firmware.mjs");
   const failed = (await buildFirmware(await guideImages())).find(({ ok }) => !ok);
   if (failed !== undefined) return verdict(false, failed.output);
-  return runVitest(extent, "--config", config);
+  return runVitest(tier, "--config", config);
 }
 
 /** @returns {Promise<Tally>} */
@@ -233,22 +232,20 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** How many seeds the campaign runs. Those from 1 on reach every rare path together. A quick run takes the ones after them. */
-const CAMPAIGN_RUNS = { quick: 150, all: 6000 };
+/** How many seeds the campaign runs. Together they reach every rare path. */
+const CAMPAIGN_RUNS = 6000;
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
 
 /**
- * The same seeds on every machine. A broken rule fails it and, unless it is quick, a rare path that no seed reaches.
- * @param {Extent} extent
+ * The same seeds on every machine. A broken rule fails it, and so does a rare path that no seed reaches.
  * @returns {Promise<Tally>}
  */
-async function runCampaign(extent) {
+async function runCampaign() {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
-    const runs = CAMPAIGN_RUNS[extent];
-    const first = extent === "all" ? 1 : CAMPAIGN_RUNS.all + 1;
-    const bounds = ["--seed", `${first}`, "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
+    const runs = CAMPAIGN_RUNS;
+    const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
     const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
@@ -276,115 +273,122 @@ async function writeReference() {
  * @type {readonly Part[]}
  */
 export const PARTS = [
-  { name: "build", title: "the core compiles, the types hold", cores: 2, run: compile },
+  { name: "build", tier: "quick", title: "the core compiles, the types hold", cores: 2, run: compile },
   {
     name: "firmware",
+    tier: "long",
     title: "the firmware's ports compile",
     cores: 2,
-    isLong: true,
     missing: firmwareIsMissing,
     run: compileFirmware,
   },
   {
     name: "spec",
+    tier: "all",
     title: "the specification, searched by TLC within bounds",
     // A long part beside it would hold up vitest, which waits for it and needs both cores.
     cores: 2,
-    isLong: true,
     missing: tlcIsMissing,
     run: checkSpecification,
   },
   {
     name: "vitest",
+    tier: "quick",
     title: "unit, contract, simulation and integration tests",
     cores: 2,
     // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
     isScaled: true,
-    run: (extent, isRest) => runVitest(extent, ...(isRest ? [REST_FLAG] : [])),
+    run: (tier, isRest) => runVitest(tier, ...(isRest ? [REST_FLAG] : [])),
   },
   {
     name: "campaign",
+    tier: "long",
     title: "fixed seeds, each with its own mix of faults",
     cores: 2,
-    isScaled: true,
     run: runCampaign,
   },
   {
     name: "runtimes",
+    tier: "long",
     title: "the library in other runtimes, and with SQLite",
     cores: 1,
-    isLong: true,
     missing: runtimesAreMissing,
-    run: (extent) => runVitest(extent, "--config", "tests/runtimes/vitest.config.ts"),
+    run: (tier) => runVitest(tier, "--config", "tests/runtimes/vitest.config.ts"),
   },
   {
     name: "kubernetes",
+    tier: "all",
     title: "the chart on a Kubernetes without machines",
     cores: 1,
-    isLong: true,
     missing: kubernetesIsMissing,
-    run: (extent) => runVitest(extent, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
+    run: (tier) => runVitest(tier, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
   },
   {
     name: "guide",
+    tier: "long",
     title: "the guide's commands and programs, from its pages",
     cores: 1,
     after: ["firmware"],
-    isLong: true,
     missing: guideToolsAreMissing,
-    run: (extent) => runWithBoards(extent, "tests/e2e/guide/vitest.config.ts"),
+    run: (tier) => runWithBoards(tier, "tests/e2e/guide/vitest.config.ts"),
   },
   {
     name: "upgrade",
+    tier: "long",
     title: "rolling upgrades from the previous release",
     cores: 1,
     // All three build the same image.
     after: ["firmware", "guide"],
-    isLong: true,
     missing: upgradeIsMissing,
     run: runUpgrade,
   },
   {
     name: "etcd",
+    tier: "all",
     title: "clients of etcd in other languages, and etcd's own answers",
     cores: 1,
-    isLong: true,
     missing: etcdClientsAreMissing,
     run: runEtcdClients,
   },
   {
     name: "windows",
+    tier: "long",
     title: "the storage tests on a disk with the rules of Windows",
     cores: 1,
-    isLong: true,
     run: () => runVitest("quick", "--config", "tests/host/storage/vitest.config.ts"),
   },
-  { name: "style", title: "lint and format", cores: 1, run: checkStyle },
-  { name: "as-pect", title: "white-box tests of the core", cores: 1, run: runAsPect },
-  { name: "package", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
+  { name: "style", tier: "quick", title: "lint and format", cores: 1, run: checkStyle },
+  { name: "as-pect", tier: "quick", title: "white-box tests of the core", cores: 1, run: runAsPect },
+  { name: "package", tier: "long", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
   {
     name: "firmware-c",
+    tier: "long",
     title: "the firmware's own tests",
     cores: 1,
-    isLong: true,
     missing: firmwareIsMissing,
     run: runFirmwareTests,
   },
-  { name: "generated", title: "generated files agree with their sources", cores: 1, run: checkGenerated },
+  {
+    name: "generated",
+    tier: "quick",
+    title: "generated files agree with their sources",
+    cores: 1,
+    run: checkGenerated,
+  },
   {
     name: "reference",
+    tier: "long",
     title: "the library's reference, and the links in it",
     cores: 1,
-    isLong: true,
     run: writeReference,
   },
   {
     name: "explorer",
+    tier: "long",
     title: "the explorer's page, in a browser",
     // It waits for the page most of the time.
     cores: 0,
-    isLong: true,
     missing: browserIsMissing,
     run: runExplorer,
   },

@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { progress, ROOT, run } from "../process.mjs";
 
-/** Release 0.2.0. */
-const COMMIT = "db6bff2b";
+/** Release 0.3.0. */
+const COMMIT = "356bd2ac";
 /** A built clone of another release, to test in its place. */
 const OTHER = process.env["METALRAFT_EARLIER"];
 

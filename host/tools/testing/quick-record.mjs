@@ -1,4 +1,4 @@
-/** The record of a passed `npm test`, by which `npm run test:all -- --rest` repeats nothing. */
+/** The record of a passed `npm test`, by which `.ci/run` repeats nothing. */
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,8 +22,8 @@ const FILE = join(ROOT, "build/quick-tests.json");
 export const REST_FLAG = "--mode=rest";
 /** A file with this text has further tests in a long run. */
 const BY_EXTENT = /\bTAKES_ALL\b/;
-/** These directories have a test for each engine that is built. */
-const BY_ENGINE = /\/tests\/(contract|firmware)\//;
+/** This directory has a test for each engine that is built. */
+const BY_ENGINE = /\/tests\/contract\//;
 
 /** @param {QuickRecord | undefined} record Undefined removes it. */
 export function writeQuickRecord(record) {

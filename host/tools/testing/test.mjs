@@ -10,11 +10,16 @@ import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
 import { readQuickRecord, writeQuickRecord } from "./quick-record.mjs";
 import { runSideBySide } from "./schedule.mjs";
+import { includes } from "./tiers.mjs";
 
-/** @import { Extent, Part, Tally } from "./parts.mjs" */
+/** @import { Part, Tally } from "./parts.mjs" */
+/** @import { Tier } from "./tiers.mjs" */
 
 /** The part that all others need. */
 const BUILD = "build";
+
+/** For the summary: the further tests of each later tier, and its command. */
+const LATER_TIERS = { long: "and the long tests. bash .ci/run", all: "and further engines. npm run test:all" };
 
 /**
  * @typedef {object} Result
@@ -40,11 +45,11 @@ function missingAfterInstalling({ missing }) {
 
 /**
  * @param {Part} part
- * @param {Extent} extent
+ * @param {Tier} tier
  * @param {boolean} isRest
  * @returns {Promise<Result>}
  */
-async function runPart(part, extent, isRest) {
+async function runPart(part, tier, isRest) {
   const { name } = part;
   const begun = performance.now();
   const ended = (/** @type {Tally} */ tally, /** @type {string | undefined} */ leftOut = undefined) => {
@@ -55,7 +60,7 @@ async function runPart(part, extent, isRest) {
     const leftOut = await missingAfterInstalling(part);
     if (leftOut !== undefined) return ended({ passed: 0, failed: 0 }, leftOut);
     progress(`${name}: ${part.title}`);
-    return ended(await part.run(extent, isRest));
+    return ended(await part.run(tier, isRest));
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ended({ passed: 0, failed: 1 });
@@ -64,16 +69,16 @@ async function runPart(part, extent, isRest) {
 
 /**
  * @param {readonly string[]} names
- * @param {Extent} extent
+ * @param {Tier} tier
  * @returns {readonly Part[]}
  */
-function chosenParts(names, extent) {
+function chosenParts(names, tier) {
   const known = PARTS.map(({ name }) => name);
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new Error(`no part of the tests is called "${unknown}": there are ${known.join(", ")}`);
   if (names.length > 0) return PARTS.filter(({ name }) => names.includes(name));
-  return PARTS.filter(({ isLong }) => isLong !== true || extent === "all");
+  return PARTS.filter((part) => includes(tier, part.tier));
 }
 
 /**
@@ -96,7 +101,7 @@ function underCi() {
  * The final summary, and whether the run has passed.
  * @param {readonly Result[]} results
  * @param {boolean} ci Whether a part left out is a failure.
- * @param {readonly string[]} [notRun] The parts that only `npm run test:all` runs.
+ * @param {readonly Part[]} [notRun] The parts of the later tiers.
  * @returns {{ text: string, ok: boolean }}
  */
 export function conclude(results, ci, notRun = []) {
@@ -105,10 +110,9 @@ export function conclude(results, ci, notRun = []) {
   // The output of an early part is far above by now.
   const failures = results.flatMap(({ tally }) => tally.failures ?? []).map((line) => `failed: ${line}`);
   const lines = [...failures, ...results.map(summaryLine)];
-  if (notRun.length > 0) {
-    lines.push(
-      `left out: ${notRun.join(", ")}, and the long tests. npm run test:all installs their programs and runs them`,
-    );
+  for (const [tier, rest] of Object.entries(LATER_TIERS)) {
+    const names = notRun.filter((part) => part.tier === tier).map(({ name }) => name);
+    if (names.length > 0) lines.push(`left out: ${names.join(", ")}, ${rest} installs their programs and runs them`);
   }
   const text = `\n${lines.join("\n")}\n\n${passed} passed, ${failed} failed\n`;
   return { text, ok: failed === 0 && !(leftOut && ci) };
@@ -137,23 +141,23 @@ function quickResult() {
 
 /**
  * @param {readonly string[]} names The parts to run; all when empty.
- * @param {Extent} extent
+ * @param {Tier} tier
  * @param {boolean} [isRest] Leaves out what the last `npm test` has passed, and counts it in the summary.
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
-export async function test(names, extent, isRest = false) {
-  const isQuickRun = names.length === 0 && extent === "quick";
+export async function test(names, tier, isRest = false) {
+  const isQuickRun = names.length === 0 && tier === "quick";
   if (isQuickRun) writeQuickRecord(undefined);
   const earlier = isRest ? [quickResult()] : [];
-  const parts = chosenParts(names, extent).filter(({ isLong, isScaled }) => !isRest || isLong || isScaled);
+  const parts = chosenParts(names, tier).filter((part) => !isRest || part.tier !== "quick" || part.isScaled);
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
-  if (extent === "all") await announceInstalling(parts);
+  if (tier !== "quick") await announceInstalling(parts);
   const jobs = parts.map((part) => {
     const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
-    return { name: part.name, cores: part.cores, after, run: () => runPart(part, extent, isRest) };
+    return { name: part.name, cores: part.cores, after, run: () => runPart(part, tier, isRest) };
   });
-  const notRun = isQuickRun ? PARTS.filter((part) => !parts.includes(part)).map(({ name }) => name) : [];
+  const notRun = names.length === 0 ? PARTS.filter((part) => !includes(tier, part.tier)) : [];
   const results = await runSideBySide(jobs, availableParallelism());
   const { text, ok } = conclude([...earlier, ...results], underCi(), notRun);
   if (isQuickRun && ok) {

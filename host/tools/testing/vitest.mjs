@@ -6,12 +6,11 @@ import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { ROOT, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
+import { TIER_VARIABLE } from "./tiers.mjs";
 import { UNHANDLED_VARIABLE } from "./unhandled-reporter.mjs";
 
-/** @import { Extent, Tally } from "./parts.mjs" */
-
-/** Where tests and tools read the extent of the run; see tests/support/extent.ts. */
-export const EXTENT_VARIABLE = "METALRAFT_TESTS";
+/** @import { Tally } from "./parts.mjs" */
+/** @import { Tier } from "./tiers.mjs" */
 
 /**
  * @typedef {{ status: string }} Outcome
@@ -98,11 +97,11 @@ function temporaryRoot() {
 }
 
 /**
- * @param {Extent} extent
+ * @param {Tier} tier
  * @param {readonly string[]} args
  * @returns {Promise<Tally>}
  */
-export async function runVitest(extent, ...args) {
+export async function runVitest(tier, ...args) {
   // The suites with a configuration of their own run other programs, which may need much room.
   const root = args.includes("--config") ? tmpdir() : temporaryRoot();
   const directory = mkdtempSync(join(root, "metalraft-test-"));
@@ -111,7 +110,7 @@ export async function runVitest(extent, ...args) {
   try {
     const reporters = [...REPORTERS.map((name) => `--reporter=${name}`), `--outputFile.json=${file}`];
     const env = {
-      [EXTENT_VARIABLE]: extent,
+      [TIER_VARIABLE]: tier,
       [BUILT_VARIABLE]: "yes",
       [UNHANDLED_VARIABLE]: unhandledFile,
       TMPDIR: root,

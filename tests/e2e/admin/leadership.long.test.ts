@@ -1,4 +1,4 @@
-/** Leadership on real processes: handed over on purpose, and before a leader stops. */
+/** The commands and signals that move the leadership. tests/sim/host-world/leadership.test.ts has the logic, in virtual time. */
 
 import { describe, expect, test } from "vitest";
 import { type Members, ServeCluster } from "../../support/processes/cluster.js";
@@ -21,14 +21,10 @@ async function three(flags: readonly string[] = [], lifetime?: Lifetime): Promis
 describe("three nodes", () => {
   const nodes = sharedByTests((lifetime) => three([], lifetime));
 
-  test("leadership is handed to the node named, or to the one most fit", async () => {
+  test("transfer names the old and the new leader, or the reason for its failure", async () => {
     const cluster = nodes();
-    expect((await cluster.membership()).leader).toBe(1);
     expect(await cluster.done("transfer", "3")).toMatchObject({ leader: 3, from: 1 });
     expect(await cluster.done("transfer", "3")).toMatchObject({ leader: 3, from: 3 });
-    const { leader } = await cluster.done<Members>("transfer");
-    expect([1, 2]).toContain(leader);
-    expect((await cluster.membership()).leader).toBe(leader);
     const { code, stderr } = await cluster.run("transfer", "9");
     expect(code).toBe(1);
     expect(stderr).toContain("no member has the id 9");
@@ -75,7 +71,7 @@ test("a leader that is asked to stop hands over first", async () => {
   expect(written).toMatchObject({ kind: "reply", status: 200 });
 });
 
-test("two nodes and a witness survive the loss of either node, and leases are asked of the leader", async () => {
+test("a witness is added by its flag, passes requests on, and cannot lead", async () => {
   const cluster = await ServeCluster.growing([...STEADY, "--lease-drift", "100"]);
   for (const id of [1, 2, 3]) await cluster.start(id);
   await cluster.done("add", cluster.member(2), "--priority", "5");
@@ -90,21 +86,8 @@ test("two nodes and a witness survive the loss of either node, and leases are as
     return reply.kind === "reply" ? `${reply.status} ${reply.body.toString("utf8")}` : reply.reason;
   };
   expect(await ask(3, "PUT", "/v1/kv/a", "1")).toMatch(/^200/);
-  await cluster.end(1, "SIGKILL");
-  await eventually("node 2 to lead", async () => ((await cluster.status(2))?.role === "LEADER" ? true : undefined));
-  expect(await ask(2, "PUT", "/v1/kv/b", "2")).toMatch(/^200/);
-  for (const id of [2, 3]) {
-    expect(await ask(id, "GET", "/v1/kv/a")).toBe("200 1");
-    expect(await ask(id, "GET", "/v1/kv/b?consistency=lease")).toBe("200 2");
-  }
+  for (const id of [2, 3]) expect(await ask(id, "GET", "/v1/kv/a?consistency=lease")).toBe("200 1");
   expect(await ask(3, "GET", "/v1/kv/a?consistency=local")).toMatch(/^409 .*is a witness/);
-
-  await cluster.start(1);
-  await cluster.settled([1, 2]);
-  expect(await cluster.done("transfer", "1")).toMatchObject({ leader: 1 });
-  await cluster.end(2, "SIGKILL");
-  expect(await ask(3, "PUT", "/v1/kv/c", "3")).toMatch(/^200/);
-  expect(await ask(1, "GET", "/v1/kv/c")).toBe("200 3");
   const { code, stderr } = await cluster.run("transfer", "3", "--timeout", "5");
   expect(code).toBe(1);
   expect(stderr).toContain("node 3 cannot lead: it is a witness");

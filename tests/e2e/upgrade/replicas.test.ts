@@ -58,12 +58,13 @@ test("replicas upgrade one by one, go back before the last, and keep every comma
   await write();
   await replace(1, present);
   await replace(2, present);
-  const addOnce = async (id: number) => running.get(id)?.commands.add(count, { key: "once" });
-  for (const id of [1, 2]) await expect(addOnce(id)).rejects.toThrow(present.UpgradeNeededError);
+  const once = count++;
+  const addOnce = async (id: number) => running.get(id)?.commands.add(once, { key: "once" });
+  for (const id of ALL) expect(await addOnce(id)).toBe(once + 1);
   await replace(1, previous);
   await replace(3, present);
   await replace(1, present);
   await replace(2, present);
-  expect(await eventually("keys to be accepted", () => addOnce(1).catch(() => undefined))).toBe(count + 1);
+  expect(await addOnce(1)).toBe(once + 1);
   expect(alarms).toEqual([]);
 });

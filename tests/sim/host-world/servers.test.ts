@@ -7,7 +7,6 @@ import {
   drawServerSwarm,
   formatHostTrace,
   type HostSettings,
-  parseHostFaults,
   parseHostTrace,
   recordHostRun,
   replayHostTrace,
@@ -16,30 +15,12 @@ import {
 import type { ServerHost } from "../../../sim/host-world/servers/host.js";
 import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
-import {
-  REQUEST_TIMEOUT_MS,
-  type ServerScenario,
-  type ServerWorldSettings,
-} from "../../../sim/host-world/servers/settings.js";
+import { REQUEST_TIMEOUT_MS, type ServerScenario } from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
+import { quietWorld, settingsOf, until } from "./quiet-world.js";
 
 const MAX_SEEDS = 12;
-const PLAIN: ServerScenario = {
-  deployment: "serve",
-  neighbours: 0,
-  users: false,
-  large: false,
-  tickTime: 60,
-  watchers: 1,
-  lessees: 0,
-  lockers: 0,
-};
-
-function settingsOf(faults: string, servers: Partial<ServerScenario>, seed = 1): Partial<HostSettings> {
-  const common = { nodes: 3, steps: 8000, clients: 1, thinking: 300, chaos: 1000, capacity: SERVER_WORLD_CAPACITY };
-  return { ...common, seed, faults: parseHostFaults(faults), servers: { ...PLAIN, ...servers } };
-}
 
 type Reach = [probes: string[], faults: string, servers: Partial<ServerScenario>, more?: Partial<HostSettings>];
 
@@ -105,21 +86,6 @@ it.each<ServerScenario["deployment"]>(TAKES_ALL ? ["serve", "pods"] : ["pods"])(
     expect(again.result.probes).toEqual(result.probes);
   },
 );
-
-/** Three servers that have just been started, without faults or clients. */
-async function quietWorld(): Promise<ServerWorld> {
-  const settings = { ...drawServerSwarm(1), ...settingsOf("none", { watchers: 0 }), clients: 0 };
-  const world = new ServerWorld(settings as ServerWorldSettings);
-  // A world steps only from a microtask.
-  await Promise.resolve();
-  world.begin();
-  return world;
-}
-
-async function until(world: ServerWorld, condition: () => boolean): Promise<void> {
-  await world.stepUntil(() => (condition() ? undefined : `${condition}`), world.queue.now + 30_000_000, String);
-  expect(world.violation).toBeUndefined();
-}
 
 it("a leader waits for no successor when all nodes stop at once", async () => {
   const world = await quietWorld();

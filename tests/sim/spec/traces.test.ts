@@ -1,6 +1,6 @@
 /**
  * Runs of the simulator are behaviours of the specification in docs/spec/, and one that was tampered with is not. TLC has to
- * be there: the part "spec" of `npm test` fetches it, or says how to get it.
+ * be there: the part "spec" of `npm run test:all` fetches it, or says how to get it.
  */
 
 import { readFileSync } from "node:fs";
@@ -13,12 +13,13 @@ import type { SimulationOptions } from "../../../sim/index.js";
 import { recordSpecTrace } from "../../../sim/spec/record.js";
 import { formatSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/trace.js";
 import { recordRun } from "../../../sim/trace/index.js";
+import { TAKES_COUNTERPARTS } from "../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 /** For one run of TLC, in ms: a bound on hanging, not on speed. */
 const TIMEOUT = 300_000;
 
-const tlcIsThere = await canRun();
+const runsTlc = TAKES_COUNTERPARTS && (await canRun());
 
 function specTraceOf(options: SimulationOptions): SpecTrace {
   const { trace } = recordRun(options);
@@ -55,7 +56,7 @@ describe("a run of the simulator", () => {
     }
   });
 
-  it.skipIf(!tlcIsThere).each([
+  it.skipIf(!runsTlc).each([
     ["with every usual fault", { ...seed7 }],
     ["with changes of members, snapshots and crashes", { seed: 22, nodes: 4, steps: 250 }],
     [
@@ -73,7 +74,7 @@ describe("a run of the simulator", () => {
     TIMEOUT,
   );
 
-  it.skipIf(!tlcIsThere)(
+  it.skipIf(!runsTlc)(
     "is none if an acknowledgement does not wait for the disk, and the line is named",
     async () => {
       const acknowledges = ({ sends }: SpecLine) => sends.some(({ message }) => message.kind === "AppendReply");
@@ -90,7 +91,7 @@ describe("a run of the simulator", () => {
     TIMEOUT,
   );
 
-  it.skipIf(!tlcIsThere)(
+  it.skipIf(!runsTlc)(
     "is none if a node holds more as committed than it was told",
     async () => {
       const follows = ({ memory }: SpecLine) =>

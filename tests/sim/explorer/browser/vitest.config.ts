@@ -1,18 +1,15 @@
 /** The vitest configuration for the explorer's page, which needs its build and a Chromium. */
 
 import { fileURLToPath } from "node:url";
-import { configDefaults, defineConfig } from "vitest/config";
+import { defineConfig } from "vitest/config";
 
 /** For one test or hook, in ms: a bound on hanging. */
 const TIMEOUT = 60_000;
-const takesLong =
-  process.env["METALRAFT_TESTS"] === "all" || process.argv.some((argument) => argument.includes("long"));
 
 export default defineConfig({
   test: {
     root: fileURLToPath(new URL(".", import.meta.url)),
     include: ["**/*.test.ts"],
-    exclude: [...configDefaults.exclude, ...(takesLong ? [] : ["**/*.long.test.ts"])],
     pool: "forks",
     // A browser each: more than one at a time would slow down all.
     fileParallelism: false,
