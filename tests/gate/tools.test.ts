@@ -225,9 +225,14 @@ describe("the end of npm test", () => {
     });
   });
 
-  it("names the parts that only test:all runs, which fail no run", () => {
-    const { ok, text } = conclude([passed], true, ["firmware", "spec"]);
-    expect(text).toContain("left out: firmware, spec, and the long tests. npm run test:all");
+  it("names the parts of the later tiers, which fail no run", () => {
+    const { ok, text } = conclude(
+      [passed],
+      true,
+      PARTS.filter(({ name }) => ["firmware", "spec"].includes(name)),
+    );
+    expect(text).toContain("left out: firmware, and the long tests. bash .ci/run");
+    expect(text).toContain("left out: spec, and further engines. npm run test:all");
     expect(ok).toBe(true);
   });
 
