@@ -52,6 +52,11 @@ static uint64_t now(void *context) {
   return devices_now();
 }
 
+static uint64_t date(void *context) {
+  (void)context;
+  return devices_date() / 1000000;
+}
+
 static uint32_t random_bits(void *context) {
   (void)context;
   return mr_random(&random_state);
@@ -69,6 +74,7 @@ static void log_line(void *context, const char *text) {
 
 static const mr_platform platform = {
     .now = now,
+    .date = date,
     .random = random_bits,
     .receive = network_receive,
     .note_sender = network_note_sender,
