@@ -8,7 +8,7 @@
 void mr_report_core(const metalraft_core *core, uint32_t id, char text[MR_REPORT_LINE]) {
   char digest[MR_SHA256_HEX];
   mr_sha256_hex(core->sha256, digest);
-  const char *kind = strcmp(mr_engine_name(), "wasm2c") == 0 ? "engine" : "interpreter";
+  const char *kind = strcmp(mr_engine_name(), "fast") == 0 || strcmp(mr_engine_name(), "classic") == 0 ? "interpreter" : "engine";
   snprintf(text, MR_REPORT_LINE, "node %lu, core %s, %s %s", (unsigned long)id, digest, mr_engine_name(), kind);
 }
 

@@ -6,6 +6,14 @@
 #include "heap.h"
 #include "metalraft/engine.h"
 
+#if METALRAFT_ENGINE_HYBRID
+#include "hybrid.h"
+#define mr_instance_open mr_interpreted_open
+#define mr_instance_close mr_interpreted_close
+#define mr_instance_function mr_interpreted_function
+#define mr_instance_call mr_interpreted_call
+#endif
+
 typedef char import_is_native_symbol[sizeof(mr_import) == sizeof(NativeSymbol) ? 1 : -1];
 
 /* Of a small pool, WAMR's own heap would take 2 KiB more for itself. */
@@ -16,14 +24,6 @@ static void *take(unsigned bytes) { return mr_heap_take(&heap, bytes); }
 static void *resize(void *block, unsigned bytes) { return mr_heap_resize(&heap, block, bytes); }
 
 static void give(void *block) { mr_heap_give(&heap, block); }
-
-const char *mr_engine_name(void) {
-#if METALRAFT_INTERPRETER_FAST
-  return "fast";
-#else
-  return "classic";
-#endif
-}
 
 int mr_engine_start(uint8_t *pool, uint32_t pool_bytes) {
   RuntimeInitArgs arguments;
@@ -58,10 +58,6 @@ void *mr_engine_allocate(uint32_t bytes) { return wasm_runtime_malloc(bytes); }
 
 void mr_engine_free(void *block) {
   if (block != NULL) wasm_runtime_free(block);
-}
-
-int mr_engine_register(const char *module, mr_import *imports, uint32_t count) {
-  return wasm_runtime_register_natives(module, (NativeSymbol *)(void *)imports, count);
 }
 
 static int fail(char error[MR_ENGINE_ERROR], const char *reason) {
@@ -127,6 +123,19 @@ mr_call_result mr_instance_call(mr_instance *instance, void *function, uint32_t 
   return is_trap ? MR_CALL_TRAPPED : MR_CALL_EXHAUSTED;
 }
 
+#if !METALRAFT_ENGINE_HYBRID
+const char *mr_engine_name(void) {
+#if METALRAFT_INTERPRETER_FAST
+  return "fast";
+#else
+  return "classic";
+#endif
+}
+
+int mr_engine_register(const char *module, mr_import *imports, uint32_t count) {
+  return wasm_runtime_register_natives(module, (NativeSymbol *)(void *)imports, count);
+}
+
 mr_instance *mr_instance_of(void *environment) { return wasm_runtime_get_user_data(environment); }
 
 void mr_instance_trap(mr_instance *instance, const char *reason) { wasm_runtime_set_exception(instance->state, reason); }
@@ -140,3 +149,4 @@ uint32_t mr_instance_allocate(mr_instance *instance, uint32_t bytes) {
 }
 
 void mr_instance_free(mr_instance *instance, uint32_t address) { wasm_runtime_module_free(instance->state, address); }
+#endif

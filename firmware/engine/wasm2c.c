@@ -8,6 +8,14 @@
 
 #include "compiled.h"
 
+#if METALRAFT_ENGINE_HYBRID
+#include "hybrid.h"
+#define mr_instance_open mr_compiled_open
+#define mr_instance_close mr_compiled_close
+#define mr_instance_function mr_compiled_function
+#define mr_instance_call mr_compiled_call
+#endif
+
 /* Blocks for the first fit, in the pool and in linear memory: | u32 bytes with this head, u32 whether it is in use | content | */
 #define BLOCK_HEAD 8u
 
@@ -26,8 +34,6 @@ typedef struct instance_state {
 
 uintptr_t mr_compiled_stack_limit;
 
-static region pool;
-static uint32_t pool_needed;
 /* The innermost call: the core's import `apply` calls a machine. */
 static jmp_buf *trap_target;
 static const char *trap_reason;
@@ -66,6 +72,10 @@ static void *take(const region *from, uint32_t bytes) {
 
 static void give(void *content) { ((uint32_t *)content)[-1] = 0; }
 
+#if !METALRAFT_ENGINE_HYBRID
+static region pool;
+static uint32_t pool_needed;
+
 const char *mr_engine_name(void) { return "wasm2c"; }
 
 int mr_engine_start(uint8_t *memory, uint32_t bytes) {
@@ -88,6 +98,7 @@ void *mr_engine_allocate(uint32_t bytes) {
 void mr_engine_free(void *block) {
   if (block != NULL) give(block);
 }
+#endif
 
 int mr_engine_register(const char *module, mr_import *imports, uint32_t count) {
   (void)module, (void)imports, (void)count;
@@ -120,6 +131,8 @@ int mr_instance_open(mr_instance *instance, const mr_instance_options *options, 
   instance->state = state;
   instance->memory = (uint8_t *)state + STATE_BYTES;
   instance->memory_bytes = limit;
+  /* WAMR's pool does not clear its blocks. */
+  memset(instance->memory, 0, module->data_bytes);
   state->heap = region_of(instance->memory + module->data_bytes, options->heap_bytes);
   state->stack_bytes = options->stack_bytes;
   module->instantiate(instance);

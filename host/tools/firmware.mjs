@@ -25,8 +25,9 @@ import { progress, ROOT } from "./process.mjs";
  * @typedef {object} Image
  * @property {string} name Its directory, too.
  * @property {string} port Directory of firmware/ports/.
- * @property {Engine} engine
+ * @property {Engine | "hybrid"} engine
  * @property {readonly string[]} outputs Files in its directory.
+ * @property {readonly string[]} [targets] For cmake. Default: all.
  * @property {readonly Tool[]} tools
  * @property {readonly string[]} settings For cmake, besides those that all have.
  * @property {(() => Promise<readonly string[]>)} [found] Settings that take a look at what is installed.
@@ -44,11 +45,13 @@ const MANIFEST = "firmware/ports/posix/Cargo.toml";
 const LWIP_MANIFEST = "firmware/ports/qemu-rv32/Cargo.toml";
 const DIRECTORY = "build/firmware";
 
-/** The sources of the machines that tests and examples run. The engine wasm2c has them compiled in. */
-const MACHINES = [
+/** The sources of the machines that the engine wasm2c has compiled in. */
+const COMPILED_MACHINES = [
   ...["thermostat", "irrigation"].map((name) => `firmware/examples/${name}.ts`),
   ...["probe", "kinds", "irrigation-2", "tally-1", "tally-2"].map((name) => `firmware/wasm/test/${name}.ts`),
 ];
+/** The sources of all machines that tests and examples run. */
+const MACHINES = [...COMPILED_MACHINES, "firmware/examples/door.ts"];
 /** The machines that take over from an earlier one of the list. */
 const PREVIOUS = new Map([
   ["irrigation-2", "irrigation"],
@@ -150,8 +153,24 @@ function emulated(engine) {
   };
 }
 
+/**
+ * The engine hybrid is made of two others, which run the remaining programs.
+ * @param {Image} image
+ * @param {readonly string[]} outputs
+ * @returns {Image}
+ */
+function hybrid(image, outputs) {
+  const targets = outputs.map((output) => basename(output, ".elf"));
+  return { ...image, name: `${image.port}-hybrid`, engine: "hybrid", outputs, targets };
+}
+
 /** @type {readonly Image[]} */
-export const IMAGES = [...ENGINES.map(posix), ...ENGINES.map(emulated)];
+export const IMAGES = [
+  ...ENGINES.map(posix),
+  hybrid(posix("fast"), ["metalraft-node"]),
+  ...ENGINES.map(emulated),
+  hybrid(emulated("fast"), ["metalraft-node.elf"]),
+];
 
 /**
  * @param {readonly Image[]} images
@@ -278,7 +297,7 @@ async function buildImage(image) {
   const chosen = [
     `-DMETALRAFT_PORT=${image.port}`,
     `-DMETALRAFT_INTERPRETER=${image.engine}`,
-    `-DMETALRAFT_MACHINES=${MACHINES.map(machineFile).join(";")}`,
+    `-DMETALRAFT_MACHINES=${COMPILED_MACHINES.map(machineFile).join(";")}`,
   ];
   const sources = [`-DWAMR_ROOT=${await findWamr()}`, `-DMBEDTLS_ROOT=${await findMbedtls()}`];
   const settings = [...sources, ...chosen, ...image.settings, ...((await image.found?.()) ?? [])];
@@ -287,7 +306,8 @@ async function buildImage(image) {
   const configure = ["-S", join(ROOT, "firmware"), "-B", directory, ...settings];
   const configured = await quietly("cmake", configure);
   if (configured.status !== 0) return { name, ok: false, output: configured.output };
-  const { status, output } = await quietly("cmake", ["--build", directory, "--parallel", "2"]);
+  const targets = image.targets ?? ["all"];
+  const { status, output } = await quietly("cmake", ["--build", directory, "--parallel", "2", "--target", ...targets]);
   if (status === 0) writeFileSync(join(directory, "stamp"), content);
   return { name, ok: status === 0, output };
 }

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../host/boards/board-member.js";
 import { formatResult, parseArguments } from "../../host/cli/boards/call-line.js";
 import { EmulatedBoard, whyNoBoards } from "../../host/cli/boards/emulated-board.js";
-import { ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
+import { NODE_ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { CallCodec } from "../../host/wasm-machine/call-codec.js";
 import { headerOf } from "../../host/wasm-machine/compiler/bindings.js";
 import type { Call } from "../../host/wasm-machine/schema.js";
@@ -39,7 +39,7 @@ const MISFITS = [
 ];
 
 describe.each(
-  ENGINES.flatMap((engine) => [
+  NODE_ENGINES.flatMap((engine) => [
     { engine, port: "posix" },
     { engine, port: "qemu-rv32" },
   ]),

@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../host/boards/board-member.js";
 import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
-import { ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
+import { NODE_ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { At } from "../../host/wasm-machine/layout.js";
 import { MachineTrapError } from "../../host/wasm-machine/program.js";
 import { loadMachine } from "../../host/wasm-machine/wasm-machine.js";
@@ -72,7 +72,7 @@ async function compareWithV8(board: Console): Promise<void> {
   expect([...seen].sort()).toEqual(["ok", "refused:"]);
 }
 
-describe.each(ENGINES)("a machine has the outcomes of V8 on the engine %s", (engine) => {
+describe.each(NODE_ENGINES)("a machine has the outcomes of V8 on the engine %s", (engine) => {
   const program = built(`posix-${engine}/metalraft-node`);
 
   it.skipIf(!existsSync(program))("as a process", async () => {

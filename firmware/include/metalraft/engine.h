@@ -1,6 +1,7 @@
 /*
  * The engine that runs WebAssembly modules: the core, and a machine that is a .wasm file. engine/wamr.c interprets them;
- * engine/wasm2c.c runs the C that they were translated to at build time. A program has one engine, and uses it from one thread.
+ * engine/wasm2c.c runs the C that they were translated to at build time; engine/hybrid.c compiles the core and interprets machines.
+ * A program has one engine, and uses it from one thread.
  */
 #ifndef METALRAFT_ENGINE_H
 #define METALRAFT_ENGINE_H
@@ -31,6 +32,7 @@ typedef struct mr_instance {
   void *module;
   void *state;
   void *environment;
+  int is_compiled;
 } mr_instance;
 
 typedef enum mr_call_result {
@@ -49,7 +51,7 @@ typedef struct mr_import {
   void *unused;
 } mr_import;
 
-/* "fast" or "classic" for WAMR's interpreters, or "wasm2c". */
+/* "fast" or "classic" for WAMR's interpreters, "wasm2c" or "hybrid". */
 const char *mr_engine_name(void);
 
 /* Starts the engine on a pool, aligned to 8, from which it takes all memory. Returns whether it started. */

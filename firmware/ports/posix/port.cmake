@@ -5,9 +5,9 @@ if(APPLE)
   set(WAMR_BUILD_PLATFORM darwin)
 endif()
 
-# Room for many nodes in one process. WAMR maps linear memory here; wasm2c has it in the pool.
+# Room for many nodes in one process. WAMR maps linear memory here; compiled code has it in the pool.
 add_compile_definitions(METALRAFT_ARENA_BYTES=16777216 METALRAFT_STACK_BYTES=65536 METALRAFT_MACHINE_STACK_BYTES=16384)
-if(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+if(METALRAFT_INTERPRETER MATCHES "wasm2c|hybrid")
   add_compile_definitions(METALRAFT_POOL_BYTES=18874368)
 else()
   add_compile_definitions(METALRAFT_POOL_BYTES=2097152)

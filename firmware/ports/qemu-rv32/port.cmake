@@ -4,7 +4,7 @@
 #
 #   -DLWIP_ROOT=<directory of lwIP's src/>
 #
-# and makes seven images:
+# and makes seven images. The engine hybrid makes only the whole node, because the others run no machine:
 #   metalraft-board.elf   remote mode, one node in the RAM that the project allows itself
 #   metalraft-rig.elf     the same with RAM enough for every node of a simulated world
 #   metalraft-bench.elf   what a committed proposal costs, in the RAM of the first
@@ -18,7 +18,7 @@ set(BOARD ${CMAKE_CURRENT_LIST_DIR})
 # RAM of the board: what the project allows itself. An image that needs more does not start.
 if(METALRAFT_INTERPRETER STREQUAL fast)
   set(BOARD_RAM 115K)
-elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+elseif(METALRAFT_INTERPRETER MATCHES "wasm2c|hybrid")
   set(BOARD_RAM 30K)
 else()
   set(BOARD_RAM 80K)
@@ -44,16 +44,18 @@ set(BOUNDS_RAM 128K)
 set(NATIVE_STACK 4096)
 if(METALRAFT_INTERPRETER STREQUAL fast)
   set(INTERPRETER_STACK 3072)
-elseif(METALRAFT_INTERPRETER STREQUAL "wasm2c")
-  # Compiled code runs on the stack of C: these are its shares, for the core and for a machine.
+elseif(METALRAFT_INTERPRETER MATCHES "wasm2c|hybrid")
+  # Compiled code runs on the stack of C: this is the core's share.
   set(INTERPRETER_STACK 1280)
-  add_compile_definitions(METALRAFT_MACHINE_STACK_BYTES=2048)
 else()
   set(INTERPRETER_STACK 4096)
 endif()
+if(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+  add_compile_definitions(METALRAFT_MACHINE_STACK_BYTES=2048)
+endif()
 
 # A whole node's stack of C: flash, the network, the console's line and printf come on top of the core.
-if(METALRAFT_INTERPRETER STREQUAL "wasm2c")
+if(METALRAFT_INTERPRETER MATCHES "wasm2c|hybrid")
   set(NODE_STACK 6144)
 else()
   set(NODE_STACK 4096)
@@ -136,6 +138,10 @@ function(metalraft_node)
 endfunction()
 
 function(metalraft_port)
+  metalraft_node()
+  if(METALRAFT_INTERPRETER STREQUAL "hybrid")
+    return()
+  endif()
   # Every call into the core and out of it passes by these two: 3 KB more, which save registers without further calls, save a
   # fiftieth of the time.
   target_compile_options(metalraft PRIVATE -mno-save-restore)
@@ -153,7 +159,6 @@ function(metalraft_port)
   metalraft_image(metalraft-rig ${RIG_RAM} main.c METALRAFT_ARENA_BYTES=${RIG_ARENAS})
   metalraft_image(metalraft-bench ${BOARD_RAM} bench.c)
   metalraft_image(metalraft-faults ${BOARD_RAM} faults.c)
-  metalraft_node()
   metalraft_image(metalraft-aead ${BOARD_RAM} aead_bench.c)
   target_link_libraries(metalraft-aead PRIVATE mr_aead)
 endfunction()

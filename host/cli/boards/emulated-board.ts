@@ -30,7 +30,7 @@ const RESPONSE_TIMEOUT_MS = 10_000;
 
 const statusSchema = v.object({ role: v.string(), term: v.number(), leader: v.number() });
 
-export type Interpreter = "fast" | "classic" | "wasm2c";
+export type Interpreter = "fast" | "classic" | "wasm2c" | "hybrid";
 
 export interface EmulatedBoardOptions {
   readonly id: number;

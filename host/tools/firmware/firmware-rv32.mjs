@@ -15,8 +15,17 @@ import { ROOT } from "../process.mjs";
  *   port.cmake.
  */
 
-/** @type {readonly Engine[]} */
+/**
+ * The engines of the core.
+ * @type {readonly Engine[]}
+ */
 export const ENGINES = ["fast", "classic", "wasm2c"];
+
+/**
+ * The engines of a whole node. The core of hybrid is that of wasm2c.
+ * @type {readonly (Engine | "hybrid")[]}
+ */
+export const NODE_ENGINES = [...ENGINES, "hybrid"];
 
 /** For one run of the emulator, in ms: a bound on hanging; it takes a second. */
 const RUN_TIMEOUT = 20_000;
