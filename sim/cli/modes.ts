@@ -76,6 +76,7 @@ const MODES: readonly Mode[] = [
     takes: ["seed", "nodes", "faults", "minutes", "runs", "share", "jobs", "out", "explore", "verbose", "json"],
   },
   { name: "--mutant", chosenBy: ["mutant"], takes: ["seed", "minutes", "out", "explore", "verbose"] },
+  { name: "--situation", chosenBy: ["situation"], takes: [] },
   {
     name: "a single run",
     chosenBy: [],

@@ -1,8 +1,9 @@
-/** `metalraft sim --mutant`: compiles the core without one rule, and shows a run that then fails. It needs a checkout. */
+/** `metalraft sim --mutant` and `--situation`: they compile the core without one rule, and show a run that then fails. They need a checkout. */
 
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { say, tell, UsageError } from "../../host/cli/process/output.js";
+import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { coreSimulator } from "../campaign/core-simulator.js";
 import { V8Core } from "../engines/v8-core.js";
 import { moduleOf } from "./core.js";
@@ -34,6 +35,21 @@ export async function showMutant(name: string, flags: SimFlags): Promise<void> {
   say(
     `no rule is broken in ${tally.runs} runs: give more --minutes, or see which test finds it with npm run mutants -- --only ${name}`,
   );
+}
+
+/** Plays a situation of the guide to Raft without its rule, and with it. */
+export async function showSituation(name: string): Promise<void> {
+  const { situationNamed } = await import("../explorer/situations/situations.js");
+  const { drawSituation, playSituation } = await import("../explorer/situations/diagram.js");
+  const situation = situationNamed(name);
+  const directory = makeTemporaryDirectory("situation");
+  try {
+    const mutant = new V8Core(moduleOf(await compileMutant(situation.mutant, directory)));
+    const [without, withRule] = [playSituation(situation, mutant), playSituation(situation, new V8Core())];
+    for (const line of drawSituation(situation, without, withRule)) say(line);
+  } finally {
+    removeTemporary(directory);
+  }
 }
 
 /** @returns the file of the core */

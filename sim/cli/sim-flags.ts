@@ -28,6 +28,8 @@ export interface SimFlags {
   readonly failure?: string;
   /** The name of a mutant of the core. */
   readonly mutant?: string;
+  /** The name of a situation of the guide to Raft. */
+  readonly situation?: string;
   readonly record?: string;
   readonly specTrace?: string;
   readonly shrink?: string;

@@ -22,7 +22,7 @@ import { campaign, campaignOptions } from "./campaign.js";
 import { type HostFlags, simulateHosts } from "./host/host.js";
 import { machineOptions, showFailure, simulateMachine } from "./machine.js";
 import { checkFlags } from "./modes.js";
-import { showMutant } from "./mutant.js";
+import { showMutant, showSituation } from "./mutant.js";
 import { realTimeOptions, runInRealTime } from "./real-time.js";
 import { repeatTrace } from "./replay.js";
 import { runOnce } from "./run.js";
@@ -93,6 +93,7 @@ export function simCommand(): Command {
     )
     .option("--replicas", "with --host: replicas, which an operator moves, recovers and restores", false)
     .option("--mutant <name>", "in a clone: remove one rule from the core, and show a run that fails for it")
+    .option("--situation <name>", "in a clone: draw a situation of docs/guide/raft.md without its rule, and with it")
     .option("--record <file>", "write the run as a trace")
     .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")
     .option("--shrink <file>", "write the shortest trace that breaks the same rule, if one is broken")
@@ -131,6 +132,7 @@ async function sim(given: HostFlags, command: Command): Promise<void> {
   const flags: SimFlags = { ...given, faults: faults(given.faults) };
   if (flags.boundaries) boundaries(flags, command.getOptionValueSource("steps") === "cli");
   else if (flags.mutant !== undefined) await showMutant(flags.mutant, flags);
+  else if (flags.situation !== undefined) await showSituation(flags.situation);
   else if (flags.campaign) await campaign(flags);
   else if (flags.timed) runTimedOnce(flags);
   else if (flags.realTime) await runInRealTime(flags);

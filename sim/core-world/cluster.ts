@@ -67,6 +67,8 @@ export class Cluster implements NodeContext {
   readonly operations = new OperationCounts();
   /** Called after every crash. */
   onCrash: ((node: SimNode) => void) | null = null;
+  /** Lets a run go on after one of the {@link rules} is broken, so that the later harm shows. */
+  tolerates: ((rule: string, detail: string) => boolean) | null = null;
   /** How often each event was reported. */
   readonly events = new Float64Array(EventKind.COUNT);
 
@@ -83,7 +85,8 @@ export class Cluster implements NodeContext {
     this.askInvariants = options.askInvariants ?? true;
     this.tree = new LogTree(this.report);
     this.network = new Network(options.nodes.length);
-    this.rules = new Rules(this.report, this.tree, EntryKind.NORMAL);
+    const report = (rule: string, detail: string) => this.tolerates?.(rule, detail) || this.report(rule, detail);
+    this.rules = new Rules(report as Report, this.tree, EntryKind.NORMAL);
     this.random = new Random(seed ?? 0);
     this.#seed = seed;
     this.#onEvent = options.onEvent;

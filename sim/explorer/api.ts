@@ -14,6 +14,7 @@ import type { Scene } from "./scene/scene.js";
 import { sceneOf } from "./scene/scene-maker.js";
 import type { Seed } from "./seed.js";
 import { Session } from "./session.js";
+import { situationNamed } from "./situations/situations.js";
 import { describeMoment } from "./text/step-text.js";
 import type { Explanation, Topic } from "./why/explanation.js";
 import { explain } from "./why/why.js";
@@ -79,6 +80,11 @@ export class Api {
   /** Opens the run of a seed. */
   simulate(seed: Seed): void {
     this.#session.simulate(seed);
+  }
+
+  /** Opens a situation of the guide to Raft. */
+  situation(name: string): void {
+    this.#session.play(situationNamed(name));
   }
 
   /** Replays a packed scenario. Returns a warning about it, if there is one. */

@@ -15,6 +15,7 @@ import { type Preset, settingsOf } from "./scenario/preset.js";
 import type { Scenario, ScenarioStep } from "./scenario/scenario.js";
 import { Scheduler } from "./scenario/scheduler.js";
 import { runSeed, type Seed } from "./seed.js";
+import { Director, type Situation } from "./situations/director.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
 const MAX_STEPS_PER_LOOK = 2000;
@@ -74,6 +75,16 @@ export class Session {
     expectLength(seed.steps);
     const branch = filled(runSeed(this.core, seed), checkEnd);
     this.#enter({ branch, name: `Seed ${seed.seed}`, from: null, deeds: null });
+  }
+
+  /** Begins anew with a situation of the guide to Raft, played to its end. */
+  play({ beats, nodes }: Situation): void {
+    const preset = { nodes, seed: 1 };
+    const branch = filled(steered(this.core, preset).branch, (begun) => {
+      const director = new Director(begun);
+      for (const beat of beats) director.play(beat);
+    });
+    this.#enter({ branch, name: "Situation", from: null, deeds: null }, preset);
   }
 
   /** Replays a scenario. */

@@ -1,5 +1,5 @@
 /**
- * Opens runs in the page, at its start and later: a new cluster, a trace, the run of a seed, or the scenario of a link.
+ * Opens runs in the page, at its start and later: a new cluster, a trace, the run of a seed, a situation, or the scenario of a link.
  */
 
 import { decodeText } from "../../../host/base/text.js";
@@ -44,7 +44,9 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
   const scenario = parameters.get("story");
   const run = parameters.get("run");
   const trace = parameters.get("trace");
-  if (scenario !== null) await openRun(player, (remote) => remote.tell(scenario));
+  const situation = parameters.get("situation");
+  if (situation !== null) await openSituation(player, situation);
+  else if (scenario !== null) await openRun(player, (remote) => remote.tell(scenario));
   else if (run !== null) await openRun(player, (remote) => remote.openPacked(run));
   else if (trace !== null) await openUrl(player, trace);
   else if (parameters.has("seed")) await openSeed(player, seedOf(parameters));
@@ -55,6 +57,15 @@ export async function openAddress(player: Player, hash: string): Promise<void> {
 export async function openCluster(player: Player, preset: Preset): Promise<void> {
   await player.open(async (remote) => {
     await remote.begin(preset);
+    return undefined;
+  });
+  player.play(true);
+}
+
+/** A situation of the guide to Raft, which plays from its beginning. */
+async function openSituation(player: Player, name: string): Promise<void> {
+  await player.open(async (remote) => {
+    await remote.situation(name);
     return undefined;
   });
   player.play(true);

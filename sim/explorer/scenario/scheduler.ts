@@ -27,7 +27,11 @@ export function latencyOf(serial: number): number {
 }
 
 export class Scheduler {
-  constructor(readonly branch: Branch) {}
+  /** @param accepts whether a step may happen by itself */
+  constructor(
+    readonly branch: Branch,
+    private readonly accepts: (step: Step) => boolean = () => true,
+  ) {}
 
   /** True time that has passed in the world, in ms. */
   get now(): number {
@@ -79,7 +83,9 @@ export class Scheduler {
   /** The next event. Of simultaneous events, the one listed first here wins. */
   next(): Due | null {
     let first: Due | null = null;
-    for (const due of this.#candidates()) if (first === null || due.at < first.at) first = due;
+    for (const due of this.#candidates()) {
+      if ((first === null || due.at < first.at) && this.accepts(due.step)) first = due;
+    }
     return first;
   }
 

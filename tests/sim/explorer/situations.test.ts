@@ -1,0 +1,27 @@
+/** The guide to Raft agrees with the core's sources, and with the situations on the shipped core. */
+
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { V8Core } from "../../../sim/engines/v8-core.js";
+import { playSituation } from "../../../sim/explorer/situations/diagram.js";
+import { SITUATIONS, situationNamed } from "../../../sim/explorer/situations/situations.js";
+
+const SECTIONS = readFileSync("docs/guide/raft.md", "utf8").split(/^## /m);
+const withoutIndents = (text: string) => text.replace(/^ +/gm, "");
+
+test.each(Object.entries(SITUATIONS))("%s has an excerpt and a link, and breaks no rule", (name, situation) => {
+  const section = SECTIONS.find((text) => text.includes(`#situation=${name})`)) ?? "";
+  const [, file = "", excerpt = ""] = /```ts\n\/\/ (assembly\/raft\/\S+)\n(.*?)```/s.exec(section) ?? [];
+  let rest = withoutIndents(readFileSync(file, "utf8"));
+  for (const piece of withoutIndents(excerpt).split("...\n")) {
+    expect(rest).toContain(piece);
+    rest = rest.slice(rest.indexOf(piece) + piece.length);
+  }
+  const { broken, rows } = playSituation(situation, new V8Core());
+  expect(broken).toBeUndefined();
+  expect(rows).toHaveLength(situation.beats.length);
+});
+
+test("an unknown name gets the list of situations", () => {
+  expect(() => situationNamed("toString")).toThrow("Choose one of: elections, pre-vote");
+});
