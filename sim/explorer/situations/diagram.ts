@@ -20,7 +20,7 @@ const COLUMN = 18;
 export interface Played {
   /** The row of the nodes after each beat, up to the one that has broken a rule. */
   readonly rows: readonly (readonly string[])[];
-  /** The rule that ended the run, or else the last report of the situation's first warning. */
+  /** The rule that ended the run, or else a report of the situation's first warning. */
   readonly broken: { readonly rule: string; readonly detail: string } | undefined;
 }
 
@@ -29,10 +29,11 @@ export function playSituation({ beats, nodes, warnings }: Situation, core: CoreU
   try {
     const director = new Director(branch);
     const rows: string[][] = [];
-    let warning: Played["broken"];
+    /** The first report in each beat. */
+    const reports: Played["broken"][] = [];
     branch.world.askInvariants = false;
     branch.world.tolerates = (rule, detail) => {
-      if (rule === warnings[0]) warning = { rule, detail };
+      if (rule === warnings[0]) reports[rows.length] ??= { rule, detail };
       return warnings.includes(rule);
     };
     for (const beat of beats) {
@@ -40,7 +41,7 @@ export function playSituation({ beats, nodes, warnings }: Situation, core: CoreU
       director.play(beat);
       rows.push(branch.world.nodes.map((node) => (node.id > nodes && node.disk.term === 0 ? "" : cellOf(node))));
     }
-    return { rows, broken: branch.history.violation ?? warning };
+    return { rows, broken: branch.history.violation ?? reports.at(-1) };
   } finally {
     branch.close();
   }
