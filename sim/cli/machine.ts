@@ -33,6 +33,7 @@ export const machineReportSchema = v.object({
   counts: v.record(v.string(), v.number()),
   soloRuns: v.optional(v.number(), 0),
   soloCommands: v.optional(v.number(), 0),
+  isSoloCutShort: v.optional(v.boolean(), false),
   warnings: v.optional(v.array(v.string()), []),
   /** `repeat` is the command line that repeats the failure. */
   failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),
@@ -96,7 +97,7 @@ export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<
     return;
   }
   const lines = [
-    `${plural(soloCommands, "command")} in ${plural(soloRuns, "solo run")}`,
+    `${plural(soloCommands, "command")} in ${plural(soloRuns, "solo run")}${report.isSoloCutShort ? ", which the time limit has cut short" : ""}`,
     `${plural(commands, "command")} (${errors} threw) and ${plural(queries, "query", "queries")} in ${Math.round(virtualSeconds)} s of virtual time`,
     ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
     ...warnings.map((warning) => `warning: ${warning}`),

@@ -126,7 +126,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   /** Decides all runs. Default 1. */
   readonly seed?: number;
   /**
-   * The number of cluster runs; each brings a share of solo runs. Default: as many as fit `seconds`; without that 20, and more until every
+   * The number of cluster runs. Default: as many as fit `seconds`, or else 2. With a `program` or an upgrade it is 20, and more until every
    * kind of fault has occurred.
    */
   readonly runs?: number;
@@ -140,7 +140,7 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly alike?: readonly Setting[];
   /** The module that exports the machine. Members also load it each in a thread, so they differ in a value that a module keeps. */
   readonly machineFile?: string | URL;
-  /** Reads on which no state or result depends, as a warning or a failure names them: "Date.now() in startTime". */
+  /** Reads on which no state or result depends, as a warning names them: "Date.now() in startTime". */
   readonly harmlessReads?: readonly string[];
   /** The machine before an upgrade or an edit. Runs start with it. Default: the one that a typed `.wasm` file carries. */
   readonly upgradeFrom?: Pick<Machine, "name" | "version"> | undefined;

@@ -125,7 +125,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
 }
 
 function checkHarmlessReads(reads: readonly string[] = []): readonly string[] {
-  const advice = `give the names that a warning or a failure prints, such as ["Date.now() in startTime"]`;
+  const advice = `give the names that a warning prints, such as ["Date.now() in startTime"]`;
   if (!Array.isArray(reads)) throw new TypeError(`harmlessReads is ${kindOf(reads)}: ${advice}`);
   for (const [at, name] of reads.entries())
     if (typeof name !== "string" || !name.includes(" in "))

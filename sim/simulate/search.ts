@@ -46,7 +46,8 @@ export class Search {
     limits: { runs: number; ms: number },
     summary: SimulationSummary,
   ): Promise<Failure | undefined> {
-    const cost = Math.min(limits.runs, EARLY_SHARES) * SHARE.cost;
+    // A single run is meant to repeat a failure.
+    const cost = (limits.runs === 1 ? 1 : EARLY_SHARES) * SHARE.cost;
     return this.#runSolos(seed, { cost, ms: Math.min(limits.ms * EARLY_PART, EARLY_SHARES * SHARE.ms) }, summary);
   }
 
@@ -84,10 +85,6 @@ export class Search {
   /** A run lets nothing else happen in the process. Between two, the test runner's timers and messages can. */
   async #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     await yieldToEventLoop();
-    try {
-      return await intercepted(work);
-    } finally {
-      await this.#solo.close();
-    }
+    return intercepted(work);
   }
 }

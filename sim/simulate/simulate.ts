@@ -14,7 +14,8 @@ import { Search } from "./search.js";
 import { emptySummary, type SimulationSummary } from "./summary.js";
 
 const DEFAULT_SEED = 1;
-const DEFAULT_RUNS = 20;
+/** Solo runs find the bugs of logic. Only a program or an upgrade depends much on the faults of a cluster. */
+const DEFAULT_RUNS = { few: 2, many: 20 };
 /** Later runs focus on the kinds of faults that have not occurred yet. */
 const UNDIRECTED_RUNS = 10;
 /** A smaller cluster cannot have every kind of fault. */
@@ -75,7 +76,7 @@ async function findFailure(
   summary: SimulationSummary,
 ): Promise<Failure | undefined> {
   const { seconds = Number.POSITIVE_INFINITY, seed = DEFAULT_SEED } = options;
-  const limits = { runs: runLimit(options, false), ms: seconds * 1000 };
+  const limits = { runs: runLimit(simulation, options, false), ms: seconds * 1000 };
   const deadline = realTime() + limits.ms;
   const search = new Search(simulation);
   const early = (await search.runExamples(seed)) ?? (await search.runEarlySolos(seed, limits, summary));
@@ -89,15 +90,17 @@ async function findFailure(
     const failure = await search.run(seedOfRun(seed, runs, focus, aim), summary);
     if (failure !== undefined) return failure;
     missing = missing.filter((fault) => summary.counts[fault] === undefined);
-  } while (summary.runs < runLimit(options, missing.length > 0) && realTime() < deadline);
+  } while (summary.runs < runLimit(simulation, options, missing.length > 0) && realTime() < deadline);
   return undefined;
 }
 
-/** By default, a simulation goes on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
-function runLimit({ faults, members, runs, seconds }: SimulateOptions, lacksFaults: boolean): number {
+/** Many runs go on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
+function runLimit({ previous, program }: Simulation, options: SimulateOptions, lacksFaults: boolean): number {
+  const { faults, members, runs, seconds } = options;
   if (runs !== undefined || seconds !== undefined) return runs ?? Number.POSITIVE_INFINITY;
+  if (program === undefined && previous === undefined) return DEFAULT_RUNS.few;
   const canHaveAll = (faults ?? "all") === "all" && (members === undefined || members >= MIN_MEMBERS_FOR_ALL_FAULTS);
-  return lacksFaults && canHaveAll ? MAX_DEFAULT_RUNS : DEFAULT_RUNS;
+  return lacksFaults && canHaveAll ? MAX_DEFAULT_RUNS : DEFAULT_RUNS.many;
 }
 
 function messageOf(failure: Failure): string {

@@ -13,7 +13,9 @@ export interface SimulationSummary {
   digest: string;
   soloRuns: number;
   soloCommands: number;
-  /** One for each generated call and each timer that never succeeded, and for each read that a module may cache. */
+  /** The time limit has ended the solo runs, so a faster computer would have tried more calls. */
+  isSoloCutShort: boolean;
+  /** Such as a call that never succeeded, or a read of a clock that showed no effect. */
   warnings: string[];
 }
 
@@ -30,6 +32,7 @@ export function emptySummary(): SimulationSummary {
     digest: "",
     soloRuns: 0,
     soloCommands: 0,
+    isSoloCutShort: false,
     warnings: [],
   };
 }
@@ -38,6 +41,7 @@ export function addSummary(sum: SimulationSummary, more: SimulationSummary): Sim
   for (const field of TOTALS) sum[field] += more[field];
   for (const [name, count] of Object.entries(more.counts))
     if (count > 0) sum.counts[name] = (sum.counts[name] ?? 0) + count;
+  sum.isSoloCutShort ||= more.isSoloCutShort;
   sum.digest = more.digest;
   sum.warnings = [...new Set([...sum.warnings, ...more.warnings])];
   return sum;

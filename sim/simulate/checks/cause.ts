@@ -8,14 +8,13 @@ import type { Aspect, Read } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
-import { hintOfCachedReads } from "./unchecked-reads.js";
+import { hintOfReads } from "./unchecked-reads.js";
 
 export const DISAGREEMENTS = ["agreement", "digests"];
 /** Each place takes a replay. */
 const MAX_PLACES = 16;
 /** A shorter value could be in a state by chance. */
 const MIN_DISTINCT_LENGTH = 7;
-const NEEDS_NEW_PROCESS = "Only a new process repeats this failure.";
 
 const HINTS: Readonly<Record<Aspect, string>> = {
   clock: "use context.now, or pass the time in the input",
@@ -40,8 +39,7 @@ export async function findCause(
     places.set(placeOf(read), read);
     return false;
   };
-  if (await disagrees(collect))
-    return { ...finding, text: finding.text + hintOfCachedReads(simulation.coverage.reads) };
+  if (await disagrees(collect)) return { ...finding, text: finding.text + hintOfReads(simulation.coverage.reads) };
   const reads = [...places.values()].reverse();
   for (const aspect of new Set(reads.map((read) => read.aspect))) {
     if (!(await disagrees((read) => read.aspect === aspect))) continue;
@@ -51,32 +49,6 @@ export async function findCause(
     return blame(suspects[0] as Read, finding);
   }
   return finding;
-}
-
-/**
- * Simulated members share the machine's module. If that keeps a value from its first read, they agree, and real members do not.
- * @param reads of a call in which a later member has read less
- * @param effects the call's state and outcome
- */
-export function checkCachedReads(reads: readonly Read[], effects: unknown): Finding | undefined {
-  const read = findValue(reads, effects);
-  return read && blameCachedRead(read, { text: "" });
-}
-
-export function blameCachedRead(read: Read, { text }: Pick<Finding, "text">): Finding {
-  const note = `The module keeps the value, and the state or a result depends on it. ${NEEDS_NEW_PROCESS}`;
-  return blame(read, { text: `${text}\n  ${note}` });
-}
-
-/** @param obstacle to giving the read another value */
-export function suspectCachedRead(read: Read, obstacle: string): Finding {
-  const { aspect, caller, source, trace } = read;
-  return {
-    rule: "determinism",
-    text:
-      `${caller} reads ${source} only once, so a module may keep the value. Its effect is unknown, because ${obstacle}.` +
-      `${framesOf(trace)}\n  ${NEEDS_NEW_PROCESS} If the value has an effect, ${HINTS[aspect]}.`,
-  };
 }
 
 /** A durable store may have no view, or one that hides a part. Equal stores may differ in their bytes, but none may hold a value that was read. */

@@ -7,17 +7,17 @@ import { type Call, subjectOf } from "../calls.js";
 import type { Read } from "../environment/environment.js";
 import { captureTrace, framesOf, libraryOf, ownerOf, stackOf } from "../environment/frames.js";
 
-const LOGGERS = ["bunyan", "consola", "debug", "log4js", "logform", "pino", "tslog", "winston"];
-/** A `Summary` of prom-client shuffles its samples in tdigest. */
-const HARMLESS_PACKAGES = ["lru-cache", "prom-client", "tdigest"];
+/** Loggers, caches and metrics. A `Summary` of prom-client shuffles its samples in tdigest. */
+const HARMLESS_PACKAGES = [
+  ...["bunyan", "consola", "debug", "log4js", "logform", "pino", "tslog", "winston"],
+  ...["lru-cache", "prom-client", "tdigest"],
+];
 /** It reads the clock even for a complete date. */
 const LUXON_PARSER = /\bfromObject \(/;
 
 interface UncheckedRead extends Pick<Read, "caller" | "source"> {
   readonly name: string;
   readonly frames: string;
-  /** It did not happen again when its call was repeated. */
-  readonly isCached: boolean;
   readonly needsMachineFile: boolean;
 }
 
@@ -32,86 +32,60 @@ interface Checked {
 }
 
 /** Such as "Date.now() in luxon". It has no command, because any of several may be the first to fill a cache. */
-export function nameOfRead({ caller, source, trace }: Read): string {
+function nameOfRead({ caller, source, trace }: Read): string {
   return `${source} in ${ownerOf(trace) ?? caller}`;
 }
 
-export function isInLogger({ trace }: Read): boolean {
-  return LOGGERS.includes(libraryOf(trace) ?? "");
-}
-
 /** A read without a trace must be in progress. */
-export function noteRead(simulation: Checked, read: Read, isCached = false): undefined {
+export function noteRead(simulation: Checked, read: Read): void {
   const { coverage } = simulation;
-  const place = `${read.caller} ${read.source} ${read.origin} ${isCached}`;
+  const place = `${read.caller} ${read.source} ${read.origin}`;
   if (coverage.reads.has(place)) return;
   read.trace ??= captureTrace();
-  coverage.reads.set(
-    place,
-    isHarmless(simulation, read, isCached) ? undefined : describeRead(simulation, read, isCached),
-  );
+  coverage.reads.set(place, isHarmless(simulation, read) ? undefined : describeRead(simulation, read));
 }
 
 export function warningOfReads(unchecked: UncheckedReads): string | undefined {
   const reads = distinctReads(unchecked);
   if (reads.length === 0) return undefined;
+  const names = [...new Set(reads.map(({ name }) => JSON.stringify(name)))].join(", ");
   return [
     "these reads showed no effect, but runs try only some of the values that real members get.",
     ...reads.map(textOf),
-    "\n  If a state or a result depends on one, use context.now, context.random() or the input.",
-    adviceOf(reads),
-  ].join("");
+    "If a state or a result depends on one, use context.now, context.random() or the input.",
+    ...(reads.some((read) => read.needsMachineFile)
+      ? ["If a module keeps a value, give machineFile to test its effect."]
+      : []),
+    `If no state or result depends on a read, add to harmlessReads: ${names}`,
+  ].join("\n  ");
 }
 
 /** For a disagreement that a variable of the module causes, such as a library's pool of random bytes. */
-export function hintOfCachedReads(unchecked: UncheckedReads): string {
-  const texts = distinctReads(unchecked).flatMap((read) => (read.isCached ? textOf(read) : []));
-  return texts.length === 0 ? "" : `\n  A module may keep a value that was read:${texts.join("")}`;
+export function hintOfReads(unchecked: UncheckedReads): string {
+  const texts = distinctReads(unchecked).map(textOf);
+  return texts.length === 0 ? "" : ["", "A module may keep a value that was read:", ...texts].join("\n  ");
 }
 
-/** The ways to settle a read. Each begins a new line. */
-export function adviceFor(simulation: Checked, read: Read): string {
-  return adviceOf([describeRead(simulation, read, true)]);
-}
-
-function adviceOf(reads: readonly UncheckedRead[]): string {
-  const names = [...new Set(reads.map(({ name }) => JSON.stringify(name)))].join(", ");
-  const isolate = "\n  If a module keeps a value, give machineFile to test its effect.";
-  const declare = `\n  If no state or result depends on a read, add to harmlessReads: ${names}`;
-  return reads.some(({ needsMachineFile }) => needsMachineFile) ? isolate + declare : declare;
-}
-
-function describeRead({ generated, machineFile }: Checked, read: Read, isCached: boolean): UncheckedRead {
+function describeRead({ generated, machineFile }: Checked, read: Read): UncheckedRead {
   const { caller, source, trace } = read;
-  return {
-    name: nameOfRead(read),
-    caller,
-    source,
-    frames: framesOf(trace),
-    isCached,
-    needsMachineFile: machineFile === undefined && ["initial()", ...generated.map(subjectOf)].includes(caller),
-  };
+  const needsMachineFile = machineFile === undefined && ["initial()", ...generated.map(subjectOf)].includes(caller);
+  return { name: nameOfRead(read), caller, source, frames: framesOf(trace), needsMachineFile };
 }
 
 /** Many callers may reach the same frames, as through a helper. */
 function distinctReads(unchecked: UncheckedReads): UncheckedRead[] {
   const byFrames = new Map<string, UncheckedRead>();
-  for (const read of unchecked.values()) {
-    if (read === undefined) continue;
-    const key = read.name + read.frames;
-    if (read.isCached || !byFrames.has(key)) byFrames.set(key, read);
-  }
+  for (const read of unchecked.values())
+    if (read !== undefined && !byFrames.has(read.name + read.frames)) byFrames.set(read.name + read.frames, read);
   return [...byFrames.values()];
 }
 
-/** It begins a new line. */
-function textOf({ caller, frames, isCached, source }: UncheckedRead): string {
-  return `\n  ${caller} reads ${source}${isCached ? ", but not when the call is repeated" : ""}${frames}`;
+function textOf({ caller, frames, source }: UncheckedRead): string {
+  return `${caller} reads ${source}${frames}`;
 }
 
-export function isHarmless({ harmlessReads }: Checked, read: Read, isCached: boolean): boolean {
+function isHarmless({ harmlessReads }: Checked, read: Read): boolean {
   if (harmlessReads.includes(nameOfRead(read))) return true;
   const library = libraryOf(read.trace) ?? "";
-  if (library === "luxon") return !isCached && LUXON_PARSER.test(stackOf(read.trace)[1] ?? "");
-  return HARMLESS_PACKAGES.includes(library) || isInLogger(read);
+  return library === "luxon" ? LUXON_PARSER.test(stackOf(read.trace)[1] ?? "") : HARMLESS_PACKAGES.includes(library);
 }

@@ -18,9 +18,6 @@ export interface Read {
   readonly aspect: Aspect;
   /** Such as `command "push"`. */
   readonly caller: string;
-  /** The number of values that the call has read before. */
-  readonly position: number;
-  readonly isAfterAwait: boolean;
   /** For a listener: tells places in the code apart, without a trace. */
   readonly origin: string;
   trace: Error | undefined;
@@ -28,8 +25,8 @@ export interface Read {
   value?: unknown;
 }
 
-/** Runs before a read of a value, and may name another member whose value it gets. */
-export type ReadListener = (read: Read) => number | undefined;
+/** Runs during each read of a value, so it can take a trace. */
+export type ReadListener = (read: Read) => void;
 
 /** Each method takes the name of the source that is read. */
 export interface Environment {
@@ -162,7 +159,8 @@ export class CallEnvironment implements Environment {
       onRead && this.#count < MAX_READS ? captureOrigin(this.#read, ORIGIN_DEPTH) : "",
     );
     this.#count++;
-    const value = valueFor(within(undefined, () => onRead?.(read)) ?? this.#memberFor(read));
+    within(undefined, () => onRead?.(read));
+    const value = valueFor(this.#memberFor(read));
     read.value = value;
     return value;
   }
@@ -172,7 +170,7 @@ export class CallEnvironment implements Environment {
     const isKept = this.reads.length < MAX_READS;
     const needsTrace = this.variation.varies !== undefined || (isTraced && isKept && !isSetting(aspect));
     const trace = needsTrace ? captureTrace() : undefined;
-    const read = { source, aspect, caller, position: this.#count, isAfterAwait: synchronous !== this, origin, trace };
+    const read = { source, aspect, caller, origin, trace };
     if (isKept) this.reads.push(read);
     return read;
   }

@@ -9,7 +9,7 @@ import { validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
-import { checkCachedReads, checkStoredReads } from "../checks/cause.js";
+import { checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
@@ -33,24 +33,15 @@ import {
   versionsOf,
 } from "./member.js";
 import type { StepSource } from "./sources.js";
-import { SETUP_INDEX, type SoloCall, type SoloStep, type Upgrade } from "./steps.js";
-import type { Prefix, PrefixListener, TrialCopies } from "./trial-copies.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 /**
  *              members   states are copied and compared    conditions get
  *   fast       one       at the end, and for some queries  the state itself
- *   traced     one       at the end                        nothing
  *   compared   several   as often as their size allows     nothing
  *   audit      several   after every step                  a copy
  */
-export type Mode = "fast" | "traced" | "compared" | "audit";
-
-/** Hears the reads of the first member, and may interrupt a call for a trial. The run then ends before that call. */
-export interface ReadWatcher {
-  readonly copies: TrialCopies;
-  readonly onRead: PrefixListener;
-  readonly hasInterrupted: boolean;
-}
+export type Mode = "fast" | "compared" | "audit";
 
 /** A step, as the first member took it. */
 export interface Taken {
@@ -88,13 +79,8 @@ const QUERIES_PER_CHECK = 64;
 const FUTURE_MEMBER = 3;
 const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
 
-export function runSolo(
-  simulation: Simulation,
-  source: StepSource,
-  mode: Mode,
-  watcher?: ReadWatcher,
-): Promise<SoloResult> {
-  return new SoloRun(simulation, source, mode, watcher).execute();
+export function runSolo(simulation: Simulation, source: StepSource, mode: Mode): Promise<SoloResult> {
+  return new SoloRun(simulation, source, mode).execute();
 }
 
 /** Such as `command "push"`. */
@@ -126,14 +112,9 @@ class SoloRun {
     private readonly simulation: Simulation,
     private readonly source: StepSource,
     private readonly mode: Mode,
-    private readonly watcher: ReadWatcher | undefined,
   ) {
     const { machine, previous = machine } = simulation;
-    const prefixOf = () => this.#prefix();
-    const onRead = (read: Read) => {
-      noteRead(simulation, read);
-      return this.#inFlight?.kind === "upgrade" ? undefined : watcher?.onRead(read, prefixOf);
-    };
+    const onRead = (read: Read) => noteRead(simulation, read);
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
   }
@@ -141,7 +122,6 @@ class SoloRun {
   async execute(): Promise<SoloResult> {
     const { code, store } = this.#first;
     await this.#use(this.#first, () => this.#lead());
-    await this.watcher?.copies.settle();
     // A disagreement may be the cause of a broken condition or an error, and then replaces it.
     const isSymptom = this.#finding === undefined || /^(invariant|errors)/.test(this.#finding.rule);
     for (const member of this.#comparesMembers && isSymptom ? this.#others(code) : [])
@@ -158,19 +138,8 @@ class SoloRun {
     };
   }
 
-  #prefix(): Prefix {
-    const { code, store } = this.#first;
-    const calls = this.#steps().filter((step) => step.kind !== "upgrade");
-    const steps = this.#taken.some(({ step }) => step?.kind === "upgrade") ? this.#steps() : undefined;
-    return { code, store: store.isDurable ? store.state : undefined, calls, steps };
-  }
-
   get #comparesMembers(): boolean {
-    return this.mode === "compared" || this.mode === "audit";
-  }
-
-  get #isInterrupted(): boolean {
-    return this.watcher?.hasInterrupted === true;
+    return this.mode !== "fast";
   }
 
   async #use(member: SoloMember, work: () => Promise<void>): Promise<void> {
@@ -179,7 +148,6 @@ class SoloRun {
       await work();
     } catch (error) {
       if (error instanceof GeneratorError) throw error;
-      if (member === this.#first && this.#isInterrupted) return;
       const what = this.#inFlight?.kind === "upgrade" ? "the migration throws" : "the machine throws outside a command";
       this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
     } finally {
@@ -194,15 +162,12 @@ class SoloRun {
   async #lead(): Promise<void> {
     const member = this.#first;
     const started = await member.start();
-    if (this.#isInterrupted) return;
-    await this.watcher?.copies.prepare(this.#prefix());
     if (this.#comparesMembers && !member.store.isDurable) this.#finding = checkInitial(member.code);
     await this.#record(undefined, undefined, started);
     const take = (step: SoloStep | undefined) => this.#take(step);
     while (this.#finding === undefined && !this.source.isOver(member)) {
       const taking = andThen(this.source.next(member, this.#inputs), take);
       if (isPromise(taking)) await taking;
-      if (this.#isInterrupted) return;
     }
     const last = this.#taken.at(-1) as Taken;
     const isWanted = this.mode !== "fast" || (this.#finding === undefined && !member.store.isDurable);
@@ -220,7 +185,7 @@ class SoloRun {
   #take(step: SoloStep | undefined): unknown {
     const member = this.#first;
     this.#inFlight = step;
-    if (step?.kind === "upgrade") return this.#upgrade(step);
+    if (step?.kind === "upgrade") return member.upgrade(step).then((effect) => this.#record(step, undefined, effect));
     // An older version may lack it.
     if (step === undefined || !Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return this.#skip();
     if (member.code.inputs === undefined || step.isTimer === true) return this.#call(step, step.input);
@@ -236,11 +201,6 @@ class SoloRun {
     );
   }
 
-  async #upgrade(step: Upgrade): Promise<void> {
-    await this.#record(step, undefined, await this.#first.upgrade(step));
-    await this.watcher?.copies.prepare(this.#prefix());
-  }
-
   #skip(): void {
     this.#inFlight = undefined;
     this.#cost += COSTS.inMemory.step;
@@ -251,7 +211,6 @@ class SoloRun {
     if (call.kind === "command") this.#lastCommandTime = call.now;
     if (this.#isSampled(call)) this.#capture(this.#taken.at(-1) as Taken);
     return andThen(this.#first.call(call, input), (effect) => {
-      if (this.#isInterrupted) return this.#skip();
       this.#inputs.completed(call, effect.outcome);
       // The errors of the machine before an upgrade are history.
       this.#finding ??=
@@ -289,7 +248,6 @@ class SoloRun {
 
   #check(taken: Taken): unknown {
     const { effect, step } = taken;
-    if (this.mode === "traced") return undefined;
     if (this.mode === "audit" || this.#isSampled(step))
       return andThen(this.#capture(taken), () => this.#checkConditions(taken));
     if (this.mode === "fast") return this.#checkConditions(taken);
@@ -386,19 +344,17 @@ class SoloRun {
     return andThen(member.call(step, input), compare);
   }
 
-  #compare(member: SoloMember, taken: Taken, { outcome, reads }: Effect): MaybePromise<Finding | undefined> {
+  #compare(member: SoloMember, taken: Taken, { outcome }: Effect): MaybePromise<Finding | undefined> {
     const { code, effect } = taken;
     const known = member.code.version === code.version ? taken.state : undefined;
     return andThen(known === undefined ? undefined : member.view(), (state) => {
       const first = { runner: this.#first.runner, code, outcome: effect.outcome, state: known };
-      const finding = checkAgreement(subjectOfStep(taken), first, {
+      return checkAgreement(subjectOfStep(taken), first, {
         runner: member.runner,
         code: member.code,
         outcome,
         state,
       });
-      if (finding !== undefined || reads.length >= effect.reads.length) return finding;
-      return checkCachedReads(effect.reads, [state, outcome]);
     });
   }
 

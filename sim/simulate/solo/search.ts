@@ -4,14 +4,12 @@ import { Random } from "../../base/random.js";
 import { startStopwatch } from "../environment/real-time.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
-import { CachedReads } from "./cached-reads.js";
 import { IsolatedMembers } from "./isolated/members.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { audit, explainSolo, reportSolo } from "./shrink.js";
-import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
+import { DrawnSteps, ListedSteps } from "./sources.js";
 import type { SoloStep } from "./steps.js";
-import type { Verdict } from "./trial-verdict.js";
 
 /** The first runs are all compared, up to this cost. Later, a variable of the module may have stopped changing. */
 const EARLY_COST = 20_000;
@@ -23,6 +21,7 @@ const FIRST_RUN_GRACE = 5;
 export interface SoloTotals {
   soloRuns: number;
   soloCommands: number;
+  isSoloCutShort: boolean;
 }
 
 export class SoloSearch {
@@ -30,25 +29,17 @@ export class SoloSearch {
   readonly #knownReads = new Set<string>();
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
-  readonly #cachedReads: CachedReads;
   readonly #isolated: IsolatedMembers | undefined;
   #cost = 0;
   #comparedCost = 0;
 
   constructor(private readonly simulation: Simulation) {
-    this.#cachedReads = new CachedReads(simulation);
     this.#isolated = simulation.machineFile && new IsolatedMembers(simulation, simulation.machineFile);
   }
 
-  /** Closes the stores that trials keep open. Further runs may follow. */
-  close(): Promise<void> {
-    return this.#cachedReads.copies.close();
-  }
-
   async runExample(steps: readonly SoloStep[], seed: number): Promise<FailedRun | undefined> {
-    const result = await this.#runWithTrials(() => new ListedSteps(steps), "audit");
-    if ("timeline" in result) return result;
-    this.#isolated?.add(seed, result, this.#cachedReads.siteCount);
+    const result = await audit(this.simulation, steps);
+    this.#isolated?.add(seed, result);
     return result.finding && reportSolo(this.simulation, result);
   }
 
@@ -64,29 +55,27 @@ export class SoloSearch {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
     const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
-    let suspected = { seed, verdict: this.#suspicion };
     for (let next = seed; ; next = seeds.next()) {
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
       const run = await this.#try(next, () => exceeds(limit), totals);
       if (run !== undefined) return { seed: next, run };
-      const verdict = this.#suspicion;
-      if (verdict !== suspected.verdict) suspected = { seed: next, verdict };
-      if (!hasCalls || this.#cost >= end || exceeds(budget.ms)) break;
+      if (!hasCalls || this.#cost >= end) break;
+      if (!exceeds(budget.ms)) continue;
+      totals.isSoloCutShort = true;
+      break;
     }
-    const found = (await this.#isolated?.check()) ?? { seed: suspected.seed, verdict: this.#suspicion };
-    return found.verdict && { seed: found.seed, run: await this.#report(found.verdict) };
-  }
-
-  get #suspicion(): Verdict | undefined {
-    return this.#cachedReads.suspicion(this.#isolated?.testedReads);
+    const found = await this.#isolated?.check();
+    if (found === undefined) return undefined;
+    const { calls, finding } = found;
+    const description = describeSolo(this.simulation, await audit(this.simulation, calls), 2);
+    return { seed: found.seed, run: { ...description, finding, isCutShort: calls.length > 2 } };
   }
 
   async #try(seed: number, isLate: () => boolean, totals: SoloTotals): Promise<FailedRun | undefined> {
     let mode: Mode = this.#needsAudits ? "audit" : this.#cost < EARLY_COST ? "compared" : "fast";
-    let result = await this.#runWithTrials(() => new DrawnSteps(this.simulation, seed, isLate), mode);
-    if ("timeline" in result) return result;
+    let result = await runSolo(this.simulation, new DrawnSteps(this.simulation, seed, isLate), mode);
     this.#charge(result, mode);
-    this.#isolated?.add(seed, result, this.#cachedReads.siteCount);
+    this.#isolated?.add(seed, result);
     totals.soloRuns++;
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
     if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
@@ -98,26 +87,6 @@ export class SoloSearch {
     const failed = await explainSolo(this.simulation, result, mode);
     this.#needsAudits = true;
     return failed;
-  }
-
-  /** Starts a run again until no trial interrupts it. The failure of a trial does not repeat, so it cannot be shrunk further. */
-  async #runWithTrials(sourceOf: () => StepSource, mode: Mode): Promise<SoloResult | FailedRun> {
-    const { simulation } = this;
-    for (;;) {
-      const result = await runSolo(simulation, sourceOf(), mode, this.#cachedReads);
-      if (!this.#cachedReads.hasInterrupted) return result;
-      const verdict = await this.#cachedReads.check();
-      if (verdict === undefined && result.finding !== undefined) return result;
-      if (verdict !== undefined) return this.#report(verdict);
-    }
-  }
-
-  async #report({ calls, finding }: Verdict): Promise<FailedRun> {
-    return {
-      ...describeSolo(this.simulation, await audit(this.simulation, calls), 2),
-      finding,
-      isCutShort: calls.length > 2,
-    };
   }
 
   #charge({ cost }: SoloResult, mode: Mode): void {

@@ -27,7 +27,6 @@ const notes = (note, more) =>
   });
 const running = (sql) => notes((db) => void db.exec(sql));
 const storing = (expression) => running(`INSERT INTO notes (value) VALUES (${expression})`);
-let prefix;
 
 mock.timers.enable();
 
@@ -43,7 +42,6 @@ for (const [machine, message] of [
   [notes((db) => db.prepare("SELECT id FROM owners ORDER BY id > 0").get().id), /rows that tie in an ORDER BY/],
   [storing("missing"), /throws .*no such column: missing/],
   [storing("1, 2"), /throws .*2 values for 1 columns/],
-  [notes(() => (prefix ??= Math.random().toString(36))), /reads Math\.random\(\).*The module keeps the value/s],
   [notes(async () => (await null) ?? Date.now()), /reads Date\.now\(\)/],
   [
     notes((db) => db.prepare("SELECT 'a' LIKE 'A' AS isLike").get().isLike, {

@@ -1,22 +1,22 @@
 /** Reads of the world outside the state: their effect decides, and the message names the one that matters. */
 
 import { execFileSync } from "node:child_process";
-import { randomBytes, randomInt, randomUUID } from "node:crypto";
+import { randomBytes, randomInt } from "node:crypto";
 import { hostname } from "node:os";
+import { json } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type CommandContext, defineMachine } from "../../../host/index.js";
+import { type CommandContext, defineDurableMachine, defineMachine } from "../../../host/index.js";
 import { simulate } from "../../../sim/index.js";
 import { CallEnvironment, within } from "../../../sim/simulate/environment/environment.js";
 import { intercepted } from "../../../sim/simulate/environment/sources.js";
 import { withTieBreaker } from "../../../sim/simulate/environment/sql-ties.js";
-import { BRIEF, exampleOf, failureOf, keeper, none } from "./support.js";
+import { BRIEF, failureOf, keeper, none } from "./support.js";
 
 type Compute = (context: CommandContext) => unknown;
 
 const generate = { keep: none };
 const logLine = () => `${Date.now()} ${process.pid} ${Math.random()} ${new Date(0).getHours()} ${process.hrtime()}`;
 const logged = (compute: Compute) => keeper((context) => [logLine(), compute(context), logLine()][1]);
-const passes = (machine: ReturnType<typeof keeper>) => simulate(machine, { ...BRIEF, generate });
 
 describe("a read", () => {
   it("without an effect passes", async () => {
@@ -71,41 +71,21 @@ describe("a read", () => {
     expect(message).toMatch(/a variable of the module.*reads crypto\.randomBytes\(\)/s);
   });
 
-  it("is found if the module keeps its value", async () => {
-    let id: string | undefined;
-    const { message } = await failureOf(
-      simulate(
-        keeper(() => (id ??= randomUUID())),
-        { generate },
-      ),
-    );
-    expect(message).toMatch(/reads crypto\.randomUUID\(\).*The module keeps the value/s);
-  });
-
-  it.each<[string, () => number, (value: number, context: CommandContext) => unknown]>([
-    ["Date.now()", () => Date.now(), (start, { now }) => Math.floor((now - start) / 1000)],
-    ["Math.random()", () => Math.random(), (fraction) => fraction < 0.001],
-    ["process.pid", () => process.pid, (pid, { index }) => index % 20 === 0 && pid % 16],
-  ])("of %s that the module caches fails only by its effect", async (source, read, derive) => {
-    const caching = (use: typeof derive) => {
-      let value: number | undefined;
-      return keeper((context) => {
-        performance.now();
-        value ??= read();
-        return use(value, context);
-      });
-    };
-    const failure = await failureOf(simulate(caching(derive), { generate }));
-    expect(failure.message).toContain(`reads ${source}, which`);
-    expect(failure.message).toMatch(/environment\.test\.ts:\d+.*state\.value: .*The module keeps the value/s);
-    const again = await failureOf(simulate(caching(derive), { generate, examples: [exampleOf(failure)] }));
-    expect(again.message).toContain("in examples[0]");
-    await passes(caching(none));
-  });
-
-  it("passes in a command that is not reentrant", async () => {
-    const events: number[] = [];
-    await passes(keeper(({ index }) => [events.push(index), Date.now(), events.splice(0)][2]));
+  it("that only a snapshot shows is found", async () => {
+    const open = () => ({ index: 0, year: 0 });
+    const machine = defineDurableMachine({
+      name: "stored",
+      open,
+      appliedIndex: ({ index }) => index,
+      async transaction(store, index, apply) {
+        await apply();
+        store.index = index;
+      },
+      snapshot: (store) => [Buffer.from(JSON.stringify(store))],
+      restore: async (_, snapshot) => (await json(snapshot)) as ReturnType<typeof open>,
+      commands: { keep: (store) => void Object.assign(store, { year: new Date().getUTCFullYear() }) },
+    });
+    expect((await failureOf(simulate(machine, { ...BRIEF, generate }))).message).toContain("reads new Date()");
   });
 
   it("does not hide a variable of the module that changes once", async () => {

@@ -9,7 +9,6 @@ import { temporaryDirectory } from "../../support/processes/harness.js";
 
 const HEAD = `import { defineDurableMachine, defineMachine } from "metalraft";
 import { json } from "node:stream/consumers";
-import { isMainThread } from "node:worker_threads";
 export const generate = { keep: (random) => random.below(9) };
 let first, second;
 `;
@@ -50,9 +49,9 @@ function outputOf(machine: string, args = ["test.mjs"]): string {
 }
 
 it.each([
+  ["is read once", inMemory, "second ??= Math.random()"],
   ["fills a second cache", inMemory, "Date.now(); first ??= Math.random(); second ??= Math.floor(first * 8)"],
   ["each call reads", inMemory, "const year = new Date(Date.now()).getUTCFullYear(); second ??= year"],
-  ["follows its flag", inMemory, "if (!first) { first = true; second = Math.random() > 0.999; }"],
   ["is read after an await", stored, "await null; second ??= Math.floor(Math.random() * 8)"],
 ])("a kept value that %s fails only by its effect", (_, machineOf, body) => {
   expect(outputOf(machineOf(body, "second"))).toMatch(BLAMED);
@@ -63,28 +62,22 @@ it("a snapshot with a stamp raises no alarm", () => {
   expect(outputOf(stored("", "1", "Math.random()"))).toBe("warnings: 0\n");
 });
 
-it("the failure for an obstacle ends only if threads reach the read, and can compare its effect", () => {
-  const body = "second ??= Math.random(); await null";
-  expect(outputOf(stored(body, "1"))).toMatch(/^warnings: 1\n/);
-  expect(outputOf(stored(body, "1", "Math.random()"))).toContain("Its effect is unknown");
-  expect(outputOf(stored(`if (!isMainThread) return; ${body}`, "1"))).toContain("Its effect is unknown");
-});
-
 it("a read whose effect no member shows keeps its warning", () => {
   const machine = inMemory("", "process.pid === 1");
   for (const args of [undefined, SIM]) expect(outputOf(machine, args)).toContain('"process.pid in keep"');
 });
 
-it("a setup whose read is harmless runs once", () => {
-  const machine = inMemory("first ??= [Date.now(), second++]; if (second > 1) null.twice", "1");
-  const output = outputOf(`second = 0; export const harmlessReads = ["Date.now() in keep"]; ${machine}`, SIM);
-  expect(output).toContain("no rule is broken");
+it.each([
+  ["a rare draw", "first = Math.random() < 1e-6;", "first", "Math.random()"],
+  ["the year", "first = new Date().getUTCFullYear();", "first", "new Date()"],
+  ["a source of randomness", "const { random } = Math;", "random() < 1e-7", "Math.random()"],
+])("%s from the time of loading fails", (_, loading, value, source) => {
+  expect(outputOf(loading + inMemory("", value), SIM)).toContain(`reads ${source}, which differs`);
 });
 
-it("a value from the time of loading fails, except on the command line", () => {
-  const machine = `first = Math.random(); ${inMemory("", "first")}`;
-  expect(outputOf(machine)).toMatch(/a variable of the module.*It takes 1 command/s);
-  expect(outputOf(machine, SIM)).toContain("no rule is broken");
+it("a read at the time of loading gives no warning, but a source that was taken then does", () => {
+  expect(outputOf(`first = Date.now(); ${inMemory("", "1")}`)).toBe("warnings: 0\n");
+  expect(outputOf(`const { now } = Date; ${inMemory("now()", "1")}`)).toContain('"Date.now() in keep"');
 });
 
 it("the command line loads its file for each member", () => {

@@ -36,9 +36,9 @@ describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
       await expect(subject()({ seed }), `seed ${seed}`).rejects.toMatchObject({ name: "MachineFailure" });
   });
 
-  it("every seed meets every kind of fault", async () => {
+  it("every seed meets every kind of fault with a program", async () => {
     for (const seed of SEEDS) {
-      const { counts } = await EXAMPLES["the example cron"]()({ seed });
+      const { counts } = await EXAMPLES["the example cron"]()({ seed, program: () => undefined } as never);
       expect(Object.keys(counts), `seed ${seed}`).toEqual(expect.arrayContaining([...MACHINE_FAULTS]));
     }
   });

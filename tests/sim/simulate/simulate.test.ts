@@ -9,7 +9,7 @@ import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
 import { longTest, TAKES_ALL } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
-import { BRIEF, exampleOf, failureOf } from "./support.js";
+import { BRIEF, exampleOf, failureOf, none } from "./support.js";
 
 /** These bugs need a compiler, files, or many cluster runs. */
 const SLOW = /^a (store|restoration|digest|program|constant|\.wasm)/;
@@ -141,15 +141,21 @@ describe("a correct machine", () => {
     },
   );
 
-  longTest("meets every kind of fault by default", async () => {
-    const { counts } = await simulate(counter, { generate: { add: () => 1 } });
+  longTest("meets every kind of fault by default, if it has a program", async () => {
+    const { counts } = await simulate(counter, { generate: { add: () => 1 }, program: none });
     const rare = ["torn-sector", "torn-page", "reorder", "members replaced"];
     expect(Object.keys(counts)).toEqual(expect.arrayContaining([...MACHINE_FAULTS, ...rare]));
   });
 
   longTest("does not wait for a fault that cannot occur", async () => {
-    const summary = await simulate(counter, { generate: { add: () => 1 }, members: 1, faults: "torn-page,drop" });
+    const summary = await simulate(counter, { program: none, members: 1, faults: "torn-page,drop" });
     expect(summary).toMatchObject({ runs: 20, counts: {} });
+  });
+
+  it("gets two cluster runs by default, and is told if the time limit cuts its solo runs short", async () => {
+    const options = { generate: { add: () => 1 }, members: 1, faults: "none" };
+    expect(await simulate(counter, options)).toMatchObject({ runs: 2 });
+    expect(await simulate(counter, { ...options, seconds: 0.001 })).toMatchObject({ runs: 1, isSoloCutShort: true });
   });
 
   it.each(TAKES_ALL ? (["bank", "ledger", "retries"] as const) : (["bank"] as const))(

@@ -3,7 +3,7 @@
 import { beforeEach, expect, it, vi } from "vitest";
 import { defineMachine } from "../../../host/index.js";
 import { simulate } from "../../../sim/index.js";
-import { BRIEF, keeper, none } from "./support.js";
+import { BRIEF, failureOf, keeper, none } from "./support.js";
 
 const OPTIONS = { ...BRIEF, generate: { keep: none } };
 const NAME = "Math.random() in flip";
@@ -69,4 +69,16 @@ it("the warning has each place that a name covers", async () => {
   const [warning] = (await simulate(keeper(twice), OPTIONS)).warnings;
   expect(warning?.match(/at twice/g)).toHaveLength(2);
   expect(warning).toMatch(/harmlessReads: "Date\.now\(\) in twice"$/);
+});
+
+it("a value that a module keeps only warns, and its setup runs once", async () => {
+  const salts: number[] = [];
+  const machine = keeper(() => (salts.length > 0 || salts.push(Math.random())) && salts[0]);
+  expect((await simulate(machine, OPTIONS)).warnings).toEqual([expect.stringContaining("give machineFile")]);
+  expect(salts).toHaveLength(1);
+});
+
+it("a read that is declared harmless still fails by its effect", async () => {
+  const flip = () => Math.random();
+  expect((await failureOf(simulate(keeper(flip), { ...OPTIONS, harmlessReads: [NAME] }))).rule).toBe("determinism");
 });

@@ -10,19 +10,18 @@ import { subjectOf } from "../../calls.js";
 import { checkAgreement, runnerOf } from "../../checks/agreement.js";
 import { findCause, placeOf } from "../../checks/cause.js";
 import type { Finding } from "../../checks/finding.js";
-import { nameOfRead } from "../../checks/unchecked-reads.js";
-import { OTHER_MEMBERS, PROFILE_COUNT } from "../../environment/environment.js";
+import { noteRead } from "../../checks/unchecked-reads.js";
+import { PROFILE_COUNT } from "../../environment/environment.js";
 import type { Simulation } from "../../options.js";
 import type { SoloResult } from "../run.js";
 import type { SoloCall } from "../steps.js";
-import type { Verdict } from "../trial-verdict.js";
 import type { MachineFile } from "./option.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
 /** It has the environment of member 1, and another id. */
 const CONTROL = PROFILE_COUNT + 1;
 /** Beyond so many calls, only runs that read at a new place are repeated. */
-const MAX_CALLS = 30_000;
+const MAX_CALLS = { withReads: 30_000, withoutReads: 8000 };
 /** The search hashes a state only so often. Shrinking then finds the call. */
 const STATE_INTERVAL = 16;
 /** Each attempt starts two threads, so shrinking only tries the last calls of the failing run. */
@@ -34,56 +33,58 @@ interface Run {
   readonly calls: readonly { readonly call: SoloCall; readonly input: unknown }[];
 }
 
+export interface Disagreement {
+  readonly seed: number;
+  readonly calls: readonly SoloCall[];
+  readonly finding: Finding;
+}
+
 export class IsolatedMembers {
-  /** The names of the reads that members have made without an effect. */
-  readonly testedReads = new Set<string>();
   readonly #runs: Run[] = [];
-  #isDue: boolean;
+  /** After the first check, only a read at a new place is worth more threads. */
+  #isDue = true;
   #calls = 0;
-  #sites = 0;
+  #places = 0;
   #withSnapshots = true;
 
   constructor(
     private readonly simulation: Simulation,
     private readonly file: MachineFile,
-  ) {
-    this.#isDue = !file.isImplied;
-  }
+  ) {}
 
-  /**
-   * Keeps a run for the next {@link check}, from its upgrade on.
-   * @param sites the number of places that have read so far. The run itself lacks a read whose cache a trial has filled.
-   */
-  add(seed: number, { taken }: SoloResult, sites: number): void {
-    if (sites === this.#sites && this.#calls >= MAX_CALLS) return;
+  /** Keeps a run for the next {@link check}, from its upgrade on. */
+  add(seed: number, { taken }: SoloResult): void {
+    const { coverage, machine } = this.simulation;
+    const hasNewRead = coverage.reads.size > this.#places;
+    const limit = coverage.reads.size > 0 ? MAX_CALLS.withReads : MAX_CALLS.withoutReads;
+    if (!hasNewRead && (!this.#isDue || this.#calls >= limit)) return;
     const calls = taken.flatMap(({ code, input, step }) =>
-      code !== this.simulation.machine || step === undefined || step.kind === "upgrade" ? [] : { call: step, input },
+      code !== machine || step === undefined || step.kind === "upgrade" ? [] : { call: step, input },
     );
-    this.#isDue ||= sites > this.#sites;
-    this.#sites = sites;
+    this.#isDue = true;
+    this.#places = coverage.reads.size;
     this.#calls += calls.length;
     this.#runs.push({ seed, calls });
   }
 
-  async check(): Promise<{ readonly seed: number; readonly verdict: Verdict } | undefined> {
-    const runs = this.#runs.splice(0);
-    const isDue = this.#isDue;
+  async check(): Promise<Disagreement | undefined> {
+    if (!this.#isDue) return undefined;
     this.#calls = 0;
     this.#isDue = false;
-    if (!isDue) return undefined;
     try {
-      return await this.#compare(runs);
+      return await this.#compare(this.#runs.splice(0));
     } catch (error) {
-      // The command line's file need not load several times at once: it may listen on a port.
       if (!this.file.isImplied) throw error;
       this.simulation.coverage.isolationWarning = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
       return undefined;
     }
   }
 
-  async #compare(runs: readonly Run[]): ReturnType<IsolatedMembers["check"]> {
+  async #compare(runs: readonly Run[]): Promise<Disagreement | undefined> {
     const start = (member: number) => this.#start(member, runs, undefined, STATE_INTERVAL);
-    const [first, ...others] = await Promise.all([start(1), ...OTHER_MEMBERS.map(start)]);
+    const [first, ...others] = await Promise.all([start(1), start(2)]);
+    // Without a read, one more member is enough.
+    if (first.hasRead) others.push(await start(PROFILE_COUNT));
     for (const [at, other] of others.entries()) {
       const failing = upToDifference(runs, first, other);
       if (failing === undefined) continue;
@@ -94,12 +95,13 @@ export class IsolatedMembers {
       }
       const shrunk = await this.#shrink(at + 2, failing);
       const { calls, seed } = shrunk.at(-1) as Run;
-      const finding = await this.#explain(at + 2, shrunk);
-      return { seed, verdict: { calls: calls.map(({ call }) => call), finding } };
+      return { seed, calls: calls.map(({ call }) => call), finding: await this.#explain(at + 2, shrunk) };
     }
-    // Results alone may not show an effect.
-    if (this.#withSnapshots)
-      for (const read of [first, ...others].flatMap(({ reads }) => reads)) this.testedReads.add(nameOfRead(read));
+    // Only these members see the reads of a library that took a source when it loaded.
+    const known = [...this.simulation.coverage.reads.keys()];
+    for (const read of [first, ...others].flatMap(({ reads }) => reads))
+      if (!known.some((place) => place.startsWith(`${read.caller} ${read.source} `))) noteRead(this.simulation, read);
+    this.#places = this.simulation.coverage.reads.size;
     return undefined;
   }
 

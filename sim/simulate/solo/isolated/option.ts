@@ -7,7 +7,7 @@ import { kindOf } from "../../../../host/base/checks.js";
 
 export interface MachineFile {
   readonly url: string;
-  /** It is that of the command line. Members then load it only if a call reads a value. */
+  /** It is that of the command line, and need not load several times at once: it may listen on a port. */
   readonly isImplied: boolean;
 }
 

@@ -23,9 +23,11 @@ export interface MemberTask {
 
 export interface MemberReport {
   /** By run, for `initial` and each call: a hash of the outcome, and now and then of the state. */
-  readonly hashes: readonly (readonly string[])[];
+  readonly hashes: readonly (readonly number[])[];
   readonly last: { readonly outcome: Outcome; readonly state: unknown };
   readonly hasCustomStore: boolean;
+  /** A call has read the environment, or a module has while it loaded. */
+  readonly hasRead: boolean;
   /** One read of each origin; in an experiment, of each place. */
   readonly reads: readonly Read[];
 }

@@ -1,16 +1,18 @@
-/** An isolated member. It loads the machine's file, and makes the calls of its task. */
+/** An isolated member. It loads the machine's file in its own environment, and makes the calls of its task. */
 
 import { parentPort, workerData } from "node:worker_threads";
 import { hashOf } from "../../../../host/machine/equality.js";
-import type { Machine } from "../../../../host/machine/machine.js";
+import { isPromise, type Machine } from "../../../../host/machine/machine.js";
 import { comparable } from "../../checks/agreement.js";
 import { placeOf } from "../../checks/cause.js";
-import type { Read } from "../../environment/environment.js";
+import { CallEnvironment, EPOCH, type Read, stopFollowingAwaits, withinAsync } from "../../environment/environment.js";
 import { captureTrace } from "../../environment/frames.js";
 import { intercepted } from "../../environment/sources.js";
+import { isConnection } from "../../environment/sqlite.js";
 import { SoloMember } from "../member.js";
-import { isCustomStore } from "../trial-copies.js";
 import type { MemberReport, MemberTask } from "./task.js";
+
+const LOADING = "a module that is loading";
 
 async function loadMachine({ machineFile, name, version }: MemberTask): Promise<Machine> {
   const module = await import(machineFile);
@@ -24,7 +26,7 @@ async function loadMachine({ machineFile, name, version }: MemberTask): Promise<
   );
 }
 
-async function replay(machine: Machine, task: MemberTask): Promise<MemberReport> {
+async function replay(task: MemberTask): Promise<MemberReport> {
   const { alike, varied, withSnapshots } = task;
   const reads = new Map<string, Read>();
   const varies = (read: Read) => {
@@ -32,35 +34,44 @@ async function replay(machine: Machine, task: MemberTask): Promise<MemberReport>
     reads.set(place, read);
     return varied === "all" || varied?.includes(place) === true;
   };
-  const onRead = (read: Read): undefined => {
+  const onRead = (read: Read) => {
     if (!reads.has(read.origin)) reads.set(read.origin, { ...read, trace: captureTrace() });
   };
-  const options = { alike, machine, view: undefined, ...(varied && { varies }) };
-  const hashes: string[][] = [];
+  const variation = { alike, ...(varied && { varies }) };
+  const loading = new CallEnvironment(variation, { member: task.member, caller: LOADING, now: EPOCH, seed: 1 });
+  const machine = await withinAsync(loading, () => loadMachine(task));
+  stopFollowingAwaits();
+  const options = { ...variation, machine, view: undefined };
+  const hashes: number[][] = [];
   let last: MemberReport["last"] = { outcome: { result: undefined }, state: undefined };
   let hasCustomStore = false;
+  let hasRead = loading.reads.length > 0;
   for (const calls of task.runs) {
     const member = new SoloMember(options, task.member, machine, false, varied ? undefined : onRead);
     const { store } = member;
-    const ofRun: string[] = [];
+    const ofRun: number[] = [];
     hashes.push(ofRun);
     try {
-      for (const [at, call] of [undefined, ...calls].entries()) {
-        const { outcome } = await (call === undefined ? member.start() : member.call(call, call.input));
-        hasCustomStore = store.isDurable && isCustomStore(store.state);
-        const view = () => (hasCustomStore && withSnapshots ? member.contents() : member.view());
+      let effect = await member.start();
+      hasCustomStore = store.isDurable && !isConnection(store.state);
+      for (let at = 0; ; at++) {
         const hasState = at % task.stateInterval === 0 || at === calls.length;
-        last = { outcome: comparable(outcome), state: hasState ? await view() : undefined };
+        const view = () => (hasCustomStore && withSnapshots ? member.contents() : member.view());
+        last = { outcome: comparable(effect.outcome), state: hasState ? await view() : undefined };
         const { high, low } = hashOf(last);
-        ofRun.push(`${high} ${low}`);
+        ofRun.push(high ^ low);
+        hasRead ||= effect.reads.length > 0;
+        const call = calls[at];
+        if (call === undefined) break;
+        const calling = member.call(call, call.input);
+        effect = isPromise(calling) ? await calling : calling;
       }
     } finally {
       await store.discard();
     }
   }
-  return { hashes, last, hasCustomStore, reads: [...reads.values()] };
+  return { hashes, last, hasCustomStore, hasRead, reads: [...reads.values()] };
 }
 
 const task: MemberTask = workerData.isolatedMember;
-const machine = await loadMachine(task);
-parentPort?.postMessage(await intercepted(() => replay(machine, task)));
+parentPort?.postMessage(await intercepted(() => replay(task)));
