@@ -107,7 +107,7 @@ test("a link replays a scenario", async () => {
 
 test("a link of the guide to Raft plays its situation, with the captions", async () => {
   const page = await explorer().open("#situation=pre-vote");
-  await page.getByLabel("Speed").selectOption("10");
+  await page.getByLabel("Speed").selectOption("20");
   await page.getByText("Node 3 returns, and answers the next heartbeat.").first().waitFor();
   await page.getByRole("button", { name: "Node 1: leader" }).waitFor();
   await page.context().close();
