@@ -50,9 +50,11 @@ import {
 import { type BoardCallOptions, BoardCalls, type BoardQueryOptions } from "./board-calls.js";
 import { type Applied, BoardMachine } from "./board-machine.js";
 import { ClusterClock } from "./cluster-clock.js";
+import { joinAsLearner } from "./join.js";
 import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
 import { MachineDuties } from "./machine-duties.js";
+import { BoardOperations } from "./operations.js";
 import { BOARD_CAPACITY } from "./plan.js";
 
 export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
@@ -66,6 +68,8 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   /** The initial members by id, as the boards have them. Without this, the member waits to be added. At later starts,
    * the addresses override those of the log. */
   readonly members?: Readonly<Record<NodeId, string>>;
+  /** In place of `members`: "host:port" of any member, which an empty member asks to add it as a learner. */
+  readonly join?: string;
   /** The file of the cluster's key for datagrams. */
   readonly keyFile?: string;
   /** The boards' election timeout in ms. Default 1000, as theirs. */
@@ -82,6 +86,7 @@ const OPTIONS = Object.keys({
   listen: 0,
   data: 0,
   members: 0,
+  join: 0,
   keyFile: 0,
   electionTimeout: 0,
   onChange: 0,
@@ -103,7 +108,10 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   readonly queries: Callers<M["queries"], BoardQueryOptions>;
   /** The node below, for its status and for changes of members. */
   readonly node: RaftNode<Applied>;
+  /** @internal */
+  readonly operations: BoardOperations;
   readonly #machine: BoardMachine;
+  readonly #join: () => void;
   readonly #identityFile: BoardIdentityFile;
   readonly #rpc: RpcClient;
   readonly #lifecycle: MemberLifecycle;
@@ -170,6 +178,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
         if (leader !== 0) this.#rpc.leaderChanged(term);
         this.#lifecycle.leaderChanged();
         this.#duties.wake();
+        this.operations.changed();
         onLeader?.(leader, term);
       },
       onNotice: (notice) => {
@@ -192,7 +201,12 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     this.#calls = new BoardCalls({ ...parts, rpc: this.#rpc, propose, timeout, stopReason: () => this.#stopReason() });
     this.commands = this.#calls.callers("command") as typeof this.commands;
     this.queries = this.#calls.callers("query") as typeof this.queries;
-    const service = new LeaderService({ node: this.node, send, propose });
+    const links = { node: this.node, rpc: this.#rpc, transport, notice: onNotice };
+    const views = { digest: () => this.digest, stopReason: () => this.#stopReason() };
+    this.operations = new BoardOperations({ ...links, ...views, storage, directory: data });
+    const { join: contact } = options;
+    this.#join = () => contact && void joinAsLearner({ ...links, contact, signal: this.#running.signal });
+    const service = new LeaderService({ node: this.node, send, propose, status: () => this.operations.ownStatus() });
     this.#rpc.onRequest((request) => service.serve(request));
     transport.onRpc((message) => this.#rpc.received(message));
   }
@@ -206,6 +220,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       await this.stop();
       throw error;
     }
+    this.#join();
   }
 
   /** The SHA-256 of the state in hexadecimal, as in a board's `status`. */
@@ -289,6 +304,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     setImmediate(() => {
       this.#isNotifying = false;
       this.#duties.wake();
+      this.operations.changed();
       onChange?.(this.node.status.applied);
     });
   }
@@ -303,8 +319,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
 /**
  * Starts a member of a cluster of boards. It does not wait for a leader: commands and queries do.
  * @example
- * const member = await startBoardMember(await loadMachine("thermostat.wasm"), { id: 4, listen: "192.168.1.10:7400", data: "data/4" });
- * // On the leading board: learner 4 192.168.1.10:7400
+ * const options = { id: 4, listen: "192.168.1.10:7400", join: "192.168.1.21:7400", data: "data/4" };
+ * const member = await startBoardMember(await loadMachine("thermostat.wasm"), options);
  * await member.propose("set 21.5");
  */
 export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
@@ -317,6 +333,12 @@ export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
   expectNodeId("id", options.id);
   expectText("listen", options.listen);
   expectText("data", options.data);
+  if (options.join !== undefined) {
+    expectText("join", options.join);
+    parseAddress(options.join);
+    if (options.members !== undefined)
+      throw new TypeError("members founds a cluster, and join enters one: give only one");
+  }
   const member = new BoardMember(machine, options);
   await member.start();
   return member;

@@ -9,6 +9,7 @@ import { BadConfigurationError, NotLeaderError, RaftError, TooLargeError } from 
 import type { RaftNode } from "../node/raft-node.js";
 import {
   encodeResponse,
+  LEARNER_SUFFIX,
   RPC_LANES,
   RpcKind,
   type RpcRequest,
@@ -23,6 +24,8 @@ export interface LeaderServiceOptions {
   readonly node: Pick<RaftNode<unknown>, "status" | "members" | "roles" | "addMember">;
   /** Proposes a command on this node, and resolves with the index, the code and the result that a board's machine would have. */
   readonly propose: (command: Uint8Array) => Promise<RpcResult>;
+  /** This member's status line, if others may ask for it. */
+  readonly status?: () => object;
   readonly send: (to: number, message: Uint8Array) => void;
 }
 
@@ -42,7 +45,10 @@ export class LeaderService {
   }
 
   serve(request: RpcRequest): void {
-    if (request.kind === RpcKind.JOIN) void this.#join(request).then((result) => this.#respond(request, result));
+    const { status } = this.#options;
+    if (request.kind === RpcKind.STATUS && status)
+      this.#respond(request, { payload: Buffer.from(JSON.stringify(status())) });
+    else if (request.kind === RpcKind.JOIN) void this.#join(request).then((result) => this.#respond(request, result));
     else if (request.kind === RpcKind.PROPOSE && request.lane < RPC_LANES) this.#command(request);
   }
 
@@ -80,7 +86,9 @@ export class LeaderService {
 
   async #join({ from: id, payload }: RpcRequest): Promise<RpcResult> {
     const { node } = this.#options;
-    const address = new TextDecoder().decode(payload);
+    const text = new TextDecoder().decode(payload);
+    const promote = !text.endsWith(LEARNER_SUFFIX);
+    const address = promote ? text : text.slice(0, -LEARNER_SUFFIX.length);
     const members = node.members();
     const known = members.find((member) => member.id === id);
     // A repeated request finds its learner. A voter of this id has lost its log, and must not come back.
@@ -95,7 +103,7 @@ export class LeaderService {
     const leader = members.find((member) => member.id === node.status.leader);
     if (node.status.role !== "LEADER")
       return { status: StatusCode.NOT_LEADER, payload: new TextEncoder().encode(leader?.address) };
-    return node.addMember({ id, address }, { promote: true }).then(
+    return node.addMember({ id, address }, { promote }).then(
       () => ({ status: StatusCode.OK }),
       (error) => ({ status: statusOf(error) }),
     );

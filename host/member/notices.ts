@@ -11,6 +11,8 @@ export interface MemberNotice {
     | "removed"
     /** This empty member has reached a cluster that does not list it. It waits, and founds none. */
     | "cluster-exists"
+    /** Among boards: no leader adds this member. It goes on asking. */
+    | "join-failed"
     /** The list of initial members names some that the cluster does not have. */
     | "members-ignored"
     /** The cluster has recorded this member's new address. */

@@ -7,6 +7,7 @@ import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import { LeaderService } from "../../boards/leader-service.js";
+import { type StatusLine, statusLineSchema } from "../../boards/operations.js";
 import { responseOf } from "../../boards/rpc-outcome.js";
 import { MEMBERS_PATH } from "../../client/admin-body.js";
 import { MemberRole } from "../../core/abi.js";
@@ -47,22 +48,6 @@ const HOLDS_LESS =
   "the boards hold less than this server says with --store-bytes, and refuse what it writes: start it with as much as they hold";
 const IS_APPLIED: ReadonlySet<number> = new Set([Applied.APPLIED, Applied.UNEQUAL, Applied.ABSENT]);
 const CHANGED_NOTHING: ReadonlySet<number> = new Set([Applied.REJECTED, Applied.UNKEPT]);
-
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-/** The parts of a board's status line that are passed on. */
-const lineSchema = v.object({
-  id: count,
-  role: v.string(),
-  term: count,
-  leader: count,
-  commit: count,
-  applied: count,
-  last: count,
-  snapshot: count,
-  keys: count,
-  digest: v.string(),
-  core: v.string(),
-});
 
 /** The response to `GET /v1/boards/<id>`. */
 export interface BoardBody {
@@ -270,9 +255,9 @@ function stays(member: MemberInfo): boolean {
  * Reads a board's status line.
  * @throws {StoppedError} if it has another format
  */
-function readLine(id: number, text: string): v.InferOutput<typeof lineSchema> {
+function readLine(id: number, text: string): StatusLine {
   try {
-    return v.parse(lineSchema, JSON.parse(text));
+    return v.parse(statusLineSchema, JSON.parse(text));
   } catch (error) {
     const reason = reasonOf(error);
     throw new StoppedError(

@@ -31,10 +31,13 @@ export const RpcKind = {
   HELLO: 5,
   /** Asks a node for its id. It is never sealed. */
   DISCOVER: 6,
-  /** Payload: the requester's address. A follower responds with the leader's. */
+  /** Payload: the requester's address, perhaps with {@link LEARNER_SUFFIX}. A follower responds with the leader's. */
   JOIN: 7,
 } as const;
 export type RpcKind = (typeof RpcKind)[keyof typeof RpcKind];
+
+/** After the address in a JOIN: the requester stays a learner. Releases before 0.4.0 refuse such an address. */
+export const LEARNER_SUFFIX = ",learner";
 
 /** Statuses of a response besides the core's status codes. */
 export const RpcStatus = {
