@@ -9,6 +9,7 @@ export { shippedCore } from "./core/embedded.js";
 export { CoreInstance } from "./core/instance.js";
 export { CoreError, CoreNode } from "./core/node.js";
 export { MICRO_CAPACITY, SERVER_CAPACITY } from "./core/plan.js";
+export { callHandler } from "./handler/call-handler.js";
 export { defineDurableMachine } from "./machine/durable.js";
 export { InputError } from "./machine/inputs.js";
 export { defineMachine } from "./machine/plain.js";

@@ -3,6 +3,8 @@
  * @module metalraft/replica
  */
 
+export { type CallHandler, callHandler } from "./handler/call-handler.js";
+export type { Authorize, CallHandlerOptions, RequestedCall } from "./handler/options.js";
 export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
 export { InputError, type InputIssue } from "./machine/inputs.js";
 export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/machine.js";

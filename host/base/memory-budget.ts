@@ -22,6 +22,11 @@ const SMALL_IN_FLIGHT_SHARE = 5 / 16;
 /** The most that one transfer counts in that share, so that a huge response does not hold up all others. */
 const MAX_WEIGHT_SHARE = 1 / 8;
 
+/** The default total in a process with so many bytes of memory. */
+export function clientBytesFor(processBytes: number): number {
+  return Math.floor(Math.min(256 << 20, Math.max(64 << 20, processBytes / 16)));
+}
+
 /** The state of a {@link Transfer}. */
 interface Holding {
   bytes: number;

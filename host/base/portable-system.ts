@@ -6,3 +6,10 @@ import type * as system from "./system.js";
 export const createSha256: typeof system.createSha256 = () => sha256.create();
 
 export const allowManyListeners: typeof system.allowManyListeners = () => undefined;
+
+export const byteLength: typeof system.byteLength = (data) =>
+  typeof data === "string" ? new TextEncoder().encode(data).length : data.length;
+
+/** These runtimes do not tell their memory. An isolate of workerd has this much. */
+export const processMemoryBytes: typeof system.processMemoryBytes = () => 128 << 20;
+export const heapLimitBytes: typeof system.heapLimitBytes = processMemoryBytes;

@@ -1,7 +1,9 @@
-/** The functions of Node that a `RaftNode` uses. package.json has bundles for browsers take portable-system.ts in place of this file. */
+/** The functions of Node that the portable parts of the library use. package.json has bundles for browsers take portable-system.ts in place of this file. */
 
 import { createHash } from "node:crypto";
 import { setMaxListeners } from "node:events";
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 
 export interface Sha256 {
   update(bytes: Uint8Array): unknown;
@@ -15,4 +17,18 @@ export function createSha256(): Sha256 {
 /** Node warns of a signal with more than ten listeners. */
 export function allowManyListeners(signal: AbortSignal): void {
   setMaxListeners(0, signal);
+}
+
+/** The length of bytes, or of a text in UTF-8. */
+export function byteLength(data: Uint8Array | string): number {
+  return Buffer.byteLength(data);
+}
+
+/** The memory that this process may use: the limit of its container, or the computer's memory. */
+export function processMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
+}
+
+export function heapLimitBytes(): number {
+  return getHeapStatistics().heap_size_limit;
 }

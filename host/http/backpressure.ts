@@ -3,7 +3,6 @@
  * it is read or made, and a slow client may hold up the others for only a moment.
  */
 
-import type { Writable } from "node:stream";
 import { type MemoryBudget, SMALL_BYTES, type Transfer } from "../base/memory-budget.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { HttpResponse } from "./message.js";
@@ -123,7 +122,18 @@ export class Inbox {
   }
 }
 
-/** The writing side of a response over a socket. A response for which there is no room is broken off. */
+/** The part of Node's `Writable` that a response needs. */
+export interface Sink {
+  readonly writableLength: number;
+  readonly destroyed: boolean;
+  write(chunk: Uint8Array | string, onFlushed?: () => void): boolean;
+  end(chunk: Uint8Array | string | undefined, onFlushed?: () => void): unknown;
+  on(event: "close" | "drain", listener: () => void): unknown;
+  once(event: "close", listener: () => void): unknown;
+  off(event: "close" | "drain", listener: () => void): unknown;
+}
+
+/** The writing side of a response. A response for which there is no room is broken off. */
 export abstract class Outbox {
   #transfer: Transfer | undefined;
   #retained = 0;
@@ -136,7 +146,7 @@ export abstract class Outbox {
   #cancelTimer: (() => void) | undefined;
 
   constructor(
-    private readonly sink: Writable,
+    private readonly sink: Sink,
     private readonly resources: ClientResources,
   ) {}
 
@@ -171,11 +181,13 @@ export abstract class Outbox {
   drained(): Promise<void> {
     return new Promise((resolve) => {
       const done = () => {
-        this.sink.off("drain", done).off("close", done);
+        this.sink.off("drain", done);
+        this.sink.off("close", done);
         resolve();
       };
-      if (this.sink.destroyed) resolve();
-      else this.sink.on("drain", done).on("close", done);
+      this.sink.on("drain", done);
+      this.sink.on("close", done);
+      if (this.sink.destroyed) done();
     });
   }
 

@@ -27,6 +27,7 @@ export type HttpErrorName =
   | "shutting down"
   | "key reused"
   | "not ready"
+  | "not applied"
   | "transferring"
   | "transfer failed"
   | "change pending"
@@ -68,6 +69,11 @@ export function badRequest(message: string): HttpError {
   return new HttpError(400, "bad request", message, true);
 }
 
+/** 401: the request lacks valid credentials. */
+export function notLoggedIn(message: string): HttpError {
+  return new HttpError(401, "not logged in", message, true, { "www-authenticate": 'Bearer realm="metalraft"' });
+}
+
 /** 405: the resource exists, but does not support this method. */
 export function methodNotAllowed(method: string, allowed: readonly string[]): HttpError {
   const allow = allowed.join(", ");
@@ -82,6 +88,11 @@ export function tooSlow(): HttpError {
 /** 400: the body ended early, or was malformed. */
 export function cutShort(): HttpError {
   return badRequest("the body was cut short");
+}
+
+/** 400: the application's server has consumed the body. A repeat would not help, and it must not pass for a call without input. */
+export function bodyConsumed(): HttpError {
+  return badRequest("the server has read the body before the handler: mount the handler before its body parsers");
 }
 
 /**

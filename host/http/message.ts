@@ -6,6 +6,8 @@ import type { TimeSlicer } from "../base/time-slicer.js";
 
 export interface HttpRequest {
   readonly method: string;
+  /** "1.0" or "1.1", for a request over HTTP/1. */
+  readonly version?: string;
   /** Path and query. */
   readonly url: string;
   /** Names are in lower case. `host` is there over HTTP/2, too. */

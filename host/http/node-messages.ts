@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { TIME_SLICER } from "../base/time-slicer.js";
 import { type ClientResources, Outbox } from "./backpressure.js";
-import { badRequest, cutShort, type HttpError } from "./http-error.js";
+import { badRequest, bodyConsumed, cutShort, type HttpError } from "./http-error.js";
 import type { BodyReader, HttpRequest, HttpResponse } from "./message.js";
 
 /**
@@ -17,6 +17,7 @@ const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)\/?(.*)$/is;
 
 export class Http1Request implements HttpRequest {
   readonly method: string;
+  readonly version: string;
   readonly url: string;
   readonly headers: HttpRequest["headers"];
   readonly socket: IncomingMessage["socket"];
@@ -26,12 +27,50 @@ export class Http1Request implements HttpRequest {
     const { headers, method = "", socket, url = "" } = message;
     const [, host, rest] = url.startsWith("/") ? [] : (ABSOLUTE_FORM.exec(url) ?? []);
     this.method = method;
+    this.version = message.httpVersion;
     this.url = host === undefined ? url : `/${rest}`;
     this.headers = host === undefined ? headers : { ...headers, host };
     this.socket = socket;
-    const hasBody = headers["transfer-encoding"] !== undefined || Number(headers["content-length"]) > 0;
-    this.body = hasBody ? new Http1Body(message, response) : undefined;
+    this.body = hasBody(message) ? new Http1Body(message, response) : undefined;
   }
+}
+
+/** A request at an application's own server. Its framework may have parsed the body already, into the field `body`. */
+export function mountedRequest(message: IncomingMessage & { readonly body?: unknown }): HttpRequest {
+  const { method = "", socket, url = "" } = message;
+  const host = message.headers[":authority"];
+  const headers = typeof host === "string" ? { ...message.headers, host } : message.headers;
+  if (!hasBody(message)) return { method, url, headers, socket, body: undefined };
+  const isConsumed = message.readableDidRead || message.readableEnded;
+  return { method, url, headers, socket, body: isConsumed ? parsedBody(message) : new Http1Body(message) };
+}
+
+/** Over HTTP/2, a body needs no header. */
+function hasBody({ headers, httpVersionMajor }: IncomingMessage): boolean {
+  const length = headers["content-length"];
+  return length === undefined ? headers["transfer-encoding"] !== undefined || httpVersionMajor > 1 : Number(length) > 0;
+}
+
+function parsedBody({ body, headers }: IncomingMessage & { readonly body?: unknown }): BodyReader {
+  let isRead = false;
+  const bytesOf = () => {
+    if (body instanceof Uint8Array) return body;
+    const isJson = body !== undefined && /[/+]json\b/i.test(headers["content-type"] ?? "");
+    if (!isJson && typeof body !== "string") throw bodyConsumed();
+    try {
+      return new TextEncoder().encode(isJson ? JSON.stringify(body) : String(body));
+    } catch {
+      throw badRequest("the input is nested too deeply, or the server's parser has made it something other than JSON");
+    }
+  };
+  return {
+    async read() {
+      if (isRead) return undefined;
+      isRead = true;
+      return bytesOf();
+    },
+    discard: async () => undefined,
+  };
 }
 
 /**
@@ -51,11 +90,12 @@ class Http1Body implements BodyReader {
   #isListening = false;
   #wake: (() => void) | undefined;
 
+  /** @param response left out if the server sends "100 Continue" itself */
   constructor(
     private readonly message: IncomingMessage,
-    private readonly response: ServerResponse,
+    private readonly response?: ServerResponse,
   ) {
-    this.#isWithheld = message.headers.expect !== undefined;
+    this.#isWithheld = response !== undefined && message.headers.expect !== undefined;
   }
 
   /** The rest will not come: its reader gets this error. */
@@ -66,7 +106,7 @@ class Http1Body implements BodyReader {
 
   async read(): Promise<Uint8Array | undefined> {
     const { message } = this;
-    if (this.#isWithheld) this.response.writeContinue();
+    if (this.#isWithheld) this.response?.writeContinue();
     this.#isWithheld = false;
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
@@ -102,13 +142,15 @@ class Http1Body implements BodyReader {
 
 export class Http1Response extends Outbox implements HttpResponse {
   readonly slicer = TIME_SLICER;
-  closed = false;
+  closed: boolean;
 
   constructor(
     private readonly response: ServerResponse,
     resources: ClientResources,
   ) {
     super(response, resources);
+    // In an application's server, the client may have left while earlier middleware ran.
+    this.closed = response.destroyed === true;
     response.once("close", () => {
       this.closed = true;
     });

@@ -34,11 +34,12 @@ export class RequestBody {
 
   /**
    * Reads all of it.
+   * @returns its chunks
    * @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now
    */
-  async read({ maxBytes, what }: BodyLimits): Promise<Buffer> {
+  async read({ maxBytes, what }: BodyLimits): Promise<Uint8Array[]> {
     const { body, headers } = this.request;
-    if (body === undefined || !this.#isUnread) return Buffer.alloc(0);
+    if (body === undefined || !this.#isUnread) return [];
     const stated = Number(headers["content-length"] ?? 0);
     if (stated > maxBytes) throw tooLarge(what, maxBytes);
     const chunks: Uint8Array[] = [];
@@ -52,7 +53,7 @@ export class RequestBody {
     }
     this.#isUnread = false;
     this.#inbox.complete(length);
-    return Buffer.concat(chunks.splice(0), length);
+    return chunks;
   }
 
   release(): void {

@@ -1,5 +1,6 @@
 /** Responses that are sent whole, with their standard headers. */
 
+import { byteLength } from "../base/system.js";
 import { DEFINITE_HEADER } from "../client/headers.js";
 import { type HttpError, RETRY_AFTER_SECONDS } from "./http-error.js";
 import type { HttpRequest, HttpResponse } from "./message.js";
@@ -45,7 +46,7 @@ export async function sendResponse(
   // A response may be outdated soon after it is sent.
   all["cache-control"] ??= "no-store";
   if (status === 503) all["retry-after"] ??= String(RETRY_AFTER_SECONDS);
-  if (status !== 304) all["content-length"] = String(Buffer.byteLength(body));
+  if (status !== 304) all["content-length"] = String(byteLength(body));
   if (last || unread) all["connection"] = "close";
   response.writeHead(status, all);
   if (!unread) {

@@ -60,6 +60,8 @@ export type ReplicaNoticeKind =
   | "responses-failed"
   | "credentials-refused"
   | "request-failed"
+  | "authorize-failed"
+  | "live-queries-refused"
   | "restore-ignored";
 
 export interface ReplicaNotice {

@@ -49,6 +49,12 @@ describe("imports", () => {
 
   it("the library loads neither the server's HTTP service nor the command line nor a simulator", () => {
     const loaded = [...loadedWith("host/index.ts")];
-    expect(loaded.filter((file) => /^(host\/(server\/(?!net\/caller)|cli|tools)|sim\/)/.test(file))).toEqual([]);
+    expect(loaded.filter((file) => /^(host\/(server|cli|tools)\/|sim\/)/.test(file))).toEqual([]);
+  });
+
+  it("`metalraft/replica`, with callHandler, loads nothing of the key-value server", () => {
+    const loaded = [...loadedWith("host/replica.ts")];
+    expect(loaded).toContain("host/handler/call-handler.ts");
+    expect(loaded.filter((file) => /^host\/(server|kv)\//.test(file))).toEqual([]);
   });
 });

@@ -61,6 +61,11 @@ export class Calls {
     };
   }
 
+  /** Resolves when the query could run. A local query that follows has the same consistency. */
+  confirm(name: string, options: QueryOptions): Promise<unknown> {
+    return this.#queryRunner.caller(name, "confirm")(undefined, options);
+  }
+
   /** See {@link CommandEncoder.openSession}. */
   openSession(session: number, options: CallOptions): Promise<void> {
     return this.#encoder.openSession(session, options);

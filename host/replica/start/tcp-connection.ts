@@ -106,7 +106,11 @@ function freePort(host: string): Promise<number> {
   });
 }
 
-export function credentialsOf(tls: ReplicaOptions["tls"], id: NodeId, events: Events): CredentialSource | undefined {
+export function credentialsOf(
+  tls: ReplicaOptions["tls"],
+  id: NodeId,
+  events: Pick<Events, "notice">,
+): CredentialSource | undefined {
   if (tls === undefined) return undefined;
   const onNotice = (message: string, isRefused: boolean) => {
     if (isRefused) events.notice({ kind: "credentials-refused", message });

@@ -18,6 +18,9 @@ const USUAL_DESCRIPTORS = 1024;
 /** The share of the slots for clients of gRPC: these keep their connections, whether they use them or not. */
 const GRPC_SHARE = 0.75;
 
+/** The share of all slots, and of an address's slots, for connections with live queries: these are never idle. */
+const STREAM_SHARE = 0.75;
+
 /** Slots for clients in a process that may open this many descriptors. */
 export function maxConnectionsFor(descriptors: number): number {
   const left = Math.max(descriptors - RESERVED_DESCRIPTORS, Math.floor(descriptors / 2));
@@ -62,6 +65,9 @@ export class ConnectionLimiter {
   readonly #slots = new Map<Socket, Slot>();
   /** The number of connections from each address. */
   readonly #taken = new Map<string, number>();
+  /** The number of streams on each connection that has any, and the number of such connections from each address. */
+  readonly #streams = new Map<Socket, number>();
+  readonly #streaming = new Map<string, number>();
   #used = 0;
   #grpc = 0;
   #isUnreferenced = false;
@@ -74,8 +80,7 @@ export class ConnectionLimiter {
    */
   take(socket: Socket): boolean {
     const address = subnetOf(socket.remoteAddress);
-    const share = isLoopback(socket.remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
-    if ((this.#taken.get(address) ?? 0) >= share && !this.#makeRoom(address)) return false;
+    if ((this.#taken.get(address) ?? 0) >= this.#shareOf(socket) && !this.#makeRoom(address)) return false;
     if (this.#slots.size >= this.most && !this.#makeRoom()) return false;
     this.#enter(socket, address);
     return true;
@@ -114,6 +119,22 @@ export class ConnectionLimiter {
     return true;
   }
 
+  /**
+   * It carries a stream that may last for ever.
+   * @returns a function to call when the stream has ended; undefined if too many connections carry streams
+   */
+  admitStream(socket: Socket): (() => void) | undefined {
+    const address = subnetOf(socket.remoteAddress);
+    const isFull =
+      this.#streams.size >= this.most * STREAM_SHARE ||
+      (this.#streaming.get(address) ?? 0) >= this.#shareOf(socket) * STREAM_SHARE;
+    if (isFull && !this.#streams.has(socket)) return undefined;
+    if (addTo(this.#streams, socket, 1) === 1) addTo(this.#streaming, address, 1);
+    return () => {
+      if (addTo(this.#streams, socket, -1) === 0) addTo(this.#streaming, address, -1);
+    };
+  }
+
   /** Closes all connections. */
   clear(): void {
     for (const socket of this.#slots.keys()) socket.destroy();
@@ -125,10 +146,14 @@ export class ConnectionLimiter {
     for (const socket of this.#slots.keys()) socket.unref();
   }
 
+  #shareOf({ remoteAddress }: Socket): number {
+    return isLoopback(remoteAddress) ? this.most : this.most * ADDRESS_SHARE;
+  }
+
   #enter(socket: Socket, address: string): void {
     if (this.#isUnreferenced) socket.unref();
     this.#slots.set(socket, { address, use: undefined, hasGrpc: false, used: ++this.#used });
-    this.#taken.set(address, (this.#taken.get(address) ?? 0) + 1);
+    addTo(this.#taken, address, 1);
     socket.once("close", () => this.#leave(socket));
   }
 
@@ -157,8 +182,14 @@ export class ConnectionLimiter {
     if (slot === undefined) return;
     this.#slots.delete(socket);
     if (slot.hasGrpc) this.#grpc -= 1;
-    const left = (this.#taken.get(slot.address) ?? 0) - 1;
-    if (left > 0) this.#taken.set(slot.address, left);
-    else this.#taken.delete(slot.address);
+    addTo(this.#taken, slot.address, -1);
   }
+}
+
+/** @returns the new count. A count of zero has no entry */
+function addTo<Key>(counts: Map<Key, number>, key: Key, amount: number): number {
+  const count = (counts.get(key) ?? 0) + amount;
+  if (count > 0) counts.set(key, count);
+  else counts.delete(key);
+  return count;
 }

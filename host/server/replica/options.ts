@@ -2,7 +2,8 @@
 
 import { expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
 import { checkToken } from "../../client/headers.js";
-import { expectKnownFields, type Machine } from "../../machine/machine.js";
+import { type Authorize, checkHandlerOptions } from "../../handler/options.js";
+import { expectKnownFields } from "../../machine/machine.js";
 import type { ReplicaOptions } from "../../replica/start/start.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
@@ -12,12 +13,19 @@ export interface ServeReplicaOptions {
   readonly listen: string;
   /** A directory that `metalraft certs` wrote, or the three files. Only the certificates of nodes and of the client "root" administer. */
   readonly tls?: ReplicaOptions["tls"];
+  /** With false, the port has no routes for administration. It still has the probes and metrics. */
+  readonly admin?: boolean | undefined;
   /** The bearer token of administrators. Beyond loopback, administration needs this or a certificate. */
   readonly adminToken?: string | undefined;
   /** Serves the machine's commands and queries: true for all, or their names. */
   readonly calls?: boolean | readonly string[] | undefined;
-  /** The bearer token of callers. Beyond loopback, calls need this or a certificate. With it, administration needs credentials on loopback too. */
-  readonly token?: string | undefined;
+  /**
+   * The bearer token of callers, or several while it is changed. Beyond loopback, calls need this, a certificate or `authorize`. With it,
+   * administration needs credentials on loopback too.
+   */
+  readonly token?: string | readonly string[] | undefined;
+  /** Decides each call, and names its caller. With it, administration needs credentials on loopback too. */
+  readonly authorize?: Authorize | undefined;
   /** The origins whose web pages may make calls, such as "https://shop.example.org", or "*" for all. */
   readonly allowedOrigins?: readonly string[] | undefined;
   /** Further names in the Host header, such as that of a proxy: "example.org", "*.example.org", or "*" for all. */
@@ -29,9 +37,11 @@ export interface ServeReplicaOptions {
 const OPTIONS = Object.keys({
   listen: 0,
   tls: 0,
+  admin: 0,
   adminToken: 0,
   calls: 0,
   token: 0,
+  authorize: 0,
   allowedOrigins: 0,
   allowedHosts: 0,
   clientRate: 0,
@@ -41,8 +51,9 @@ const OPTIONS = Object.keys({
 export function checkOptions(options: ServeReplicaOptions): void {
   expectObject("the options object of serveReplica", options);
   expectKnownFields("the options object of serveReplica", options, OPTIONS);
-  const { adminToken, allowedHosts = [], clientRate = 0, listen } = options;
+  const { admin = true, adminToken, allowedHosts = [], clientRate = 0, listen } = options;
   expectText("listen", listen);
+  if (typeof admin !== "boolean") throw new TypeError(`admin is ${kindOf(admin)}: give true or false`);
   checkToken("adminToken", adminToken);
   expectWhole("clientRate", clientRate, 0, Number.MAX_SAFE_INTEGER);
   if (!Array.isArray(allowedHosts))
@@ -54,31 +65,28 @@ export function checkOptions(options: ServeReplicaOptions): void {
   }
 }
 
-/** @throws {TypeError} */
-export function checkCallSettings(options: ServeReplicaOptions, machine: Machine): void {
-  const { adminToken, allowedOrigins = [], calls = false, listen, tls, token } = options;
-  checkToken("token", token);
-  if (token !== undefined && token === adminToken)
+/**
+ * @param known the names of the machine's commands and queries
+ * @throws {TypeError}
+ */
+export function checkCallSettings(options: ServeReplicaOptions, known: readonly string[]): void {
+  const { adminToken, authorize, calls = false, listen, tls, token } = options;
+  const tokens = tokensOf(options);
+  for (const each of tokens) checkToken("token", each ?? null);
+  if (token !== undefined && tokens.length === 0) throw new TypeError("token is an empty list: give at least one");
+  if (adminToken !== undefined && tokens.includes(adminToken))
     throw new TypeError("token and adminToken are the same, so callers could administer: give two secrets");
-  if (typeof calls !== "boolean") checkNames(calls, Object.keys({ ...machine.commands, ...machine.queries }));
-  if (calls !== false && (token ?? tls) === undefined && !isLoopbackHost(listenAddress(listen).host))
-    throw new TypeError(`calls on ${listen} would be open to the network: give token or tls, or listen on 127.0.0.1`);
-  if (!Array.isArray(allowedOrigins)) throw new TypeError(`allowedOrigins is ${kindOf(allowedOrigins)}: give a list`);
-  for (const origin of allowedOrigins) {
-    if (origin === "*" || (URL.canParse(origin) && new URL(origin).origin === origin && !origin.includes("*")))
-      continue;
-    throw new TypeError(
-      `allowedOrigins has ${kindOf(origin)}: give a scheme and a host without a path, such as "https://shop.example.org"`,
-    );
+  checkHandlerOptions({ ...options, calls: calls === false ? [] : calls }, known);
+  if (calls === false && authorize !== undefined)
+    throw new TypeError("authorize decides only calls, and none are served: give calls too");
+  if (calls !== false && (token ?? tls ?? authorize) === undefined && !isLoopbackHost(listenAddress(listen).host)) {
+    const hint = "give token or tls or authorize, or listen on 127.0.0.1";
+    throw new TypeError(`calls on ${listen} would be open to the network: ${hint}`);
   }
 }
 
-function checkNames(calls: readonly string[], known: readonly string[]): void {
-  if (!Array.isArray(calls)) throw new TypeError(`calls is ${kindOf(calls)}: give true, or a list of names`);
-  for (const name of calls) {
-    if (!known.includes(name))
-      throw new TypeError(`calls has ${kindOf(name)}, which is no command or query: there are ${known.join(", ")}`);
-  }
+export function tokensOf({ token = [] }: ServeReplicaOptions): readonly string[] {
+  return [token].flat();
 }
 
 /** @throws {TransportError} */

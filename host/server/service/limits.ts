@@ -5,7 +5,8 @@
  *   |<------------ 256 MiB -------------->|<--- a third of the rest -->|<---------- two thirds ----------->|
  */
 
-import { totalmem } from "node:os";
+import { clientBytesFor } from "../../base/memory-budget.js";
+import { processMemoryBytes } from "../../base/system.js";
 import { StoreError } from "../../kv/errors.js";
 
 const MIB = 2 ** 20;
@@ -26,7 +27,7 @@ const DEFAULT_MEMORY_PER_BYTE = 3;
 const MIN_MEMORY_PER_BYTE = 1.5;
 
 /** Bytes of memory that this process may use: the limit of its container, or the machine's memory. */
-export const PROCESS_MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY);
+export const PROCESS_MEMORY_BYTES = processMemoryBytes();
 
 /** ms between two progress messages to an idle watch, as in etcd. */
 export const DEFAULT_WATCH_PROGRESS_MS = 600_000;
@@ -35,7 +36,7 @@ export const DEFAULT_HISTORY_BYTES = 128 * MIB;
 /** Bytes that keys and leases may take before the store refuses to grow. */
 export const DEFAULT_QUOTA_BYTES = defaultQuota(PROCESS_MEMORY_BYTES);
 /** Bytes that may be held for all clients together. */
-export const DEFAULT_CLIENT_BYTES = Math.floor(Math.min(256 * MIB, Math.max(64 * MIB, PROCESS_MEMORY_BYTES / 16)));
+export const DEFAULT_CLIENT_BYTES = clientBytesFor(PROCESS_MEMORY_BYTES);
 
 /** The quota of a process that may use this many bytes of memory. */
 export function defaultQuota(memory: number): number {

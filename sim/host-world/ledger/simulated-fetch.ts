@@ -1,15 +1,15 @@
 /** `fetch` for a client in the world of replicas. Its requests cross the simulated network, and reach the production routes of calls. */
 
-import { MemoryBudget } from "../../../host/base/memory-budget.js";
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import type { Fetch, FetchResponse } from "../../../host/client/replica/endpoints.js";
 import { EVENT_STREAM_TYPE, MAX_REQUEST_MS, Path } from "../../../host/client/replica/protocol.js";
+import { CallProtocol } from "../../../host/handler/call-protocol.js";
+import { replicaTarget } from "../../../host/handler/replica-target.js";
+import { type CallRoute, routeOf } from "../../../host/handler/requests.js";
+import type { RequestHandler } from "../../../host/http/message.js";
 import { BytePipe } from "../../../host/machine/byte-stream.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
-import { DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../../../host/server/api/v1/dispatcher.js";
 import { requestInProcess } from "../../../host/server/net/http/in-process.js";
-import { CallRoutes } from "../../../host/server/replica/calls/routes.js";
-import { DEFAULT_CLIENT_BYTES } from "../../../host/server/service/limits.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { type HttpEndpoint, sendRequest } from "../servers/http.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
@@ -61,23 +61,15 @@ function responseOf(status: number, type: string, pipe: BytePipe): FetchResponse
 function endpointOf(world: LedgerContext, { ended, up }: LedgerHost): HttpEndpoint | undefined {
   if (up === undefined || endpoints.has(up)) return up && endpoints.get(up);
   const incarnation = up.operations.parts.runtime as Incarnation;
-  const { routes } = new CallRoutes(up, {
-    names: true,
-    policy: { host: "127.0.0.1", allowedHosts: undefined, hasTls: false, adminToken: undefined },
-    serving: new AbortController().signal,
+  const protocol = new CallProtocol(replicaTarget(up), {
+    calls: true,
     randomBytes: (length) => Uint8Array.from({ length }, () => incarnation.random() * 256),
   });
-  const { onRequest } = new Dispatcher({
-    routes,
-    metrics: { observeRequest() {}, refused() {} },
-    budget: new MemoryBudget(DEFAULT_CLIENT_BYTES),
-    runtime: incarnation,
-    timeout: DEFAULT_REQUEST_TIMEOUT_MS,
-    check() {},
-    async authorize() {},
-    isClosing: () => false,
-    onError: (error) => world.violate("requests", `a request to member ${up.id} failed: ${error}`),
-  });
+  const onRequest: RequestHandler = (request, response) => {
+    protocol
+      .serve(routeOf(request.url) as CallRoute, request, response)
+      .catch((error: unknown) => world.violate("requests", `a request to member ${up.id} failed: ${error}`));
+  };
   const slicer = new TimeSlicer((task) => incarnation.nextTurn(task));
   const connections = new Set<() => void>();
   void ended.then(() => {

@@ -75,7 +75,7 @@ export class Dispatcher {
     try {
       this.options.check(context, route);
       const handle = findHandler(this.options.routes, route, context.method);
-      if (context.method !== "GET" && route?.checksOrigin !== true) refuseForeignPage(context.request);
+      if (context.method !== "GET") refuseForeignPage(context.request);
       const admitted = context.admit();
       if (admitted !== undefined) await admitted;
       if (route?.isConditional !== true && context.method !== "GET") refusePreconditions(context);

@@ -124,8 +124,8 @@ export class RequestContext {
    * Reads the whole body. Its memory is accounted for until the request is answered.
    * @throws {HttpError} if it is longer than allowed, cut short, or there is no room for it now
    */
-  readBody(limits: BodyLimits): Promise<Buffer> {
-    return this.#body.read(limits);
+  async readBody(limits: BodyLimits): Promise<Buffer> {
+    return Buffer.concat((await this.#body.read(limits)).splice(0));
   }
 
   /** The body is no longer needed. Call it before the response waits for room, which the bodies may take. */

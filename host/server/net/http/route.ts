@@ -31,8 +31,6 @@ export interface Route {
    * ignored.
    */
   readonly isConditional?: boolean;
-  /** Its handlers decide about pages of other origins. */
-  readonly checksOrigin?: boolean;
 }
 
 /** The route of a path; undefined if there is none. */

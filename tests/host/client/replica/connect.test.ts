@@ -11,7 +11,7 @@ import {
   StoppedError,
 } from "../../../../host/client/replica/index.js";
 import { serveReplica } from "../../../../host/server/index.js";
-import { type counter, serve } from "../../server/replica/calls/served.js";
+import { type counter, serve } from "../../server/replica/served.js";
 
 function open(urls: string | string[], options: ClientOptions = {}) {
   const client = connect<typeof counter>(urls, options);

@@ -8,9 +8,9 @@ import {
   NotAppliedError,
   type ReplicaOptions,
   startReplica,
-} from "../../../../../host/index.js";
-import { type ServeReplicaOptions, serveReplica } from "../../../../../host/server/index.js";
-import { freePort } from "../../../../support/processes/ports.js";
+} from "../../../../host/index.js";
+import { type ServeReplicaOptions, serveReplica } from "../../../../host/server/index.js";
+import { freePort } from "../../../support/processes/ports.js";
 
 export const counter = defineMachine({
   name: "counter",

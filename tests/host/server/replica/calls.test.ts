@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { MemoryNetwork } from "../../../../../host/index.js";
-import { expectAdministrator, expectCaller } from "../../../../../host/server/replica/access.js";
-import { ignorePauses } from "../../../../support/clocks.js";
-import { identified } from "../../../replica/identified.js";
+import { MemoryNetwork } from "../../../../host/index.js";
+import { AccessPolicy } from "../../../../host/server/replica/access.js";
+import { ignorePauses } from "../../../support/clocks.js";
+import { identified } from "../../replica/identified.js";
 import { serve } from "./served.js";
 
 const CBOR = { "content-type": "application/cbor" };
@@ -108,12 +108,12 @@ describe("access to calls", () => {
     expect(await post("commands/add", "1", { authorization: "Bearer other" })).toMatchObject({ status: 401 });
     expect(await post("commands/add", "1", headers)).toMatchObject({ result: 1 });
     expect((await fetch(`${url}/v1/status`, { headers })).status).toBe(403);
-    const policy = { host: "::", allowedHosts: [], hasTls: true, adminToken: undefined };
+    const policy = new AccessPolicy({ listen: "[::]:1", tls: "certs", calls: true });
     const holder = (name: string) => ({ certified: { kind: "user", name, since: undefined } }) as const;
-    expect(() => expectCaller(policy, {})).toThrow("certificate");
-    expect(() => expectCaller(policy, holder("shop"))).not.toThrow();
-    expect(() => expectAdministrator(policy, holder("shop"))).toThrow("only for calls");
-    expect(() => expectAdministrator(policy, holder("root"))).not.toThrow();
+    expect(() => policy.expectCaller({})).toThrow("certificate");
+    expect(() => policy.expectCaller(holder("shop"))).not.toThrow();
+    expect(() => policy.expectAdministrator(holder("shop"), { headers: {} })).toThrow("only for calls");
+    expect(() => policy.expectAdministrator(holder("root"), { headers: {} })).not.toThrow();
   });
 
   it("is for pages of allowed origins only", async () => {

@@ -1,13 +1,13 @@
 /** The status and the body for each way in which a call fails. */
 
-import type { Failure } from "../../../client/replica/protocol.js";
-import { HttpError } from "../../../http/http-error.js";
-import { InputError } from "../../../machine/inputs.js";
-import { DataError } from "../../../machine/plain-data.js";
-import { RaftError, StoppedError, TooLargeError } from "../../../node/errors.js";
-import { OverloadedError } from "../../../replica/calls/limits.js";
-import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../../../replica/errors.js";
-import { decodeOutcome, encodeError, isHandlerError } from "../../../replica/state/outcome.js";
+import type { Failure } from "../client/replica/protocol.js";
+import { HttpError } from "../http/http-error.js";
+import { InputError } from "../machine/inputs.js";
+import { DataError } from "../machine/plain-data.js";
+import { RaftError, StoppedError, TooLargeError } from "../node/errors.js";
+import { OverloadedError } from "../replica/calls/limits.js";
+import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../replica/errors.js";
+import { decodeOutcome, encodeError, isHandlerError } from "../replica/state/outcome.js";
 
 const DEFINITE = [
   [SessionExpiredError, 410, "session expired"],

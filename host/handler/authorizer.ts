@@ -1,0 +1,70 @@
+/** Asks the application's `authorize` about calls. It is foreign code: it may throw any value, or never finish. */
+
+import { reasonOf } from "../base/fs-errors.js";
+import { HttpError, notLoggedIn, unavailable } from "../http/http-error.js";
+import { isPromise } from "../machine/machine.js";
+import type { Runtime } from "../node/runtime.js";
+import type { CallContext } from "./call-context.js";
+import type { Notify } from "./notices.js";
+import type { Authorize, RequestedCall } from "./options.js";
+
+export class Authorizer {
+  constructor(
+    private readonly authorize: Authorize,
+    private readonly runtime: Pick<Runtime, "after">,
+    private readonly notice: Notify,
+  ) {}
+
+  /**
+   * @returns the caller, or undefined for a call that is allowed without one
+   * @throws {HttpError}
+   */
+  async callerOf(context: CallContext, call: RequestedCall): Promise<unknown> {
+    const verdict = await this.#ask(context, call);
+    // Any falsy value refuses, such as the "" of `header && userOf(header)`.
+    if (!verdict) throw refusal(verdict, `${call.kind} "${call.name}"`);
+    return verdict === true ? undefined : verdict;
+  }
+
+  /**
+   * A session takes an entry in the log and a slot in a table. So it is only for a caller who may send some command.
+   * @throws {HttpError}
+   */
+  async checkSession(context: CallContext, commands: Iterable<string>): Promise<void> {
+    let isLoggedIn = true;
+    for (const name of commands) {
+      const verdict = await this.#ask(context, { kind: "command", name });
+      if (verdict) return;
+      isLoggedIn &&= verdict === false;
+    }
+    throw refusal(isLoggedIn ? false : undefined, "commands");
+  }
+
+  /** @throws {HttpError} that invites a retry, and lacks the text of the application's error */
+  async #ask(context: CallContext, call: RequestedCall): Promise<unknown> {
+    const { authorize } = this;
+    const request = context.webRequest();
+    try {
+      const verdict = authorize(request, call);
+      return isPromise(verdict) ? await this.#within(context.timeLeft(), verdict) : verdict;
+    } catch (error) {
+      const subject = `${call.kind} "${call.name}"`;
+      this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
+      throw unavailable("not applied", `${subject} could not be authorized: try again`);
+    }
+  }
+
+  #within(ms: number, verdict: PromiseLike<unknown>): Promise<unknown> {
+    let cancel = () => {};
+    return new Promise((resolve, reject) => {
+      cancel = this.runtime.after(ms, () => reject(new Error(`it did not finish within ${ms} ms`)));
+      verdict.then(resolve, reject);
+    }).finally(() => cancel());
+  }
+}
+
+function refusal(verdict: unknown, subject: string): HttpError {
+  return verdict === false
+    ? new HttpError(403, "no permission", `this caller may not use ${subject}`, true)
+    : notLoggedIn(`log in to use ${subject}`);
+}

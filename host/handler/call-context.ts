@@ -1,0 +1,128 @@
+/** A call's request in flight: its deadline, its input, and the way to send its response. */
+
+import { concat } from "../base/bytes.js";
+import { DEFINITE_HEADER } from "../client/headers.js";
+import { CBOR_SEQUENCE_TYPE } from "../client/replica/protocol.js";
+import { type ClientResources, sendPieces } from "../http/backpressure.js";
+import { HttpError } from "../http/http-error.js";
+import type { HttpRequest, HttpResponse } from "../http/message.js";
+import { RequestBody } from "../http/request-body.js";
+import { sendResponse } from "../http/response.js";
+import { toWebRequest } from "../http/web-messages.js";
+import type { Body } from "./call-target.js";
+import { failureOf } from "./failures.js";
+import { bytesOf, CBOR_FORMAT, decodeInput, type Format, requestFormat, responseFormat } from "./formats.js";
+import { OWN_ORIGIN } from "./origins.js";
+import { type CallRoute, timeoutOf } from "./requests.js";
+
+/** A longer body is written in pieces, so that the progress of a slow reader shows. */
+const PIECE_BYTES = 256 << 10;
+/** They keep nginx and compressing middleware from holding the parts of a response back. */
+const UNBUFFERED = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" };
+const CBOR_NULL = Uint8Array.of(0xf6);
+
+export interface ContextResources extends ClientResources {
+  /** Whether the port is closing, so that a response also ends its connection. */
+  isClosing(): boolean;
+}
+
+export class CallContext {
+  readonly format: Format;
+  /** Set once the request's origin is checked. */
+  origin = OWN_ORIGIN;
+  /** The status of the response, once it has begun. */
+  status = 200;
+  /** The length of the request's body, once it is read. */
+  inputBytes = 0;
+  readonly #body: RequestBody;
+  /** The start of the time limit. The wait for the request's body does not count. */
+  #started: number;
+  #webRequest: Request | undefined;
+
+  constructor(
+    readonly route: CallRoute,
+    readonly request: HttpRequest,
+    readonly response: HttpResponse,
+    private readonly resources: ContextResources,
+  ) {
+    this.format = responseFormat(request);
+    this.#started = resources.runtime.now();
+    this.#body = new RequestBody(request, resources, (room) => room);
+  }
+
+  /** @returns the ms that are left of the request's time limit */
+  timeLeft(): number {
+    return Math.max(0, Math.ceil(timeoutOf(this.request) - (this.resources.runtime.now() - this.#started)));
+  }
+
+  /** The request as `authorize` sees it. */
+  webRequest(): Request {
+    this.#webRequest ??= toWebRequest(this.request, this.origin.allowsCookies);
+    return this.#webRequest;
+  }
+
+  /**
+   * Reads and decodes the body. It stays charged until the response begins.
+   * @throws {HttpError}
+   */
+  async readInput(maxBytes: number): Promise<unknown> {
+    if (!this.#body.isUnread) return undefined;
+    const { runtime } = this.resources;
+    const begun = runtime.now();
+    const chunks = await this.#body.read({ what: "the input", maxBytes });
+    const bytes = chunks.length === 1 ? (chunks[0] as Uint8Array) : concat(chunks);
+    this.#started += runtime.now() - begun;
+    this.inputBytes = bytes.length;
+    return decodeInput(requestFormat(this.request), bytes);
+  }
+
+  /** Ends the charge for the request's body. */
+  releaseInput(): void {
+    this.#body.release();
+  }
+
+  /** Begins a response with status 200, whose parts follow one by one. */
+  begin(type: string): void {
+    this.response.writeHead(200, { ...this.origin.headers, ...UNBUFFERED, "content-type": type });
+  }
+
+  get wantsAcknowledgement(): boolean {
+    return this.format === CBOR_FORMAT && this.request.headers.accept?.includes(CBOR_SEQUENCE_TYPE) === true;
+  }
+
+  /** Tells the client that its query starts. The reply follows in the same body, also if it is a failure. */
+  acknowledge(): void {
+    this.begin(CBOR_SEQUENCE_TYPE);
+    this.response.write(CBOR_NULL);
+  }
+
+  /** Sends a reply in the response's format. */
+  send(body: Body, more?: Readonly<Record<string, string>>): Promise<void> {
+    const { request, response, status } = this;
+    const headers = { "content-type": this.format.type, ...this.origin.headers, ...more };
+    this.releaseInput();
+    if (response.headersSent || body.length > PIECE_BYTES) return this.#sendInPieces(headers, bytesOf(body));
+    return sendResponse(request, response, { status, headers, body }, this.resources.isClosing(), this.#body.isUnread);
+  }
+
+  sendError(error: unknown): Promise<void> {
+    const failure = failureOf(error);
+    const definite = failure.definite === undefined ? undefined : { [DEFINITE_HEADER]: String(failure.definite) };
+    this.status = failure.status;
+    const isOwn = failure.thrown === undefined && error instanceof HttpError;
+    return this.send(this.format.encode(failure), isOwn ? { ...definite, ...error.headers } : definite);
+  }
+
+  async #sendInPieces(headers: Readonly<Record<string, string>>, body: Uint8Array): Promise<void> {
+    const { response } = this;
+    await response.retain(body.length);
+    if (response.closed) return;
+    if (!response.headersSent)
+      response.writeHead(this.status, { ...headers, "cache-control": "no-store", "content-length": `${body.length}` });
+    await sendPieces(response, piecesOf(body));
+  }
+}
+
+function* piecesOf(body: Uint8Array): Generator<Uint8Array> {
+  for (let at = 0; at < body.length; at += PIECE_BYTES) yield body.subarray(at, at + PIECE_BYTES);
+}

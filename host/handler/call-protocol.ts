@@ -1,0 +1,230 @@
+/**
+ * The server's side of calls over HTTP, which docs/reference/calls.md describes. `serveReplica` and `callHandler` are its adapters.
+ *
+ * A request passes its checks in this order: origin, method, the port's own credentials, name, `authorize`, input. A stranger's body is
+ * not read, except that of a batch or a stream, which may name the calls.
+ */
+
+import { kindOf } from "../base/checks.js";
+import { isTransient } from "../client/replica/errors.js";
+import { type BatchCommand, EVENT_STREAM_TYPE, MAX_BATCH_BYTES, MAX_REQUEST_MS } from "../client/replica/protocol.js";
+import { HttpError, type HttpErrorName, methodNotAllowed, RETRY_AFTER_SECONDS } from "../http/http-error.js";
+import type { HttpRequest, HttpResponse } from "../http/message.js";
+import { Authorizer } from "./authorizer.js";
+import { CallContext, type ContextResources } from "./call-context.js";
+import type { Body, CallTarget, Consistency } from "./call-target.js";
+import { failureOf } from "./failures.js";
+import { bytesOf, CBOR_FORMAT, decodeInput, JSON_FORMAT } from "./formats.js";
+import { LiveQueries, type LiveQueriesOptions, StreamLimitError, type Subscribe } from "./live-queries.js";
+import { rateLimited } from "./notices.js";
+import type { CallHandlerOptions, RequestedCall } from "./options.js";
+import { checkOrigin, preflightHeaders } from "./origins.js";
+import {
+  type CallRoute,
+  consistencyOf,
+  keyOf,
+  nameOf,
+  parametersOf,
+  parseBatch,
+  parseStreamQueries,
+  refusePreconditions,
+  timeoutOf,
+} from "./requests.js";
+
+const METHODS = ["POST", "OPTIONS"];
+/** EventSource can only GET. */
+const WATCH_METHODS = ["GET", "HEAD", ...METHODS];
+/** The room in the body of a batch or a shared stream, beyond that of one input. */
+const LIST_BYTES = 2 * MAX_BATCH_BYTES;
+
+export interface CallProtocolOptions extends CallHandlerOptions, Pick<LiveQueriesOptions, "pinConnection"> {
+  /** Throws an HttpError if the port itself refuses a request, as for its token. */
+  readonly checkRequest?: (request: HttpRequest) => void;
+  readonly onRefused?: (reason: HttpErrorName) => void;
+  /** Draws the id of a session. The default is the system's secure generator. */
+  readonly randomBytes?: (length: number) => Uint8Array;
+}
+
+export class CallProtocol {
+  readonly #names: Readonly<Record<RequestedCall["kind"], ReadonlySet<string>>>;
+  readonly #authorizer: Authorizer | undefined;
+  readonly #live: LiveQueries;
+  readonly #resources: ContextResources;
+  #isClosed = false;
+
+  constructor(
+    private readonly target: CallTarget,
+    private readonly options: CallProtocolOptions,
+  ) {
+    const { authorize, calls, pinConnection } = options;
+    const { budget, runtime } = target;
+    const served = (names: readonly string[]) =>
+      new Set(names.filter((name) => calls === true || calls.includes(name)));
+    const notice = rateLimited(target);
+    this.#names = { command: served(target.commandNames), query: served(target.queryNames) };
+    this.#authorizer = authorize && new Authorizer(authorize, runtime, notice);
+    this.#live = new LiveQueries({ target, notice, pinConnection, renews: authorize !== undefined });
+    this.#resources = { budget, runtime, isClosing: () => this.#isClosed };
+  }
+
+  /** @returns the status, when the response has ended */
+  async serve(route: CallRoute, request: HttpRequest, response: HttpResponse): Promise<number> {
+    const context = new CallContext(route, request, response, this.#resources);
+    try {
+      this.#check(context);
+      if (request.method === "OPTIONS") await context.send("", preflightHeaders(request));
+      else await this.#call(context);
+    } catch (error) {
+      if (error instanceof HttpError) this.options.onRefused?.(error.error);
+      await context.sendError(error);
+    } finally {
+      context.releaseInput();
+    }
+    return context.status;
+  }
+
+  /** Ends the live queries. Other calls finish, and then close their connections. */
+  close(): void {
+    this.#isClosed = true;
+    this.#live.close();
+  }
+
+  #check(context: CallContext): void {
+    const { request, route } = context;
+    context.origin = checkOrigin(this.options.allowedOrigins ?? [], request);
+    const methods = route.kind === "watch" ? WATCH_METHODS : METHODS;
+    if (!methods.includes(request.method)) throw methodNotAllowed(request.method, methods);
+    this.options.checkRequest?.(request);
+    refusePreconditions(request);
+    timeoutOf(request);
+  }
+
+  #call(context: CallContext): Promise<void> {
+    switch (context.route.kind) {
+      case "command":
+        return this.#command(context);
+      case "query":
+        return this.#query(context);
+      case "watch":
+        return this.#watch(context);
+      case "stream":
+        return this.#watchMany(context);
+      case "batch":
+        return this.#batch(context);
+      case "session":
+        return this.#openSession(context);
+    }
+  }
+
+  async #command(context: CallContext): Promise<void> {
+    const [name, key] = [nameOf(context.route), keyOf(context.request)];
+    const caller = await this.#admit(context, "command", name);
+    parametersOf(context.route, []);
+    if (key !== undefined) this.#expectSessions();
+    const input = await context.readInput(this.target.maxInputBytes);
+    const encode = (result: unknown) => context.format.encode({ result });
+    await context.send(await this.target.command(name, input, { caller, encode, key, timeout: context.timeLeft() }));
+  }
+
+  async #query(context: CallContext): Promise<void> {
+    const { target } = this;
+    const name = nameOf(context.route);
+    const caller = await this.#admit(context, "query", name);
+    const consistency = consistencyOf(parametersOf(context.route, ["consistency"]));
+    const input = await context.readInput(target.maxInputBytes);
+    const encode = (result: unknown) => context.format.encode({ result });
+    let limits = { consistency, timeout: context.timeLeft() };
+    if (context.wantsAcknowledgement && target.confirm !== undefined) {
+      // A member that is cut off must not claim to be busy with the query.
+      await target.confirm(name, limits);
+      context.acknowledge();
+      await new Promise<void>((resolve) => target.runtime.nextTurn(resolve));
+      limits = { consistency: "local", timeout: MAX_REQUEST_MS };
+    }
+    await context.send(await target.query(name, input, { caller, encode, ...limits }));
+  }
+
+  async #watch(context: CallContext): Promise<void> {
+    const name = nameOf(context.route);
+    const parameters = parametersOf(context.route, ["consistency", "input"]);
+    const text = parameters?.get("input") ?? undefined;
+    const body = await context.readInput(this.target.maxInputBytes);
+    const input = () => (text === undefined ? body : decodeInput(JSON_FORMAT, bytesOf(text)));
+    try {
+      await this.#live.serveOne(context, this.#subscriber(context, name, input, consistencyOf(parameters)));
+    } catch (error) {
+      const { headers, method } = context.request;
+      const failure = failureOf(error);
+      const isEventSource = method === "GET" && headers.accept?.includes(EVENT_STREAM_TYPE) === true;
+      if (!isEventSource || !isTransient(failure) || error instanceof StreamLimitError) throw error;
+      // An EventSource gives up for good at any status but 200. After a stream that ends, it connects again.
+      context.begin(EVENT_STREAM_TYPE);
+      context.response.end(`: ${failure.error}\nretry: ${1000 * RETRY_AFTER_SECONDS}\n\n`);
+    }
+  }
+
+  async #watchMany(context: CallContext): Promise<void> {
+    parametersOf(context.route, []);
+    const queries = parseStreamQueries(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
+    const subscribers = queries.map(([name, input, consistency]) =>
+      this.#subscriber(context, name, () => decodeInput(CBOR_FORMAT, input), consistency),
+    );
+    await this.#live.serveMany(context, subscribers);
+  }
+
+  #subscriber(context: CallContext, name: string, input: () => unknown, consistency: Consistency): Subscribe {
+    return async (signal) => {
+      const caller = await this.#admit(context, "query", name);
+      return this.target.watch(name, input(), { caller, consistency, signal, timeout: context.timeLeft() });
+    };
+  }
+
+  async #batch(context: CallContext): Promise<void> {
+    const { format } = context;
+    this.#expectSessions();
+    const { commands, lowest, session } = parseBatch(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
+    // The commands keep their order, however long each one's authorization takes.
+    const callers = await Promise.allSettled(commands.map(async ([, name]) => this.#admit(context, "command", name)));
+    const [encode, timeout] = [(result: unknown) => format.encode({ result }), context.timeLeft()];
+    const submit = async ([sequence, name, bytes, key]: BatchCommand, at: number): Promise<Body> => {
+      try {
+        const admitted = callers[at] as PromiseSettledResult<unknown>;
+        if (admitted.status === "rejected") throw admitted.reason;
+        const ticket = { session, sequence, lowest };
+        const options = { caller: admitted.value, encode, key: key ?? undefined, ticket, timeout };
+        return await this.target.command(name, decodeInput(CBOR_FORMAT, bytes), options);
+      } catch (error) {
+        return format.encode(failureOf(error));
+      }
+    };
+    await context.send(format.join(await Promise.all(commands.map(submit))));
+  }
+
+  /** The id is random, so that it matches no session of another caller, nor one from before a restore. */
+  async #openSession(context: CallContext): Promise<void> {
+    const { randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length)) } = this.options;
+    this.#expectSessions();
+    await this.#authorizer?.checkSession(context, this.#names.command);
+    const session = 1 + Number(new DataView(new Uint8Array(randomBytes(8)).buffer).getBigUint64(0, true) >> 12n);
+    await this.target.openSession?.(session, { timeout: context.timeLeft() });
+    await context.send(context.format.encode({ result: session }));
+  }
+
+  /**
+   * @returns the caller, if the call has one
+   * @throws {HttpError} that does not tell a name which is not served from one which does not exist
+   */
+  #admit(context: CallContext, kind: RequestedCall["kind"], name: string): Promise<unknown> | undefined {
+    const served = this.#names[kind];
+    if (served.has(name)) return this.#authorizer?.callerOf(context, { kind, name });
+    // With `authorize`, the request may be a stranger's.
+    const hint = this.#authorizer === undefined ? `: there are ${[...served].join(", ") || "none"}` : "";
+    throw new HttpError(404, "not found", `${kindOf(name)} names no ${kind} that is served here${hint}`, true);
+  }
+
+  #expectSessions(): void {
+    if (this.target.openSession !== undefined) return;
+    const message = "this member has no keys or sessions: send POST /v1/commands/NAME without Idempotency-Key";
+    throw new HttpError(501, "not implemented", message, true);
+  }
+}

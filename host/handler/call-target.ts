@@ -1,0 +1,50 @@
+/** The member whose calls the protocol serves. The protocol depends on nothing else of it. */
+
+import type { MemoryBudget } from "../base/memory-budget.js";
+import type { MemberRuntime } from "../member/runtime.js";
+import type { WatchResult } from "../replica/calls/watches.js";
+import type { KnownNotice } from "../replica/events.js";
+import type { Ticket } from "../replica/state/deduplication.js";
+
+export type Consistency = "linearizable" | "local";
+export type Body = Uint8Array | string;
+
+export interface TargetOptions {
+  /** In ms. */
+  readonly timeout: number;
+  /** The value that `authorize` returned. A machine without callers ignores it. */
+  readonly caller?: unknown;
+}
+
+export interface ResultOptions extends TargetOptions {
+  /** Turns the result into the body of the response. The call resolves with that body. */
+  readonly encode: (result: unknown) => Body;
+}
+
+export interface CallTarget {
+  readonly commandNames: readonly string[];
+  readonly queryNames: readonly string[];
+  readonly maxInputBytes: number;
+  /** A member that is not ready ends its streams, so that their clients go to another. */
+  readonly isReady: boolean;
+  readonly runtime: MemberRuntime;
+  /** The memory for bodies and results. All ports and handlers of a member share it. */
+  readonly budget: MemoryBudget;
+  command(
+    name: string,
+    input: unknown,
+    options: ResultOptions & { readonly key?: string | undefined; readonly ticket?: Ticket },
+  ): Promise<Body>;
+  query(name: string, input: unknown, options: ResultOptions & { readonly consistency: Consistency }): Promise<Body>;
+  /** Yields the result now, and then each different one. It ends when the signal is aborted or the member stops. */
+  watch(
+    name: string,
+    input: unknown,
+    options: TargetOptions & { readonly consistency: Consistency; readonly signal: AbortSignal },
+  ): AsyncGenerator<WatchResult, void>;
+  /** Resolves when a local query would have this consistency. Without it, the start of a query is not acknowledged. */
+  confirm?(name: string, options: { readonly timeout: number; readonly consistency: Consistency }): Promise<unknown>;
+  /** Without it, keys, sessions and batches are refused. */
+  openSession?(session: number, options: { readonly timeout: number }): Promise<void>;
+  notice(notice: KnownNotice): void;
+}

@@ -1,0 +1,108 @@
+/** One response of server-sent events. It carries the results of one live query, or of several with an id each. */
+
+import { EVENT_STREAM_TYPE, FAILURE_EVENT, RENEW_EVENT } from "../client/replica/protocol.js";
+import { encodeData } from "../machine/codec.js";
+import type { WatchResult } from "../replica/calls/watches.js";
+import type { CallContext } from "./call-context.js";
+import type { Body } from "./call-target.js";
+import { failureOf } from "./failures.js";
+import { bytesOf, type Format } from "./formats.js";
+
+/** An event is usually no longer than this multiple of its result in CBOR. */
+const EVENT_GROWTH = 2;
+const COMMENT = ":\n\n";
+
+/** A result is encoded once for all its watchers. */
+const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
+
+export class EventStream {
+  readonly #ended = new AbortController();
+  /** Events are written one at a time, so a slow reader has only one of them in memory. */
+  #sending: Promise<unknown> = Promise.resolve();
+  /** Whether an event waits for room or for the reader. */
+  #isBlocked = false;
+
+  constructor(private readonly context: CallContext) {
+    if (context.response.closed) this.end();
+    else context.response.once("close", () => this.end());
+  }
+
+  /** Aborted when the stream ends, for any reason. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  get isOpen(): boolean {
+    return this.context.response.headersSent;
+  }
+
+  /** Sends the response's head. Until then, an error can have a status. */
+  open(): void {
+    this.context.begin(EVENT_STREAM_TYPE);
+    if (this.signal.aborted) this.context.response.end();
+    else if (this.context.request.method === "HEAD") this.end();
+  }
+
+  heartbeat(): void {
+    if (this.#isWritable) this.context.response.write(COMMENT);
+  }
+
+  /** Resolves when the reader can take more. */
+  sendResult(result: WatchResult, id?: number): Promise<void> {
+    return this.#send(EVENT_GROWTH * result.bytes.length, id, () => eventOf(result, this.context.format));
+  }
+
+  sendFailure(error: unknown, id?: number): Promise<void> {
+    const bytes = encodeData(failureOf(error));
+    const event = () => `event: ${FAILURE_EVENT}\ndata: ${this.context.format.eventData(bytes)}\n\n`;
+    return this.#send(EVENT_GROWTH * bytes.length, id, event);
+  }
+
+  /** Ends the stream, and asks the client to open it again. */
+  renew(): void {
+    if (this.#isWritable) this.context.response.write(`event: ${RENEW_EVENT}\ndata:\n\n`);
+    this.end();
+  }
+
+  /** Ends the stream's queries, and the response if it has begun. It does not wait for a slow reader. */
+  end(): void {
+    const { response } = this.context;
+    if (this.signal.aborted) return;
+    this.#ended.abort();
+    if (response.closed || !this.isOpen) return;
+    if (this.#isBlocked) response.destroy();
+    else response.end();
+  }
+
+  get #isWritable(): boolean {
+    return this.isOpen && !this.#isBlocked && !this.signal.aborted;
+  }
+
+  #send(bytes: number, id: number | undefined, event: () => Body): Promise<void> {
+    const { response } = this.context;
+    const sent = this.#sending.then(async () => {
+      const room = this.signal.aborted ? undefined : response.retain(bytes);
+      if (room !== undefined) await this.#block(room);
+      if (this.signal.aborted || response.closed) return;
+      const body = event();
+      if (id !== undefined) response.write(`id: ${id}\n`);
+      if (!response.write(body)) await this.#block(response.drained());
+      void response.retain(0);
+    });
+    this.#sending = sent.catch(() => undefined);
+    return sent;
+  }
+
+  async #block(waiting: Promise<void>): Promise<void> {
+    this.#isBlocked = true;
+    await waiting;
+    this.#isBlocked = false;
+  }
+}
+
+function eventOf(result: WatchResult, format: Format): Uint8Array {
+  const known = events.get(result) ?? new Map<Format, Uint8Array>();
+  const event = known.get(format) ?? bytesOf(`data: ${format.eventData(result.bytes)}\n\n`);
+  events.set(result, known.set(format, event));
+  return event;
+}

@@ -1,0 +1,148 @@
+/** The streams of live queries at one port or handler: their limits, their heartbeats and their lifetime. */
+
+import { repeat } from "../base/runtime.js";
+import { HEARTBEAT_MS } from "../client/replica/protocol.js";
+import { HttpError } from "../http/http-error.js";
+import type { HttpRequest } from "../http/message.js";
+import { StoppedError } from "../node/errors.js";
+import type { WatchResult } from "../replica/calls/watches.js";
+import type { CallContext } from "./call-context.js";
+import type { CallTarget } from "./call-target.js";
+import { EventStream } from "./event-stream.js";
+import type { Notify } from "./notices.js";
+
+export const MAX_LIVE_QUERIES = 16_384;
+/** A member that is cut off would show an old result for ever. After this many heartbeats, its clients go to another. */
+const MAX_UNREADY_HEARTBEATS = 2;
+/** An authorized stream ends after four to five minutes. The jitter spreads the streams that were opened together. */
+const RENEWAL_MS = 240_000;
+const RENEWAL_JITTER_MS = 50_000;
+
+/** Authorizes a live query, and subscribes to it until the signal is aborted. */
+export type Subscribe = (signal: AbortSignal) => Promise<AsyncGenerator<WatchResult, void>>;
+
+export class StreamLimitError extends HttpError {}
+
+export interface LiveQueriesOptions {
+  readonly target: Pick<CallTarget, "budget" | "isReady" | "runtime">;
+  readonly notice: Notify;
+  /** Whether streams end in time to be authorized again. */
+  readonly renews: boolean;
+  /**
+   * Reserves the request's connection for a stream.
+   * @returns a function that releases it; undefined if streams have taken their share of the connections
+   */
+  readonly pinConnection?: ((request: HttpRequest) => (() => void) | undefined) | undefined;
+}
+
+export class LiveQueries {
+  readonly #streams = new Set<EventStream>();
+  #count = 0;
+  #isClosed = false;
+
+  constructor(private readonly options: LiveQueriesOptions) {}
+
+  /** @throws any error before the first result, so that it has a status */
+  serveOne(context: CallContext, subscribe: Subscribe): Promise<void> {
+    return this.#serve(context, 1, async (stream) => {
+      const results = await subscribe(stream.signal);
+      let next = await results.next();
+      if (next.done === true) throw new StoppedError("this member is stopping");
+      stream.open();
+      try {
+        for (; next.done !== true; next = await results.next()) await stream.sendResult(next.value);
+      } catch (error) {
+        await stream.sendFailure(error);
+      }
+    });
+  }
+
+  /** The failure of a query ends only that query. */
+  serveMany(context: CallContext, queries: readonly Subscribe[]): Promise<void> {
+    return this.#serve(context, queries.length, async (stream) => {
+      stream.open();
+      stream.heartbeat();
+      // The head leaves before a slow query can hold the event loop.
+      await new Promise<void>((resolve) => this.options.target.runtime.nextTurn(resolve));
+      const follow = async (subscribe: Subscribe, id: number) => {
+        try {
+          for await (const result of await subscribe(stream.signal)) await stream.sendResult(result, id);
+        } catch (error) {
+          await stream.sendFailure(error, id);
+        }
+      };
+      if (!stream.signal.aborted) await Promise.all(queries.map(follow));
+    });
+  }
+
+  /** Ends all streams, and refuses new ones. */
+  close(): void {
+    this.#isClosed = true;
+    for (const stream of this.#streams) stream.end();
+  }
+
+  async #serve(context: CallContext, count: number, run: (stream: EventStream) => Promise<void>): Promise<void> {
+    if (this.#isClosed) throw new StoppedError("this member is stopping");
+    const release = this.#admit(context, count);
+    const stream = new EventStream(context);
+    const cancel = this.#startTimers(stream);
+    this.#streams.add(stream);
+    try {
+      await run(stream);
+    } finally {
+      this.#streams.delete(stream);
+      cancel();
+      release();
+      stream.end();
+    }
+  }
+
+  /**
+   * @returns a function that releases the stream's share of the limits
+   * @throws {HttpError}
+   */
+  #admit(context: CallContext, count: number): () => void {
+    const { pinConnection = () => () => {}, target } = this.options;
+    if (this.#count + count > MAX_LIVE_QUERIES) throw this.#refusal(`there is room for ${MAX_LIVE_QUERIES}`);
+    const unpin = pinConnection(context.request);
+    if (unpin === undefined) throw this.#refusal("streams have taken their share of the connections");
+    // The inputs are held for as long as the client likes, so they must leave room for those of other calls.
+    const bytes = context.inputBytes + context.route.search.length;
+    context.releaseInput();
+    if (!target.budget.tryTake(bytes, true)) {
+      unpin();
+      throw this.#refusal("the memory for clients is used up");
+    }
+    this.#count += count;
+    return () => {
+      this.#count -= count;
+      target.budget.give(bytes);
+      unpin();
+    };
+  }
+
+  #refusal(reason: string): HttpError {
+    const message = `this member refuses further live queries: it serves ${this.#count}, and ${reason}`;
+    this.options.notice({ kind: "live-queries-refused", message });
+    return new StreamLimitError(503, "busy", message, true);
+  }
+
+  /** @returns a function that cancels them */
+  #startTimers(stream: EventStream): () => void {
+    const { renews, target } = this.options;
+    const { runtime } = target;
+    let unready = 0;
+    const cancelHeartbeat = repeat(runtime, HEARTBEAT_MS, () => {
+      unready = target.isReady || !stream.isOpen ? 0 : unready + 1;
+      if (unready >= MAX_UNREADY_HEARTBEATS) stream.end();
+      else stream.heartbeat();
+    });
+    if (!renews) return cancelHeartbeat;
+    const lifetime = RENEWAL_MS + Math.floor(runtime.random() * RENEWAL_JITTER_MS);
+    const cancelRenewal = runtime.after(lifetime, () => stream.renew());
+    return () => {
+      cancelHeartbeat();
+      cancelRenewal();
+    };
+  }
+}

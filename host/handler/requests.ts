@@ -1,0 +1,133 @@
+/** Parses the parts of a call's request: its path, its parameters, its headers, and the lists in its body. */
+
+import { kindOf } from "../base/checks.js";
+import { TIMEOUT_HEADER } from "../client/headers.js";
+import {
+  type Batch,
+  type BatchCommand,
+  MAX_BATCH_COMMANDS,
+  MAX_REQUEST_MS,
+  MAX_STREAM_QUERIES,
+  Path,
+  type StreamQuery,
+  WATCH_MANY_PATH,
+} from "../client/replica/protocol.js";
+import { badRequest } from "../http/http-error.js";
+import type { HttpRequest } from "../http/message.js";
+import { checkIdempotencyKey } from "../session/envelope.js";
+import type { Consistency } from "./call-target.js";
+
+const DEFAULT_TIMEOUT_MS = 5000;
+/** A path that ends in a slash is followed by a name. The first that fits counts. */
+const ROUTES = [
+  ["query", Path.QUERY],
+  ["command", Path.COMMAND],
+  ["stream", WATCH_MANY_PATH],
+  ["watch", Path.WATCH],
+  ["batch", Path.BATCH],
+  ["session", Path.SESSIONS],
+] as const;
+
+export interface CallRoute {
+  readonly kind: (typeof ROUTES)[number][0];
+  /** The part of the path before `/v1`. */
+  readonly prefix: string;
+  /** The name of the command or query, still percent-encoded. */
+  readonly name: string;
+  /** The URL's query, without the question mark. */
+  readonly search: string;
+}
+
+/** @returns undefined if the path, below any prefix, is not that of a call */
+export function routeOf(url: string): CallRoute | undefined {
+  const mark = url.indexOf("?");
+  const path = mark < 0 ? url : url.slice(0, mark);
+  for (const [kind, start] of ROUTES) {
+    const at = path.indexOf(start);
+    if (at < 0 || !(start.endsWith("/") || path.length === at + start.length)) continue;
+    return { kind, prefix: path.slice(0, at), name: path.slice(at + start.length), search: url.slice(path.length + 1) };
+  }
+  return undefined;
+}
+
+export function nameOf({ name }: CallRoute): string {
+  try {
+    return name.includes("%") ? decodeURIComponent(name) : name;
+  } catch {
+    throw badRequest("the name in the path is not percent-encoded UTF-8");
+  }
+}
+
+/** @returns undefined if there are none */
+export function parametersOf({ search }: CallRoute, known: readonly string[]): URLSearchParams | undefined {
+  if (search === "") return undefined;
+  const parameters = new URLSearchParams(search);
+  const unknown = [...parameters.keys()].find((name) => !known.includes(name));
+  if (unknown === undefined) return parameters;
+  throw badRequest(`this route has no parameter ${JSON.stringify(unknown)}: it has ${known.join(", ") || "none"}`);
+}
+
+export function consistencyOf(parameters: URLSearchParams | undefined): Consistency {
+  const consistency = parameters?.get("consistency") ?? "linearizable";
+  if (isConsistency(consistency)) return consistency;
+  throw badRequest(`consistency is ${kindOf(consistency)}: give "linearizable" or "local"`);
+}
+
+export function timeoutOf({ headers }: HttpRequest): number {
+  const stated = headers[TIMEOUT_HEADER];
+  if (stated === undefined) return DEFAULT_TIMEOUT_MS;
+  if (/^\d+$/.test(String(stated)) && Number(stated) <= MAX_REQUEST_MS) return Number(stated);
+  throw badRequest(`the header ${TIMEOUT_HEADER} is ${kindOf(stated)}: give ms, up to ${MAX_REQUEST_MS}`);
+}
+
+export function keyOf({ headers }: HttpRequest): string | undefined {
+  const key = headers["idempotency-key"]?.toString();
+  const problem = key === undefined ? undefined : checkIdempotencyKey(key);
+  if (problem !== undefined) throw badRequest(`the header Idempotency-Key: ${problem}`);
+  return key;
+}
+
+/** Refuses a request whose preconditions would be ignored. */
+export function refusePreconditions({ headers, method }: HttpRequest): void {
+  if (method === "POST" && (headers["if-match"] ?? headers["if-none-match"]) !== undefined)
+    throw badRequest("If-Match and If-None-Match do not apply to calls: compare in the command");
+}
+
+export function parseBatch(body: unknown): Batch {
+  const { commands, lowest, session } = Object(body) as Record<string, unknown>;
+  if (isCount(session) && isCount(lowest) && isList(commands, MAX_BATCH_COMMANDS, isBatchCommand))
+    return { session, lowest, commands };
+  const form = `a session, its lowest sequence number and up to ${MAX_BATCH_COMMANDS} commands`;
+  throw badRequest(`this is no batch of ${form}: use ${Path.COMMAND}NAME`);
+}
+
+export function parseStreamQueries(body: unknown): readonly StreamQuery[] {
+  const { queries } = Object(body) as Record<string, unknown>;
+  if (isList(queries, MAX_STREAM_QUERIES, isStreamQuery) && queries.length > 0) return queries;
+  throw badRequest(`this is no list of 1 to ${MAX_STREAM_QUERIES} live queries: use ${Path.WATCH}NAME`);
+}
+
+function isBatchCommand(item: unknown): item is BatchCommand {
+  if (!Array.isArray(item)) return false;
+  const [sequence, name, input, key] = item as unknown[];
+  const isKey = key === null || (typeof key === "string" && checkIdempotencyKey(key) === undefined);
+  return isCount(sequence) && typeof name === "string" && input instanceof Uint8Array && isKey;
+}
+
+function isStreamQuery(item: unknown): item is StreamQuery {
+  if (!Array.isArray(item)) return false;
+  const [name, input, consistency] = item as unknown[];
+  return typeof name === "string" && input instanceof Uint8Array && isConsistency(consistency);
+}
+
+function isList<Item>(value: unknown, max: number, isItem: (item: unknown) => item is Item): value is Item[] {
+  return Array.isArray(value) && value.length <= max && value.every(isItem);
+}
+
+function isCount(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 1;
+}
+
+function isConsistency(value: unknown): value is Consistency {
+  return value === "linearizable" || value === "local";
+}
