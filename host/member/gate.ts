@@ -1,4 +1,4 @@
-/** A member's transport. It passes no Raft messages until it is opened, in either direction. Peer requests always pass. */
+/** A member's transport. The member's phase (lifecycle.ts) decides whether Raft messages pass. Peer requests always pass. */
 
 import { Header, MessageKind, VoteRequest } from "../core/abi.js";
 import type { MemberInfo } from "../core/configuration.js";
@@ -7,7 +7,10 @@ import type { NodeId, Transport, TransportEvents } from "../traits/transport.js"
 import { isPacket } from "../transport/requests/format.js";
 import { AddressBook } from "./address-book.js";
 
+export type GateMode = "closed" | "inward" | "open";
+
 export interface GateListener {
+  mode(): GateMode;
   unreachable(peer: NodeId, reason: string | undefined): void;
   /** The configuration has a new peer. */
   added(): void;
@@ -18,17 +21,25 @@ export interface GateListener {
 }
 
 export class GatedTransport implements Transport {
-  isOpen = false;
   /** No Raft message comes in, whether the gate is open or not, until the configuration has a peer. */
   isAlone = false;
   listener: GateListener | undefined;
   readonly addresses: AddressBook;
   readonly #inner: Transport;
+  #hasSentRaft = false;
 
   /** @param given the members with the addresses of the operator's present settings */
   constructor(inner: Transport, runtime: Pick<Runtime, "after">, given: readonly MemberInfo[]) {
     this.#inner = inner;
     this.addresses = new AddressBook(inner, runtime, given);
+  }
+
+  get isOpen(): boolean {
+    return this.listener?.mode() === "open";
+  }
+
+  get hasSentRaft(): boolean {
+    return this.#hasSentRaft;
   }
 
   get maxMessageBytes(): number {
@@ -46,9 +57,9 @@ export class GatedTransport implements Transport {
   start(events: TransportEvents): Promise<void> {
     return this.#inner.start({
       message: (bytes) => {
-        if (this.#isFromUnfitCandidate(bytes)) return;
-        if (this.isAlone && !isPacket(bytes)) return;
-        if (this.isOpen || isPacket(bytes)) events.message(bytes);
+        if (isPacket(bytes)) return events.message(bytes);
+        if (this.isAlone || this.#isFromUnfitCandidate(bytes)) return;
+        if ((this.listener?.mode() ?? "closed") !== "closed") events.message(bytes);
         else if (bytes.length >= Header.size)
           this.listener?.dropped(new DataView(bytes.buffer, bytes.byteOffset).getUint32(Header.from, true));
       },
@@ -71,8 +82,11 @@ export class GatedTransport implements Transport {
   }
 
   send(to: NodeId, bytes: Uint8Array, mayWait?: boolean): void {
-    if (this.#isFromUnfitCandidate(bytes)) return;
-    if (this.isOpen || isPacket(bytes)) this.#inner.send(to, bytes, mayWait);
+    if (!isPacket(bytes)) {
+      if (!this.isOpen || this.#isFromUnfitCandidate(bytes)) return;
+      this.#hasSentRaft = true;
+    }
+    this.#inner.send(to, bytes, mayWait);
   }
 
   stop(): Promise<void> {
@@ -81,8 +95,7 @@ export class GatedTransport implements Transport {
   }
 
   #isFromUnfitCandidate(bytes: Uint8Array): boolean {
-    const isVoteRequest = bytes[Header.kind] === MessageKind.VOTE_REQUEST && !isPacket(bytes);
-    if (!isVoteRequest || bytes.length < Header.size + VoteRequest.size) return false;
+    if (bytes[Header.kind] !== MessageKind.VOTE_REQUEST || bytes.length < Header.size + VoteRequest.size) return false;
     const lastIndex = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(
       Header.size + VoteRequest.lastIndex,
       true,

@@ -21,7 +21,7 @@ export interface RemovalMonitorOptions {
   readonly ask: (peer: NodeId) => Promise<Listing | undefined>;
   readonly onRemoved: () => void;
   /** The node was added again under its id. */
-  readonly onReturned?: () => void;
+  readonly onReturned?: (() => void) | undefined;
   readonly runtime: { every(ms: number, task: () => void): () => void };
 }
 

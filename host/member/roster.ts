@@ -17,7 +17,6 @@ import type { NodeId } from "../traits/transport.js";
 import { identitiesMatch } from "../transport/cluster-identity.js";
 import { PeerRequestError, RequestKind } from "../transport/requests/peer-requests.js";
 import { ask, type ClusterContext, serve } from "./context.js";
-import type { GateListener } from "./gate.js";
 import { RESTORE_HINT, RestoreGuard } from "./restore-guard.js";
 import { drawStorageId, newStorages, provesLoss, type Storages, UNNAMED_STORAGE } from "./storage-ids.js";
 
@@ -28,9 +27,9 @@ const MAX_SILENT_REQUESTS = 3;
 export const MAX_REDIAL_MS = 800;
 
 /** The response to a request, which holds the sender's storage ids. */
-interface Description<MachineVersion> {
+interface Description<Program> {
   readonly storages: Storages;
-  readonly release: MachineVersion;
+  readonly release: Program;
   /** The members of its cluster, if it knows of a committed entry, or has a log and does not list the sender. Release 0.2.0 leaves them out. */
   readonly members?: readonly NodeId[] | undefined;
   /** With `members`, if they include the sender. */
@@ -39,9 +38,9 @@ interface Description<MachineVersion> {
   readonly identity?: bigint;
 }
 
-export interface RosterOptions<MachineVersion> {
+export interface RosterOptions<Program> {
   /** Plain data about this member's program, for {@link Roster.versionOf}. */
-  readonly release: MachineVersion;
+  readonly release: Program;
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   /** Whether the member has its cluster's identity, which it gets only after a commit. */
@@ -52,6 +51,15 @@ export interface RosterOptions<MachineVersion> {
   readonly readmitsLearners?: boolean;
   /** Whether a peer may be up and never respond: a board, or a release without peer requests. */
   readonly mayBeMute?: ((peer: NodeId) => boolean) | undefined;
+}
+
+/** The roster's part in the member's phase (lifecycle.ts). */
+export interface Admission {
+  /** Whether this run has founded a cluster of one, and has added no peer yet. */
+  isFounding(): boolean;
+  admit(): void;
+  /** The member must never take part. */
+  refuse(): void;
 }
 
 /** A member id is used again, without the data that it had. */
@@ -66,9 +74,10 @@ export class LostDataError extends Error {
   }
 }
 
-export class Roster<MachineVersion> {
+export class Roster<Program> {
   readonly #context: ClusterContext;
-  readonly #options: RosterOptions<MachineVersion>;
+  readonly #options: RosterOptions<Program>;
+  readonly #admission: Admission;
   readonly #restore: RestoreGuard;
   /** The members that have stored this member's storage id. */
   readonly #confirmed = new Set<NodeId>();
@@ -82,47 +91,45 @@ export class Roster<MachineVersion> {
   #announced: readonly NodeId[] | undefined;
   /** Ends the pause between two rounds. */
   #wake = new AbortController();
-  #isNew = false;
-  /** This run has founded a cluster of one. It has nobody to ask, but its former cluster would call: so the gate stays closed until it adds a peer. */
-  #isLoneFounder = false;
-  #hasBegun = false;
+  /** The log at the start; undefined until {@link begin}. */
+  #log: "empty" | "present" | undefined;
   #hasReportedCluster = false;
 
-  constructor(
-    context: ClusterContext,
-    options: RosterOptions<MachineVersion>,
-    onUnreachable: GateListener["unreachable"],
-  ) {
-    const { record, signal, transport } = context;
+  constructor(context: ClusterContext, options: RosterOptions<Program>, admission: Admission) {
+    const { signal } = context;
     this.#context = context;
     this.#options = options;
+    this.#admission = admission;
     this.#restore = new RestoreGuard(context, options.identity);
-    transport.listener = {
-      unreachable: (peer, reason) => {
-        onUnreachable(peer, reason);
-        this.#restore.unreachable(peer, reason);
-        this.#asking.get(peer)?.abort();
-      },
-      added: () => {
-        if (this.#isLoneFounder) transport.isOpen = true;
-        this.#isLoneFounder = false;
-        // Two members that join may each have finished asking before they learn of the other.
-        this.#wake.abort();
-      },
-      dropped: (peer) => {
-        if (peer !== this.#caller) this.#wake.abort();
-        this.#caller = peer;
-      },
-      minLeaderIndex: () => record.facts.minLeaderIndex ?? 0,
-    };
     signal.addEventListener("abort", () => {
       this.#wake.abort();
       for (const request of this.#asking.values()) request.abort();
       void this.#noteLog();
     });
-    serve<Storages, Description<MachineVersion>>(context, RequestKind.DESCRIBE, (storages, from) =>
+    serve<Storages, Description<Program>>(context, RequestKind.DESCRIBE, (storages, from) =>
       this.#describe(storages, from),
     );
+  }
+
+  /** Whether this member has restored a backup, and its cluster has no final identity yet. */
+  get isRestoring(): boolean {
+    return this.#restore.isActive;
+  }
+
+  unreachable(peer: NodeId, reason: string | undefined): void {
+    this.#restore.unreachable(peer, reason);
+    this.#asking.get(peer)?.abort();
+  }
+
+  /** The closed gate has dropped a Raft message of this peer. */
+  calledBy(peer: NodeId): void {
+    if (peer !== this.#caller) this.hurry();
+    this.#caller = peer;
+  }
+
+  /** Ends the pause before the next round. */
+  hurry(): void {
+    this.#wake.abort();
   }
 
   /**
@@ -130,11 +137,8 @@ export class Roster<MachineVersion> {
    * @throws {LostDataError}
    */
   async begin(isNew: boolean): Promise<void> {
-    const { id, record, runtime, transport } = this.#context;
-    this.#isNew = isNew;
-    this.#hasBegun = true;
-    this.#isLoneFounder = isNew && !this.#options.joins && this.peers().length === 0;
-    transport.isOpen = !isNew && !this.#restore.isActive;
+    const { id, record, runtime } = this.#context;
+    this.#log = isNew ? "empty" : "present";
     if (!isNew) return;
     const { hasLog, storages } = record.facts;
     if (hasLog) throw new LostDataError(id, "its directory has no log any more");
@@ -155,12 +159,12 @@ export class Roster<MachineVersion> {
     // Only now, because a leader among them may have accepted this directory.
     const peer = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
     if (peer !== undefined) {
-      transport.isOpen = false;
+      this.#admission.refuse();
       throw new LostDataError(id, `member ${peer} knows it with other data`, this.#restore.isActive);
     }
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
-    if (hasMajority || callers.some((peer) => this.#isSettled(peer))) transport.isOpen = true;
+    if (hasMajority || callers.some((peer) => this.#isSettled(peer))) this.#admission.admit();
   }
 
   /**
@@ -200,14 +204,18 @@ export class Roster<MachineVersion> {
   }
 
   /** The release that a member runs; undefined if it does not respond. */
-  async versionOf(peer: NodeId): Promise<MachineVersion | undefined> {
-    return (await ask<Description<MachineVersion>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
+  async versionOf(peer: NodeId): Promise<Program | undefined> {
+    return (await ask<Description<Program>>(this.#context, peer, RequestKind.DESCRIBE, {}))?.release;
   }
 
   /** Whether a peer responds with the identity of another cluster. */
   async isForeign(peer: NodeId): Promise<boolean> {
-    const found = await ask<Description<MachineVersion>>(this.#context, peer, RequestKind.DESCRIBE, {});
+    const found = await ask<Description<Program>>(this.#context, peer, RequestKind.DESCRIBE, {});
     return found?.identity !== undefined && !identitiesMatch(this.#restore.identity(), found.identity);
+  }
+
+  get #isNew(): boolean {
+    return this.#log === "empty";
   }
 
   #isSettled(peer: NodeId): boolean {
@@ -217,16 +225,16 @@ export class Roster<MachineVersion> {
   /** The ids that this member sends. */
   get #storages(): Storages {
     const { id, record } = this.#context;
-    return this.#hasBegun ? { [id]: UNNAMED_STORAGE, ...record.facts.storages } : record.facts.storages;
+    return this.#log !== undefined ? { [id]: UNNAMED_STORAGE, ...record.facts.storages } : record.facts.storages;
   }
 
   async #noteLog(): Promise<void> {
     const { node, record } = this.#context;
-    if (this.#hasBegun && !record.facts.hasLog && node.status.durable > (record.facts.restoredIndex ?? 0))
+    if (this.#log !== undefined && !record.facts.hasLog && node.status.durable > (record.facts.restoredIndex ?? 0))
       await record.update({ hasLog: true }).catch(() => undefined);
   }
 
-  async #describe(theirs: Storages, from: NodeId): Promise<Description<MachineVersion>> {
+  async #describe(theirs: Storages, from: NodeId): Promise<Description<Program>> {
     const { node, record } = this.#context;
     const { hasIdentity, readmitsLearners, release } = this.#options;
     if (readmitsLearners === true) await this.#readmit(from, theirs[from]);
@@ -255,7 +263,7 @@ export class Roster<MachineVersion> {
   /** @returns the storage id that the peer knows for this member */
   async #confirm(peer: NodeId): Promise<number | undefined> {
     const { id, node, record } = this.#context;
-    if (this.#isLoneFounder) return (await this.#request(peer, {}))?.storages[id];
+    if (this.#admission.isFounding()) return (await this.#request(peer, {}))?.storages[id];
     if (!this.#options.joins && node.status.lastIndex === 0) {
       // A cluster that does not list this member must not store its id: it may join later, with another directory.
       const found = await this.#request(peer, {});
@@ -275,7 +283,7 @@ export class Roster<MachineVersion> {
   }
 
   /** Notes that a cluster exists, if the peer has one. */
-  async #isListedBy(peer: NodeId, { members }: Description<MachineVersion>): Promise<boolean> {
+  async #isListedBy(peer: NodeId, { members }: Description<Program>): Promise<boolean> {
     const { id, notice } = this.#context;
     if (members === undefined) return true;
     await this.#requireIndex(1);
@@ -298,7 +306,7 @@ export class Roster<MachineVersion> {
   }
 
   /** @returns undefined without a response */
-  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<MachineVersion> | undefined> {
+  async #request(peer: NodeId, storages: Storages, attempt = 1): Promise<Description<Program> | undefined> {
     const { electionTimeout, node, signal } = this.#context;
     if (signal.aborted) return undefined;
     const mayBeMute = this.#options.mayBeMute?.(peer) === true;
@@ -307,7 +315,7 @@ export class Roster<MachineVersion> {
     this.#asking.set(peer, controller);
     try {
       const response = await node.requests.request(peer, RequestKind.DESCRIBE, encodeData(storages), limits);
-      const found = decodeData(response) as Description<MachineVersion>;
+      const found = decodeData(response) as Description<Program>;
       return !signal.aborted && this.#restore.accepts(peer, found.storages, found.identity) ? found : undefined;
     } catch (error) {
       const reason = error instanceof PeerRequestError ? error.reason : "failed";

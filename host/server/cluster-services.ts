@@ -3,7 +3,7 @@
 import { guarded, guardOf } from "../kv/guard.js";
 import type { KvMachine, KvResult } from "../kv/machine.js";
 import { encodeRequest, IDENTITY_VERSION, NOBODY } from "../kv/request.js";
-import { RemovalMonitor } from "../member/removal-monitor.js";
+import type { RemovalMonitorOptions } from "../member/removal-monitor.js";
 import { IdentityMonitor } from "../node/monitors/identity-monitor.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SocketAddress } from "../transport/address.js";
@@ -50,8 +50,7 @@ export interface ClusterServicesOptions {
   readonly usersMemory: UsersMemory;
   /** See `ServerConfig`. */
   readonly statusWithoutQuorum?: boolean | undefined;
-  /** Called when this node learns that it was removed from the cluster. */
-  readonly onRemoved?: (() => void) | undefined;
+  readonly isRemoved: () => boolean;
   readonly onUnrecorded: AuthActivationOptions["onUnrecorded"];
   /** The default time limit for a call, in ms. */
   readonly timeout: number;
@@ -75,15 +74,16 @@ export class ClusterServices {
   readonly routes: readonly Route[];
   /** The way to the leader, for every request of this server. */
   readonly router: LeaderRouter;
+  /** Asks a peer over HTTP whether this node is still a member. */
+  readonly askListing: RemovalMonitorOptions["ask"];
   readonly #identity: IdentityMonitor | undefined;
   readonly #version: VersionMonitor | undefined;
   readonly #remoteAuthorizer: RemoteAuthorizer | undefined;
-  readonly #removal: RemovalMonitor | undefined;
 
   constructor(options: ClusterServicesOptions) {
     const { client, cluster, credentials, kind, record, machine, node, runtime, timeout, tracer } = options;
     const { budget, historyBytes, passwords, quotaBytes, watchProgressInterval } = options;
-    const { onRemoved, onUnrecorded, usersMemory } = options;
+    const { isRemoved, onUnrecorded, usersMemory } = options;
     const forwarder = new Forwarder(node.status.id, node.maxCommandBytes + RESPONSE_OVERHEAD_BYTES, {
       client,
       credentials,
@@ -91,7 +91,7 @@ export class ClusterServices {
       cluster: () => ({ cluster, identity: record.identity }),
       onMisdirected: () => this.#identity?.check(),
     });
-    const isRemoved = () => this.#removal?.isRemoved === true;
+    this.askListing = (peer) => askListing(node, forwarder, peer);
     const router = new LeaderRouter({ node, forwarder, isRemoved, runtime });
     this.router = router;
     const expectCapable: AdministrationOptions["expectCapable"] = async (newMembers) =>
@@ -151,17 +151,6 @@ export class ClusterServices {
         },
       });
       this.#remoteAuthorizer = createRemoteAuthorizer(options, { activation, backend, forwarder });
-      this.#removal = new RemovalMonitor({
-        node,
-        ask: (peer) => askListing(node, forwarder, peer),
-        runtime,
-        onRemoved: () => {
-          onRemoved?.();
-          this.#remoteAuthorizer?.removed();
-          this.service.removed();
-        },
-        onReturned: () => this.leaderChanged(),
-      });
     }
     const remoteAuthorizer = this.#remoteAuthorizer;
     const limits = { budget, historyBytes, passwords, quotaBytes, watchProgressInterval };
@@ -184,15 +173,19 @@ export class ClusterServices {
     this.#identity?.check();
     this.#version?.run();
     this.#remoteAuthorizer?.leaderChanged();
-    this.#removal?.look();
     this.service.leaderChanged();
+  }
+
+  /** Call this when the node learns that it was removed from the cluster. */
+  removed(): void {
+    this.#remoteAuthorizer?.removed();
+    this.service.removed();
   }
 
   /** Ends watches, and what is done regularly. Requests in flight may still need the leader. */
   stop(): void {
     this.#version?.stop();
     this.#remoteAuthorizer?.stop();
-    this.#removal?.stop();
     this.service.close();
   }
 

@@ -204,10 +204,14 @@ export class Server {
       // The API comes first, so that the process responds to probes while a long log is recovered.
       if (hasSockets) await this.#http.listen(http, metrics);
       await this.node.start();
-      await this.#lifecycle.start(initial, () => {
-        this.#services.started();
-        return this.#persistence.recordOwner();
-      });
+      let recording: Promise<void> | undefined;
+      const accepted = () => {
+        if (recording === undefined) this.#services.started();
+        recording ??= this.#persistence.recordOwner();
+        return recording;
+      };
+      // A node that waits for a repair cannot check its settings yet.
+      await this.#lifecycle.start(initial, { awaitsRepair: accepted, accepted });
     } catch (error) {
       await this.stop({ handOver: false });
       throw error;
@@ -277,7 +281,13 @@ export class Server {
       address: (addresses ?? listed)?.map(memberInfo).find((member) => member.id === id)?.address,
       hasIdentity: () => this.identity !== NO_IDENTITY,
       identity: () => (isFinal(this.identity) ? this.identity : NO_IDENTITY),
-      monitorsRemoval: true,
+      // Boards cannot be asked.
+      askListing: this.#kind.checkFeature("revisions") === undefined ? (peer) => this.#services.askListing(peer) : null,
+      onRemoved: () => {
+        this.#events.removed();
+        this.#services.removed();
+      },
+      onReturned: () => this.#services.leaderChanged(),
       readmitsLearners: true,
       mayBeMute: this.#network.mayBeMute,
       onFailure: (error) => this.#fail(error),
@@ -355,7 +365,7 @@ export class Server {
       watchProgressInterval: this.#tuning.watchProgressInterval,
       historyBytes: this.#tuning.historyBytes,
       quotaBytes: this.#tuning.quotaBytes,
-      onRemoved: () => this.#events.removed(),
+      isRemoved: () => this.#lifecycle.isRemoved,
       onUnrecorded: (ids) => this.#events.usersUnrecorded(ids),
     });
   }
@@ -431,6 +441,7 @@ export class Server {
   #leaderChanged(leader: number, term: number): void {
     const { id, log, onLeader } = this.#config;
     this.#events.leader(leader, term);
+    this.#lifecycle.leaderChanged();
     this.#services.leaderChanged();
     this.#http.leaderChanged();
     this.#kind.leaderChanged();

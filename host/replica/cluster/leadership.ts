@@ -1,8 +1,7 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
 import { sleep } from "../../base/runtime.js";
-import type { ClusterContext } from "../../member/context.js";
-import type { QueuedMachine } from "../state/queued-machine.js";
+import type { ProgramContext } from "../context.js";
 
 /**
  * @param signal aborted when this replica learns that it no longer leads, or stops
@@ -11,10 +10,10 @@ import type { QueuedMachine } from "../state/queued-machine.js";
  */
 export type LeaderWork = (signal: AbortSignal, token: number) => unknown;
 
-export interface LeadershipOptions {
-  readonly queue: QueuedMachine;
-  /** See upgrades/upgrades.ts. */
-  readonly upgrades: { prepare(signal: AbortSignal): Promise<void>; pursue(signal: AbortSignal): Promise<void> };
+/** See upgrades/upgrades.ts. */
+interface LeaderDuties {
+  prepare(signal: AbortSignal): Promise<void>;
+  pursue(signal: AbortSignal): Promise<void>;
 }
 
 interface LeaderTerm {
@@ -25,15 +24,15 @@ interface LeaderTerm {
 }
 
 export class Leadership {
-  readonly #context: ClusterContext;
-  readonly #options: LeadershipOptions;
+  readonly #context: ProgramContext;
+  readonly #upgrades: LeaderDuties;
   #leaderTerm: LeaderTerm | undefined;
   /** Called when a term is ready, and when the replica stops. */
   readonly #waiting = new Set<() => void>();
 
-  constructor(context: ClusterContext, options: LeadershipOptions) {
+  constructor(context: ProgramContext, upgrades: LeaderDuties) {
     this.#context = context;
-    this.#options = options;
+    this.#upgrades = upgrades;
     context.signal.addEventListener("abort", () => {
       this.changed();
       this.#wake();
@@ -100,17 +99,16 @@ export class Leadership {
 
   /** Catches up, and then keeps the log in step with the members' programs. */
   async #lead(leaderTerm: LeaderTerm): Promise<void> {
-    const { heartbeat, node, runtime } = this.#context;
-    const { queue, upgrades } = this.#options;
+    const { heartbeat, node, queue, runtime } = this.#context;
     const { signal } = leaderTerm.controller;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
         await node.read("index");
         await queue.drained();
-        await upgrades.prepare(signal);
+        await this.#upgrades.prepare(signal);
         leaderTerm.isReady = true;
         this.#wake();
-        await upgrades.pursue(signal);
+        await this.#upgrades.pursue(signal);
       } catch {
         // The leader is not ready yet, or is no leader any more.
       }

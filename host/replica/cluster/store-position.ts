@@ -5,6 +5,7 @@
 
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
 import { COPY_HINT } from "../../storage/wal/errors.js";
+import type { ProgramContext } from "../context.js";
 
 /** The store of a durable machine holds commands that the cluster's log has lost for good. */
 export class StoreAheadError extends Error {
@@ -27,4 +28,17 @@ export async function checkRecoveredStore(record: ReplicaRecord, storedIndex: nu
   if (intactIndex === undefined) return;
   if (storedIndex > intactIndex) throw new StoreAheadError(storedIndex, intactIndex);
   await record.update({ intactIndex: undefined });
+}
+
+/**
+ * Checks the store of a new leader, whose first entry comes after everything that was ever committed.
+ * @returns the reason for stopping
+ */
+export function checkLeaderStore({ interpreter, node, record }: ProgramContext): StoreAheadError | undefined {
+  const { storedIndex } = interpreter;
+  const { lastIndex } = node.status;
+  if (storedIndex < lastIndex) return undefined;
+  // Otherwise each restart would add an entry, until the log had passed the store.
+  record.update({ intactIndex: lastIndex - 1 }).catch(() => undefined);
+  return new StoreAheadError(storedIndex, lastIndex - 1);
 }

@@ -12,9 +12,9 @@ export const MEMBER_MUTANTS: readonly HostMutant[] = [
   {
     name: "member-returns-empty",
     rule: "A member with an empty directory takes no part before it has asked its peers.",
-    file: "host/member/roster.ts",
-    text: "transport.isOpen = !isNew && !this.#restore.isActive;",
-    instead: "transport.isOpen = true;",
+    file: "host/member/lifecycle.ts",
+    text: "this.#enter(this.#phaseAfterChecks(isNew));",
+    instead: 'this.#enter(this.#phaseAfterChecks(isNew) && "running");',
     ...SERVER_WORLDS,
   },
   {

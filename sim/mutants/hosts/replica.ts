@@ -57,7 +57,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-restores-a-second-time",
     rule: "A member with only a backup counts as empty.",
     file: "host/member/lifecycle.ts",
-    text: "(this.#context.record.facts.restoredIndex ?? 0)",
+    text: "(record.facts.restoredIndex ?? 0)",
     instead: "0",
     ...FOUND_BY_REPLICAS,
   },
@@ -89,7 +89,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-stop-takes-no-snapshot",
     rule: "A clean stop leaves no command for edited code to replay.",
-    file: "host/replica/guards.ts",
+    file: "host/replica/history/clean-stop.ts",
     text: "node.snapshot().then(abort, abort);",
     instead: "abort();",
     ...FOUND_BY_REPLICAS,
@@ -137,7 +137,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-rollback-stops-at-a-newer-command",
     rule: "A member whose program lacks a command of the log takes the state of a peer.",
-    file: "host/replica/guards.ts",
+    file: "host/replica/history/state-recovery.ts",
     text: "isDamage || error instanceof StateNeededError",
     instead: "isDamage",
     ...FOUND_BY_REPLICAS,

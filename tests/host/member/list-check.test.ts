@@ -40,7 +40,7 @@ it("a lone member with a tolerated list hears no leader until it has added a pee
   };
   const list = new ListCheck(context as never, { listed, mayBeOutdated: true, onFailure: () => expect.unreachable() });
   await list.check([1], {} as never);
-  transport.isOpen = true;
+  transport.listener = { mode: () => "open", added: () => undefined } as never;
   const append = new Uint8Array(Header.size).fill(MessageKind.APPEND, Header.kind, Header.kind + 1);
   network?.message(append);
   expect(message).not.toHaveBeenCalled();

@@ -1,0 +1,33 @@
+/** A clean stop leaves no command for the next program to replay, which may have other code. */
+
+import { sleep } from "../../base/runtime.js";
+import type { ProgramContext } from "../context.js";
+import type { EditDetector } from "./edit-detector.js";
+
+/** Takes a last snapshot, and seals the state there. A durable store has its state already. */
+export async function saveState(context: ProgramContext, edits: EditDetector): Promise<void> {
+  const { electionTimeout, interpreter, node, queue, runtime, store } = context;
+  await catchUp(context);
+  if (store.durability !== undefined || interpreter.versions.isMigratedEarly) return;
+  // A replay may heal a state that went wrong in memory.
+  if (node.isCorrupt && !edits.hasSeenEdit) return interpreter.journal.clear();
+  if (!node.status.running || interpreter.versions.version === 0) return;
+  const done = new AbortController();
+  queue.sealAtNextSnapshot();
+  // The node gives a notice of a failure.
+  const abort = () => done.abort();
+  node.snapshot().then(abort, abort);
+  // A snapshot does not begin while a change of the members is uncommitted.
+  do await sleep(runtime, electionTimeout, done.signal);
+  while (!done.signal.aborted && (queue.isSealed || queue.isStreaming) && !node.status.diskHangs);
+  queue.seal();
+}
+
+/** A follower hears of a commit a moment after the leader's caller, who may stop all members at once. */
+async function catchUp({ heartbeat, node, queue, runtime }: ProgramContext): Promise<void> {
+  const done = new AbortController();
+  const abort = () => done.abort();
+  const reading = node.isLeader || node.status.leader === 0 ? Promise.resolve() : node.read("index");
+  reading.finally(() => queue.drained()).then(abort, abort);
+  await sleep(runtime, heartbeat, done.signal);
+}

@@ -1,0 +1,68 @@
+/** The log before a member's last restart may have run with other code. These steps keep a new or returning member from running it differently. */
+
+import { sleep } from "../../base/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { ProgramContext } from "../context.js";
+import type { StateRecovery } from "./state-recovery.js";
+
+/** See upgrades/peer-monitor.ts. */
+interface Peers {
+  /** @returns undefined without a response */
+  poll(peer: NodeId): Promise<{ readonly resumedAt?: number } | undefined>;
+  statuses(): [NodeId, unknown][];
+}
+
+export class EarlierPrograms {
+  #joinSnapshot: "none" | "begun" | "ended" = "none";
+
+  /** @param joins whether this member is added to a running cluster */
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly monitor: Peers,
+    private readonly recovery: StateRecovery,
+    joins: boolean,
+  ) {
+    const { interpreter, queue, record, store } = context;
+    const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
+    if (record.facts.hasLog ? isStoreEmpty : joins) queue.beforeEntries = () => this.#skip();
+    else if (record.facts.hasLog) queue.beforeEntries = () => this.#borrowOutcomes();
+  }
+
+  /**
+   * Before the leader adds a member: takes a snapshot if the newest is from before this run. The member would otherwise receive both
+   * that snapshot and the state.
+   * @returns whether that is done
+   */
+  prepareJoin(): boolean {
+    const { interpreter, node } = this.context;
+    const { snapshotIndex } = node.status;
+    if (this.#joinSnapshot === "none" && snapshotIndex > 0 && snapshotIndex < interpreter.resumedAt) {
+      this.#joinSnapshot = "begun";
+      void this.recovery.snapshotSoon().then(() => {
+        this.#joinSnapshot = "ended";
+      });
+    }
+    return this.#joinSnapshot !== "begun";
+  }
+
+  /** A member without a state takes the leader's, in place of the log before the leader's last restart. */
+  async #skip(): Promise<void> {
+    const { heartbeat, interpreter, node, peers, runtime, signal } = this.context;
+    while (!signal.aborted && !node.isLeader) {
+      const peer = node.status.leader || peers()[0];
+      if (peer === undefined) return;
+      const status = await this.monitor.poll(peer);
+      const resumedAt = status?.resumedAt ?? 0;
+      if (resumedAt > interpreter.index) await this.recovery.takeState(resumedAt);
+      if (status !== undefined) return;
+      await sleep(runtime, heartbeat, signal);
+    }
+  }
+
+  /** After a restart, the leader may have recorded outcomes that this member has missed. */
+  async #borrowOutcomes(): Promise<void> {
+    const { leader } = this.context.node.status;
+    const isUnknown = this.monitor.statuses().some(([member, status]) => member === leader && status === undefined);
+    if (isUnknown) await this.monitor.poll(leader);
+  }
+}

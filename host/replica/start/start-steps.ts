@@ -1,0 +1,101 @@
+/** The steps that a replica adds to the start of a member (member/lifecycle.ts). */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import type { MemberLifecycle, StartHooks } from "../../member/lifecycle.js";
+import { LostDataError } from "../../member/roster.js";
+import { StoppedError } from "../../node/errors.js";
+import type { Leadership } from "../cluster/leadership.js";
+import type { MemberChanges } from "../cluster/membership.js";
+import type { SkippingTimers } from "../cluster/skipping-timers.js";
+import type { ProgramContext } from "../context.js";
+import type { Events } from "../events.js";
+import { DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
+import { type MachineVersion, versionOf } from "../state/versions.js";
+
+export interface StartStepsOptions {
+  readonly parts: ReplicaParts;
+  readonly events: Events;
+  readonly lifecycle: MemberLifecycle<MachineVersion>;
+  readonly membership: MemberChanges;
+  readonly leadership: Leadership;
+  readonly timers: SkippingTimers;
+  /** The state has everything that the disk gives it. */
+  onLoaded(): void;
+}
+
+export class StartSteps implements StartHooks {
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly options: StartStepsOptions,
+  ) {}
+
+  /** The node's start applies entries already. */
+  beforeNode(): void {
+    const { id, interpreter, node, notice, record, store } = this.context;
+    if (record.facts.hasLeft)
+      throw new StoppedError(`member ${id} has left its cluster: join under a new id, with an empty directory`);
+    if (store.durability === undefined) return;
+    const effect = `after a restart, member ${id} may lack the outcomes of repeated commands`;
+    interpreter.responses = this.options.parts.responses?.open({
+      snapshotIndex: () => node.status.snapshotIndex,
+      onError: (error) => notice({ kind: "responses-failed", message: `${effect}: ${reasonOf(error)}` }),
+    });
+  }
+
+  checkState(isNew: boolean): void {
+    const { id, interpreter, queue, record, store } = this.context;
+    const { storedIndex } = interpreter;
+    queue.abandonRestoration();
+    // In a cluster, a store may be ahead of a log whose first write was lost in a crash. The roster tells that from a lost directory.
+    const mayBeAhead = !this.#isAlone && record.facts.storages[id] !== undefined;
+    if (isNew && storedIndex > (record.facts.restoredIndex ?? 0) && !mayBeAhead)
+      throw new LostDataError(id, `the machine's store is at index ${storedIndex}, and there is no log`);
+    if (storedIndex > 0)
+      this.options.parts.stateObserver?.replaced?.(storedIndex, store.state, interpreter.versions.machine.version);
+  }
+
+  async accepted(): Promise<void> {
+    await this.context.queue.drained();
+    this.options.onLoaded();
+  }
+
+  /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
+  async join(isNew: boolean): Promise<void> {
+    const { lifecycle, membership, parts } = this.options;
+    if (parts.join !== undefined) return this.#joinCluster(parts.join);
+    const isAlone = this.#isAlone;
+    if (isNew) await lifecycle.roster.round();
+    if (isAlone && membership.isVoter) await this.#leadAlone(isNew);
+  }
+
+  get #isAlone(): boolean {
+    return this.options.parts.join === undefined && this.context.peers().length === 0;
+  }
+
+  async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
+    const { lifecycle, membership, parts } = this.options;
+    if (membership.isVoter) return void membership.findCluster((signal) => join.contact(signal));
+    const { replaces, signal, timeout = DEFAULT_TIMEOUT } = parts;
+    const request = { address: join.address, replaces, release: versionOf(this.context.machine) };
+    await membership.join(await join.contact(), request, { timeout, signal }, async (peer) => {
+      await lifecycle.roster.round([peer]);
+      return this.context.transport.isOpen;
+    });
+  }
+
+  /** The wait ends when a member joins, which may take the lead or the quorum. */
+  async #leadAlone(isNew: boolean): Promise<void> {
+    const { events, leadership, lifecycle, parts, timers } = this.options;
+    if (isNew && parts.disk !== undefined && parts.standalone !== true) await lifecycle.awaitCall();
+    // With leases, a former leader may still rely on this member's wait.
+    if ((parts.capacity?.leaseDrift ?? 0) === 0) timers.skip(this.context.electionTimeout);
+    let check = () => {};
+    const joined = new Promise<void>((resolve) => {
+      check = () => void (this.#isAlone || resolve());
+    });
+    events.on("members", check, []);
+    // The next member that joins must learn this address.
+    const advertised = leadership.next(0).then(() => lifecycle.advertise());
+    await Promise.race([advertised, joined]).finally(() => events.off("members", check));
+  }
+}
