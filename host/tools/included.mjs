@@ -72,5 +72,6 @@ export const INCLUDED = {
   ],
   sha2: [{ from: "@noble/hashes/sha2.js", names: ["sha256"] }],
   valibot: [{ from: "valibot" }],
+  "valibot-json-schema": [{ from: "@valibot/to-json-schema", names: ["toJsonSchema"] }],
   yaml: [{ from: "yaml", names: ["isMap", "isScalar", "isSeq", "LineCounter", "parseDocument"] }],
 };
