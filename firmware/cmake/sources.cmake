@@ -23,7 +23,8 @@ metalraft_paths(METALRAFT_NODE_SOURCES
   net/peers.c
   node/bootstrap.c node/effects.c node/forwarder.c node/hello.c node/join.c node/members.c node/node.c node/origin.c
   node/pending.c node/routes.c node/rpc.c node/rpc_server.c node/snapshots.c node/status.c node/wire.c
-  node/machine/clock.c node/machine/duties.c node/machine/label.c node/machine/version.c
+  node/machine/clock.c node/machine/deployment.c node/machine/duties.c node/machine/fetch.c node/machine/label.c
+  node/machine/needs.c node/machine/slots.c node/machine/version.c
   wasm/decimal.c wasm/wasm_file.c wasm/wasm_machine.c wasm/wasm_text.c
   settings/settings.c
   console/console.c console/line.c console/report.c)

@@ -67,6 +67,11 @@ static int32_t apply(void *context, uint64_t index, uint64_t term, const uint8_t
   uint8_t bytes[METALRAFT_RESULT_BYTES];
   metalraft_buffer result = {bytes, sizeof bytes, 0};
   const int32_t code = machine->apply(machine->context, index, command, length, &result);
+  if (code < 0 && mr_version_stall(node, index)) {
+    /* The core counts the switch as applied, and applies nothing after it. */
+    ((metalraft_node *)(uintptr_t)node->core.state)->busy = METALRAFT_FLUSH_PAUSING;
+    return 0;
+  }
   if (code < 0 || result.length > sizeof bytes) {
     const char *why = code < 0 ? mr_node_code_text(node, code) : "its result is longer than METALRAFT_RESULT_BYTES";
     mr_node_fail(node, "the machine cannot apply a committed command", why);
@@ -74,6 +79,7 @@ static int32_t apply(void *context, uint64_t index, uint64_t term, const uint8_t
   }
   const mr_completion completion = {METALRAFT_DONE, METALRAFT_STATUS_OK, index, code, result.length, bytes};
   mr_version_changed(node);
+  mr_needs_applied(node, index, command, length);
   mr_duties_applied(node, term, &completion);
   mr_pending_applied(node, term, &completion);
   return 0;
@@ -126,8 +132,9 @@ static int32_t write_snapshot(void *context, uint64_t index, uint64_t term, uint
 }
 
 static void reads(void *context, uint64_t ticket, uint64_t index, uint32_t is_confirmed) {
+  mr_node *node = context;
   (void)index;
-  mr_pending_reads(context, ticket, is_confirmed);
+  mr_pending_reads(node, ticket, is_confirmed && !node->deployment.is_stalled);
 }
 
 static void event(void *context, uint32_t kind, uint64_t first, uint64_t second) {

@@ -13,6 +13,7 @@
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
 #define AT_TIMES (HELLO_BYTES + 1u)
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
+#define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
 /* Messages without a hello after which a peer counts as an older one. A newer peer would have had to lose the hello that
  * goes with each of them, and its response to each of this node's. Few clusters with a final identity have older members. */
 #define LEGACY_AFTER 4u
@@ -48,7 +49,11 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
-  rpc.length = node->upgrade.has_next ? MR_HELLO_BYTES : node->options.machine->extension != NULL ? AT_NEXT : AT_TIMES;
+  rpc.length = node->upgrade.has_next ? AT_FILES : node->options.machine->extension != NULL ? AT_NEXT : AT_TIMES;
+  if (mr_version_is_deployable(node)) {
+    mr_needs_show(node, payload + AT_FILES);
+    rpc.length = MR_HELLO_BYTES;
+  }
   mr_wire_send_rpc(node, &rpc);
 }
 
@@ -77,7 +82,9 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->origin = mr_get_u32(rpc->payload);
   if (hello->kind == MR_PEER_KEEPS_NONE && !mr_origin_is_final(hello->origin)) hello->origin &= MR_ORIGIN_IDS;
   hello->term = (uint32_t)rpc->term;
-  mr_version_compare(node, rpc->payload + 4, rpc->length >= MR_HELLO_BYTES ? rpc->payload + AT_NEXT : NULL, hello);
+  mr_version_compare(node, rpc->payload + 4, rpc->length >= AT_FILES ? rpc->payload + AT_NEXT : NULL, hello);
+  /* A refusal that ends by itself is not logged. */
+  if (rpc->length >= MR_HELLO_BYTES && mr_needs_receive(node, hello, rpc->payload + AT_FILES)) hello->is_reported = 1;
   hello->dropped = 0;
   if (matches(node, hello)) {
     hello->is_reported = 0;

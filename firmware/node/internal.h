@@ -4,6 +4,7 @@
 
 #include "configuration.h"
 #include "node.h"
+#include "versions.h"
 
 static inline uint64_t mr_node_now(const mr_node *node) { return node->platform->now(node->platform->context); }
 
@@ -30,15 +31,22 @@ static inline const metalraft_machine_status *mr_machine_status(const mr_node *n
   return extension == NULL ? &plain : extension->status;
 }
 
+/* NULL for a machine that does not come as a file. */
+static inline const mr_versions *mr_machine_versions(const mr_node *node) {
+  const metalraft_machine_extension *extension = node->options.machine->extension;
+  return extension == NULL ? NULL : extension->versions;
+}
+
 /* The half of an origin (origin.c) that is a digest of the initial ids and roles, and the bit of a final identity in the other. */
 #define MR_ORIGIN_IDS UINT32_C(0xffff0000)
 #define MR_ORIGIN_FINAL UINT32_C(0x8000)
 
 static inline int mr_origin_is_final(uint32_t origin) { return (origin & MR_ORIGIN_FINAL) != 0; }
 
-/* The times in a hello, and its longest payload (rpc.h). */
+/* The times and the files in a hello, and its longest payload (rpc.h). */
 #define MR_CLOCK_BYTES 16u
-#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u + MR_CLOCK_BYTES)
+#define MR_FILES_BYTES (21u + 2u * METALRAFT_SHA256_BYTES)
+#define MR_HELLO_BYTES (4u + 2u * METALRAFT_SHA256_BYTES + 1u + MR_CLOCK_BYTES + MR_FILES_BYTES)
 
 /* ms after which a request is sent again: enough for a few commits on flash and a round trip over Wi-Fi. */
 #define MR_RPC_REPEAT 150u
@@ -68,8 +76,15 @@ int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length)
 /* After the machine's `start`; and after each `apply` and `restore`. */
 void mr_version_start(mr_node *node);
 void mr_version_changed(mr_node *node);
+/* After the next machine may have become another one. */
+void mr_version_next_changed(mr_node *node);
 /* Notes in a hello how a peer's machines relate to this node's. `next` may be NULL. */
 void mr_version_compare(const mr_node *node, const uint8_t *running, const uint8_t *next, mr_hello *hello);
+/* Whether the node takes part in deployments, and whether it can store their files. */
+int mr_version_is_deployable(const mr_node *node);
+int mr_version_has_slots(const mr_node *node);
+/* After a switch at this index, or a snapshot (0), has failed: stalls if a peer may have its file. Returns whether it did. */
+int mr_version_stall(mr_node *node, uint64_t switch_index);
 
 /* machine/label.c */
 
@@ -126,6 +141,20 @@ void mr_origin_tick(mr_node *node);
 /* False for an empty log beside a member with a final identity: this node could win only with the votes of other erased boards. */
 int mr_origin_may_campaign(mr_node *node);
 
+/* machine/needs.c */
+
+/* The SHA-256 of the file that the node needs next; NULL if there is none. */
+const uint8_t *mr_needs_file(const mr_node *node);
+/* Whether a peer runs a later version; and whether this node is getting that file, or has it. */
+int mr_needs_is_behind(const mr_node *node);
+int mr_needs_is_catching_up(const mr_node *node);
+/* Notes a committed deployment, and an applied entry that may be one. */
+void mr_needs_learn(mr_node *node, uint64_t index, const uint8_t *sha256);
+void mr_needs_applied(mr_node *node, uint64_t index, const uint8_t *entry, uint32_t length);
+/* Write and read the files in a hello. The latter returns whether the older of the two nodes is about to get the other's file. */
+void mr_needs_show(const mr_node *node, uint8_t files[MR_FILES_BYTES]);
+int mr_needs_receive(mr_node *node, const mr_hello *hello, const uint8_t files[MR_FILES_BYTES]);
+
 /* hello.c */
 
 void mr_hello_send(mr_node *node, uint32_t peer);
@@ -155,10 +184,20 @@ void mr_members_locate(mr_node *node);
 uint32_t mr_snapshot_configuration(mr_node *node);
 /* Makes an image of a configuration and the machine's state durable. Returns the flash log's code. */
 int mr_snapshot_write(mr_node *node, uint64_t index, uint64_t term, const uint8_t *configuration, uint32_t length);
-/* Restores the machine from the durable image. Returns 0, or -1 after the node has failed. */
+/* Restores the machine from the durable image, or stalls. Returns 0, or -1 after the node has failed. */
 int mr_snapshot_restore(mr_node *node);
 /* After a flush: installs a leader's image, or takes a snapshot if one is due. Returns whether the core was told of one. */
 int mr_snapshot_tick(mr_node *node);
+
+/* machine/deployment.c */
+
+/* Before the bootstrap: gives the machine the files of the slots. After it: resumes their deployment. */
+void mr_deployment_open(mr_node *node);
+void mr_deployment_start(mr_node *node);
+/* Takes a request or a response of the kind FETCH. */
+void mr_deployment_rpc(mr_node *node, const mr_rpc *rpc);
+/* Returns when the next tick is due, or UINT64_MAX. */
+uint64_t mr_deployment_tick(mr_node *node, uint64_t now);
 
 /* bootstrap.c */
 

@@ -53,7 +53,7 @@ uint64_t mr_join_tick(mr_node *node, uint64_t now) {
   if (join->done == NULL) return UINT64_MAX;
   if (mr_node_member(node, node->options.plan.id) != NULL) {
     complete(node, METALRAFT_DONE, METALRAFT_STATUS_OK);
-  } else if (join->target != 0 && mr_hello_has_other_machine(node, join->target)) {
+  } else if (join->target != 0 && mr_hello_has_other_machine(node, join->target) && !mr_needs_is_catching_up(node)) {
     complete(node, METALRAFT_NOT_DONE, MR_STATUS_OTHER_MACHINE);
   } else if (join->deadline <= now) {
     complete(node, join->target == 0 ? METALRAFT_NOT_DONE : METALRAFT_UNKNOWN, MR_STATUS_NO_RESPONSE);

@@ -32,6 +32,8 @@ static int copy_configuration(mr_node *node) {
 int32_t mr_node_add(mr_node *node, uint32_t id, const char *address, int promote) {
   const uint32_t roles = METALRAFT_MEMBER_ROLE_LEARNER | (promote ? METALRAFT_MEMBER_ROLE_PROMOTE : 0);
   if (!copy_configuration(node)) return METALRAFT_STATUS_NOT_LEADER;
+  /* The switch has not waited for this member. */
+  if (node->duties.holds_commands) return METALRAFT_STATUS_BUSY;
   if (id == 0 || mr_node_member(node, id) != NULL || strlen(address) > node->options.plan.address_bytes) {
     return METALRAFT_STATUS_BAD_CONFIGURATION;
   }

@@ -10,7 +10,8 @@
 /* The longest time until the next tick, in ms. */
 #define MAX_WAIT 3600000u
 
-/* Opens the log with room for the plan's entries, and for an image of its configuration and the machine's state. */
+/* Opens the log with room for the plan's entries, and for an image of its configuration and the machine's state. A deployed machine
+ * may have any state. */
 static int open_log(mr_node *node) {
   const metalraft_plan *plan = &node->options.plan;
   const uint32_t configuration = METALRAFT_CONFIGURATION_SIZE + plan->nodes * (METALRAFT_MEMBER_SIZE + plan->address_bytes);
@@ -19,7 +20,8 @@ static int open_log(mr_node *node) {
     mr_node_fail(node, "the machine's snapshot and the members do not fit an image", "define more MR_FLASH_PIECES");
     return -1;
   }
-  const mr_flash_config config = {plan->cluster, plan->id, plan->max_message, configuration + state};
+  const uint32_t image = mr_version_has_slots(node) ? MR_FLASH_IMAGE_BYTES : configuration + state;
+  const mr_flash_config config = {plan->cluster, plan->id, plan->max_message, image};
   const int code = mr_flash_log_open(&node->log, node->platform->flash, &config);
   if (code != MR_FLASH_OK) mr_node_fail(node, "flash", mr_flash_text(code));
   return code == MR_FLASH_OK ? 0 : -1;
@@ -46,6 +48,7 @@ static int start_core(mr_node *node, metalraft_core *core) {
     mr_node_fail(node, "the core makes no node", text);
     return -1;
   }
+  mr_deployment_open(node);
   if (mr_bootstrap(node) != 0) return -1;
   int32_t status = metalraft_observe(&node->core, node->options.event_mask | 1u << METALRAFT_EVENT_KIND_CONFIGURATION);
   if (status == METALRAFT_STATUS_OK) status = metalraft_start(&node->core, mr_node_now(node));
@@ -71,33 +74,39 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   node->forwarder.id = node->options.plan.incarnation << 12 ^ node->forwarder.incarnation;
   node->running = 1;
   mr_routes_start(node);
+  mr_deployment_start(node);
   mr_members_locate(node);
   return 0;
 }
+
+/* A node that lacks its machine's file is like one that is off, but for hellos and requests. */
+static int runs_core(const mr_node *node) { return node->running && !node->deployment.is_stalled; }
 
 /* Returns whether more is due. */
 static int flush(mr_node *node, uint64_t now) {
   int32_t status = METALRAFT_STATUS_MORE;
   /* Also before the flush, so that the identity is final before the first command is applied. */
   if (node->running) mr_origin_tick(node);
-  for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && node->running; i++) {
+  for (unsigned i = 0; i < MR_NODE_FLUSHES && status == METALRAFT_STATUS_MORE && runs_core(node); i++) {
     status = metalraft_flush(&node->core, now);
     if (status < 0) mr_node_fail_with(node, "the core stopped", status);
     if (!node->running) return 0;
     if (node->configuration_changed) mr_members_locate(node);
     node->configuration_changed = 0;
     mr_origin_tick(node);
-    if (mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
+    if (runs_core(node) && mr_snapshot_tick(node)) status = METALRAFT_STATUS_MORE;
   }
-  return status == METALRAFT_STATUS_MORE;
+  return status == METALRAFT_STATUS_MORE && runs_core(node);
 }
 
 static void take_rpc(mr_node *node, const mr_rpc *rpc) {
-  /* These three change nothing, and are for any node of the cluster. */
-  const int is_open = rpc->kind == MR_RPC_HELLO || rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_STATUS;
+  /* These change nothing in the log, and are for any node of the cluster. */
+  const int is_open =
+      rpc->kind == MR_RPC_HELLO || rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_STATUS || rpc->kind == MR_RPC_FETCH;
   if (!is_open && !mr_hello_admits_rpc(node, rpc)) return;
   if (rpc->kind == MR_RPC_HELLO) mr_hello_receive(node, rpc);
   else if (rpc->kind == MR_RPC_DISCOVER || rpc->kind == MR_RPC_JOIN) mr_join_receive(node, rpc);
+  else if (rpc->kind == MR_RPC_FETCH) mr_deployment_rpc(node, rpc);
   else if (!rpc->is_response) mr_rpc_serve(node, rpc);
   else if (rpc->kind == MR_RPC_PROPOSE) mr_forwarder_receive(node, rpc);
 }
@@ -113,7 +122,7 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
     else node->counts.refused++;
     return;
   }
-  if (!mr_hello_admits_message(node, message, length)) return;
+  if (!runs_core(node) || !mr_hello_admits_message(node, message, length)) return;
   /* A leader sends several chunks of a snapshot at once, and the core holds only one between two flushes. */
   const int has_next_chunk = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT &&
                              (mr_get_u32(message + METALRAFT_HEADER_OFFSET_FLAGS) & METALRAFT_MESSAGE_FLAG_LAST) == 0;
@@ -124,7 +133,7 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
 }
 
 static void fire_timers(mr_node *node, uint64_t now) {
-  for (uint32_t kind = 0; kind < MR_NODE_TIMERS && node->running; kind++) {
+  for (uint32_t kind = 0; kind < MR_NODE_TIMERS && runs_core(node); kind++) {
     if (node->deadlines[kind] == 0 || node->deadlines[kind] > now) continue;
     if (kind == METALRAFT_TIMER_KIND_ELECTION && mr_bootstrap_is_apart(node)) {
       node->deadlines[kind] = now + node->options.plan.election_timeout;
@@ -148,12 +157,14 @@ static uint64_t earlier(uint64_t one, uint64_t other) { return one < other ? one
 
 /* Advances the requests in flight, and returns when they or the timers are due next. */
 static uint64_t advance_requests(mr_node *node, uint64_t now) {
-  uint64_t due = earlier(now + MAX_WAIT, mr_duties_tick(node, now));
+  /* Before the duties, which must not switch to a machine that has been replaced. */
+  uint64_t due = earlier(now + MAX_WAIT, mr_deployment_tick(node, now));
+  if (runs_core(node)) due = earlier(due, mr_duties_tick(node, now));
   due = earlier(due, mr_join_tick(node, now));
   due = earlier(due, mr_pending_retry(node, now));
   due = earlier(due, mr_pending_expire(node, now));
   due = earlier(due, mr_forwarder_tick(node, now));
-  for (unsigned kind = 0; kind < MR_NODE_TIMERS; kind++) {
+  for (unsigned kind = 0; kind < MR_NODE_TIMERS && runs_core(node); kind++) {
     if (node->deadlines[kind] != 0) due = earlier(due, node->deadlines[kind]);
   }
   return due;

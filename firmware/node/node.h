@@ -15,6 +15,7 @@
 
 #include "flash_log.h"
 #include "frame.h"
+#include "machine/fetch.h"
 #include "metalraft/core.h"
 #include "metalraft/machine.h"
 #include "metalraft/sizes.h"
@@ -79,6 +80,8 @@ typedef struct mr_node_options {
   uint32_t event_mask;
   void (*observe)(void *context, uint32_t kind, uint64_t first, uint64_t second);
   void *observer;
+  /* Flash for the deployed files of a .wasm machine; NULL if there is none. They need a key, and an engine that loads modules. */
+  const mr_slots *slots;
 } mr_node_options;
 
 /* A command in this node's log, or a read, that has not completed. Free if `done` is NULL. */
@@ -196,9 +199,48 @@ typedef struct mr_join {
 typedef struct mr_upgrade {
   uint8_t next_sha256[METALRAFT_SHA256_BYTES];
   int has_next;
+  /* The CRC of the running machine's name, which shows a switch. */
+  uint32_t name_crc;
   /* Whether the log may still have entries of the previous machine. */
   int needs_snapshot;
 } mr_upgrade;
+
+/* A member's progress with the file that it needs next. Hellos carry these numbers. */
+typedef enum mr_deploy_state {
+  /* It needs none. */
+  MR_DEPLOY_IDLE,
+  /* The need has changed, and nothing is decided yet. */
+  MR_DEPLOY_WAITING,
+  MR_DEPLOY_FETCHING,
+  /* The file is the next machine. */
+  MR_DEPLOY_READY,
+  /* The refusals. Each lasts until the need changes. */
+  MR_DEPLOY_NEEDS_FLASHING,
+  MR_DEPLOY_TOO_LARGE,
+  MR_DEPLOY_NO_ROOM,
+  MR_DEPLOY_INVALID,
+  MR_DEPLOY_FLASH_FAILED
+} mr_deploy_state;
+
+/* The files that this node needs (machine/needs.c), and its way to them (machine/deployment.c). */
+typedef struct mr_deployment {
+  mr_deploy_state state;
+  /* The latest deployment since the last switch; index 0 if none is known. */
+  uint64_t index;
+  uint8_t sha256[METALRAFT_SHA256_BYTES];
+  /* The highest version that a peer runs. */
+  uint32_t peer_version;
+  uint8_t peer_sha256[METALRAFT_SHA256_BYTES];
+  /* Whether the core rests for lack of a file, and the index of the switch that names it; 0 if the snapshot does. */
+  int is_stalled;
+  uint64_t switch_index;
+  /* While fetching: the position in `hellos` of the peer that is asked, requests without a chunk, and fetches that ended damaged. */
+  mr_fetch fetch;
+  uint8_t source;
+  uint8_t unanswered;
+  uint8_t failures;
+  uint64_t send_at;
+} mr_deployment;
 
 /* A leader's own entries in its term (machine/duties.c). */
 typedef struct mr_duties {
@@ -241,6 +283,7 @@ typedef struct mr_node {
   /* Whether the log names the machine (machine/label.c). */
   int is_labelled;
   mr_upgrade upgrade;
+  mr_deployment deployment;
   mr_duties duties;
   /* The cluster's clock less the platform's, modulo 2^64, and whether it stems from a leader (machine/clock.c). */
   struct {

@@ -41,6 +41,7 @@ int32_t mr_pending_propose(mr_node *node, const uint8_t *command, uint32_t lengt
 
 /* Hands a read to the core. Without a leader that is ready, it keeps waiting. Returns OK, or the core's error. */
 static int32_t request_read(mr_node *node, mr_pending *slot) {
+  if (node->deployment.is_stalled) return METALRAFT_STATUS_OK;
   const int32_t status = metalraft_read(&node->core, mr_node_now(node), slot->read_kind);
   if (status == METALRAFT_STATUS_READY) complete(slot, &confirmed);
   else if (status == METALRAFT_STATUS_OK) slot->index = node->core.state->read_ticket;

@@ -32,7 +32,7 @@ int mr_rpc_decode(const uint8_t *message, uint32_t length, mr_rpc *rpc) {
     rpc->index = mr_get_u64(message + AT_INDEX);
     rpc->leader = mr_get_u32(message + AT_LEADER);
   }
-  return rpc->peer != 0 && lane < MR_RPC_LANES && rpc->kind >= MR_RPC_STATUS && rpc->kind <= MR_RPC_JOIN;
+  return rpc->peer != 0 && lane < MR_RPC_LANES && rpc->kind >= MR_RPC_STATUS && rpc->kind <= MR_RPC_FETCH;
 }
 
 uint32_t mr_rpc_encode(uint8_t *message, uint64_t cluster, uint32_t from, const mr_rpc *rpc) {

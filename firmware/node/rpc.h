@@ -30,9 +30,12 @@
  *                byte 1 if the sender keeps an identity. With a
  *                .wasm machine, u64 clock and u64 date, each 0 if
  *                unknown (machine/clock.c). Before a switch,
- *                SHA-256 of the next machine's name
+ *                SHA-256 of the next machine's name. With a key, that
+ *                or zeros, and then its files (machine/needs.c)
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
  *   JOIN         the requester's address                              NOT_LEADER: the leader's address
+ *   FETCH        SHA-256 of a machine's file. The number is an        a chunk from that offset. The index is the file's
+ *                offset, the incarnation the digest's first u32       length, or 0 if it is not held (machine/fetch.h)
  *
  * A datagram may be lost or duplicated, so a requester repeats a request unchanged until it has the response. The leader carries
  * out PROPOSE, RECONFIGURE and TRANSFER once, and keeps each lane's latest response for its term. It refuses a request of another
@@ -56,7 +59,8 @@ enum {
   MR_RPC_TRANSFER = 4,
   MR_RPC_HELLO = 5,
   MR_RPC_DISCOVER = 6,
-  MR_RPC_JOIN = 7
+  MR_RPC_JOIN = 7,
+  MR_RPC_FETCH = 8
 };
 
 /* The request may or may not have been carried out. */

@@ -33,6 +33,7 @@ int mr_snapshot_restore(mr_node *node) {
     return -1;
   }
   const int32_t code = machine->restore(machine->context, &image.reader);
+  if (code != 0 && mr_version_stall(node, 0)) return 0;
   if (code != 0) mr_node_fail(node, "the machine cannot take the snapshot", mr_node_code_text(node, code));
   else mr_version_changed(node);
   return code == 0 ? 0 : -1;
@@ -149,6 +150,7 @@ int mr_snapshot_tick(mr_node *node) {
     install(node);
     told = 1;
   }
+  if (node->deployment.is_stalled) return 0;
   if (node->running && tell_again(node)) told = 1;
   if (node->running && node->upgrade.needs_snapshot && close_previous_machine(node)) told = 1;
   if (node->running && is_due(node)) {

@@ -9,7 +9,7 @@ const char mr_flags_usage[] =
     "  --id N                  this node's id, 1 to 4294967295\n"
     "  --cluster N             the cluster's id, the same on all nodes, not 0; a server's log has it as \"cluster\"\n"
     "  --listen HOST:PORT      where its UDP socket is, and where the others find it\n"
-    "  --flash FILE            its flash; made if it is not there\n"
+    "  --flash FILE            its flash; made if it is not there; deployed machines are in FILE.slots\n"
     "  --members ID=HOST:PORT,...\n"
     "                          all that the cluster begins with, this node too; its flash keeps them from then on;\n"
     "                          left out at the first start, it waits to be added;\n"

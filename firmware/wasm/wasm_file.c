@@ -47,6 +47,41 @@ static int has_checksum(mr_wasm_span span, mr_wasm_span checksum) {
   return checksum.length == sizeof sha256 && memcmp(checksum.bytes, sha256, sizeof sha256) == 0;
 }
 
+/* Takes a text off the front, if it is there. */
+static int take_text(mr_wasm_span *from, const char *text) {
+  const uint32_t length = (uint32_t)strlen(text);
+  return from->length >= length && memcmp(from->bytes, text, length) == 0 && take(from, length).length == length;
+}
+
+/* Takes up to eight digits off the front. */
+static uint32_t take_number(mr_wasm_span *from, uint32_t base) {
+  static const char digits[] = "0123456789abcdef";
+  uint32_t number = 0;
+  for (unsigned count = 0; count < 8 && from->length > 0; count++) {
+    const char *digit = memchr(digits, *from->bytes, base);
+    if (digit == NULL) break;
+    number = number * base + (uint32_t)(digit - digits);
+    take(from, 1);
+  }
+  return number;
+}
+
+/* Boards read only the first two fields of the schema's JSON. */
+static void read_schema(mr_wasm_file *file, mr_wasm_span json) {
+  if (take_text(&json, "{\"version\":")) file->version.number = take_number(&json, 10);
+  if (take_text(&json, ",\"origin\":\"")) file->version.lineage = take_number(&json, 16);
+}
+
+static void set_identity(mr_wasm_file *file, const uint8_t sha256[MR_SHA256_BYTES]) {
+  mr_version *version = &file->version;
+  memcpy(version->sha256, sha256, MR_SHA256_BYTES);
+  version->snapshot_bytes = MR_SHA256_BYTES + file->state_bytes;
+  version->slot = MR_SLOTS;
+  if (version->number > 1) return;
+  version->number = 1;
+  for (unsigned i = 0; i < 4; i++) version->lineage = version->lineage << 8 | sha256[i];
+}
+
 /* Returns whether it is a machine. */
 static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *previous) {
   mr_wasm_span checksum = {NULL, 0};
@@ -63,6 +98,7 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
     if (is_named(name, "calls")) file->calls = content;
     if (is_named(name, "texts")) file->texts = content;
     if (is_named(name, "copies")) file->copies = content;
+    if (is_named(name, "schema")) read_schema(file, content);
     if (is_named(name, "checksum")) checksum = content;
     if (is_named(name, "previous")) {
       if (!has_checksum(content, checksum)) return 0;
@@ -80,14 +116,20 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
 }
 
 uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t length) {
+  const mr_wasm_span whole = {bytes, length};
   mr_wasm_span previous = {NULL, 0};
-  if (bytes == NULL || !read_sections(&files[0], (mr_wasm_span){bytes, length}, &previous)) return 0;
-  digest((mr_wasm_span){bytes, length}, files[0].sha256);
+  uint8_t sha256[MR_SHA256_BYTES];
+  if (bytes == NULL || !read_sections(&files[0], whole, &previous)) return 0;
+  digest(whole, sha256);
+  set_identity(&files[0], sha256);
+  files[0].version.bytes = bytes;
+  files[0].version.length = length;
   if (previous.length == 0) return 1;
   files[1] = files[0];
-  const mr_wasm_span sha256 = take(&previous, MR_SHA256_BYTES);
+  files[1].version.previous = &files[0].version;
+  const mr_wasm_span previous_sha256 = take(&previous, MR_SHA256_BYTES);
   if (!read_sections(&files[0], previous, &previous)) return 0;
-  memcpy(files[0].sha256, sha256.bytes, MR_SHA256_BYTES);
+  set_identity(&files[0], previous_sha256.bytes);
   return 2;
 }
 

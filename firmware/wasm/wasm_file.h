@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-#include "sha256.h"
+#include "versions.h"
 
 /* The address of a machine's state in its memory. */
 #define MR_WASM_STATE 1312u
@@ -16,7 +16,8 @@ typedef struct mr_wasm_span {
 
 /* All spans point into the file. A section that it lacks is empty. */
 typedef struct mr_wasm_file {
-  uint8_t sha256[MR_SHA256_BYTES];
+  /* The first field, so that a version leads to its file. */
+  mr_version version;
   uint32_t format;
   uint32_t memory_bytes;
   uint32_t state_bytes;

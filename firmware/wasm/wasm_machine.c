@@ -5,7 +5,7 @@
  * state is kept beside it: a query and a command that traps are undone from the copy, and a snapshot is the copy.
  *
  * A file may hold the previous machine too. Only one module is open at a time, because an interpreter keeps its code in RAM. The
- * start opens each once, so the pool is known to hold either.
+ * start opens each once, so the pool is known to hold either. A deployed file is opened once before it becomes the next machine.
  */
 #include "wasm_machine.h"
 
@@ -26,13 +26,8 @@ enum {
   /* In the state of a typed machine. */
   STATE_TIME = 0,
   STATE_DUE = 8,
-  /* In the switch entry: | magic | u64 index | SHA-256 of the next machine | */
-  SWITCH_INDEX = 8,
-  SWITCH_SHA256 = 16,
   COPY_BYTES = 6
 };
-
-static const uint8_t switch_magic[SWITCH_INDEX] = {0xff, 's', 'w', 'i', 't', 'c', 'h', 0xff};
 
 /* Enough for the calls that `metalraft machine build` allows. */
 #ifndef METALRAFT_MACHINE_STACK_BYTES
@@ -62,12 +57,57 @@ static void save(mr_wasm_machine *wasm) {
 
 static void write_name(char name[MR_WASM_NAME], const mr_wasm_file *file) {
   strcpy(name, "wasm ");
-  mr_sha256_hex(file->sha256, name + strlen(name));
+  mr_sha256_hex(file->version.sha256, name + strlen(name));
+}
+
+static const mr_wasm_file *file_of(const mr_version *version) { return (const mr_wasm_file *)(const void *)version; }
+
+/* Without a file, the image's is next if it takes over from the running machine. */
+static void name_next(mr_wasm_machine *wasm, const mr_wasm_file *file) {
+  if (file == NULL) file = mr_version_is(wasm->image->version.previous, wasm->running->version.sha256) ? wasm->image : wasm->running;
+  wasm->newest = file;
+  wasm->versions.running = &wasm->running->version;
+  wasm->versions.next = &file->version;
+  write_name(wasm->newest_name, file);
+  wasm->status.next = file == wasm->running ? NULL : wasm->newest_name;
+}
+
+/* After another machine has become the running one. */
+static void save_and_plan(mr_wasm_machine *wasm) {
+  name_next(wasm, NULL);
+  save(wasm);
+}
+
+static const mr_version *find(void *context, const uint8_t sha256[MR_SHA256_BYTES]) {
+  const mr_wasm_machine *wasm = context;
+  const mr_version *found = NULL;
+  for (unsigned i = 0; i < MR_WASM_FILES; i++) {
+    const mr_version *each = &wasm->files[i].version;
+    if (each->number != 0 && mr_version_is(each, sha256) && (found == NULL || each->length > found->length)) found = each;
+  }
+  return found;
+}
+
+/* The same for a switch or a snapshot, which cannot do without it. */
+static const mr_wasm_file *require(mr_wasm_machine *wasm, const uint8_t sha256[MR_SHA256_BYTES]) {
+  const mr_wasm_file *file = mr_version_is(&wasm->running->version, sha256) ? wasm->running : file_of(find(wasm, sha256));
+  wasm->versions.missing = file == NULL ? memcpy(wasm->missing, sha256, MR_SHA256_BYTES) : NULL;
+  return file;
+}
+
+static const mr_version *set_slot(void *context, uint32_t slot, const uint8_t *bytes, uint32_t length) {
+  mr_wasm_machine *wasm = context;
+  mr_wasm_file *pair = wasm->files + 2 * (1 + slot);
+  const uint32_t read = mr_wasm_file_read(pair, bytes, length);
+  const uint32_t count = read > 0 && pair[read - 1].version.lineage == wasm->image->version.lineage ? read : 0;
+  pair[0].version.slot = pair[1].version.slot = slot;
+  memset(pair + count, 0, (2 - count) * sizeof *pair);
+  return count == 0 ? NULL : &pair[count - 1].version;
 }
 
 /* Replaces the open module. The new one has its initial state. */
 static int32_t open_module(mr_wasm_machine *wasm, const mr_wasm_file *file) {
-  const mr_instance_options options = {file->module.bytes, file->module.length, file->sha256, METALRAFT_MACHINE_STACK_BYTES, 0};
+  const mr_instance_options options = {file->module.bytes, file->module.length, file->version.sha256, METALRAFT_MACHINE_STACK_BYTES, 0};
   mr_instance_close(&wasm->instance);
   wasm->running = file;
   write_name(wasm->name, file);
@@ -88,13 +128,47 @@ static void stop(void *context) {
 
 static int32_t start(void *context) {
   mr_wasm_machine *wasm = context;
-  if (wasm->newest == NULL) return NOT_A_MACHINE;
-  wasm->state = mr_engine_allocate(wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES);
+  if (wasm->image == NULL) return NOT_A_MACHINE;
+  for (uint32_t slot = 0; slot < MR_SLOTS; slot++) set_slot(wasm, slot, NULL, 0);
+  wasm->versions.missing = NULL;
+  wasm->state_capacity = wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES;
+  wasm->state = mr_engine_allocate(wasm->state_capacity);
   if (wasm->state == NULL) return NO_ROOM;
-  int32_t code = open_module(wasm, wasm->newest);
-  if (code == 0 && wasm->newest != wasm->files) code = open_module(wasm, wasm->files);
-  if (code == 0) save(wasm);
+  int32_t code = open_module(wasm, wasm->image);
+  if (code == 0 && wasm->image != wasm->files) code = open_module(wasm, wasm->files);
+  if (code == 0) save_and_plan(wasm);
   else stop(wasm);
+  return code;
+}
+
+/* Opens a file and then the running one again, beside a copy of the state that has room for both. */
+static int32_t try_file(mr_wasm_machine *wasm, const mr_wasm_file *file) {
+  const mr_wasm_file *running = wasm->running;
+  const int grows = file->state_bytes > wasm->state_capacity;
+  mr_instance_close(&wasm->instance);
+  uint8_t *larger = grows ? mr_engine_allocate(file->state_bytes) : NULL;
+  int32_t code = grows && larger == NULL ? NO_ROOM : open_module(wasm, file);
+  if (code == 0) code = open_module(wasm, running);
+  if (code != 0) {
+    mr_instance_close(&wasm->instance);
+    mr_engine_free(larger);
+    const int32_t reopened = open_module(wasm, running);
+    if (reopened != 0) return reopened;
+  } else if (grows) {
+    memcpy(larger, wasm->state, running->state_bytes);
+    mr_engine_free(wasm->state);
+    wasm->state = larger;
+    wasm->state_capacity = file->state_bytes;
+  }
+  undo(wasm);
+  return code == 0 ? 0 : code == NO_ROOM ? MR_VERSION_NO_ROOM : MR_VERSION_INVALID;
+}
+
+static int32_t set_next(void *context, const mr_version *version) {
+  mr_wasm_machine *wasm = context;
+  const mr_wasm_file *file = file_of(version);
+  const int32_t code = file == NULL || file == wasm->image || file == wasm->newest ? 0 : try_file(wasm, file);
+  if (code == 0) name_next(wasm, file);
   return code;
 }
 
@@ -134,13 +208,15 @@ static int32_t take_result(const mr_wasm_machine *wasm, metalraft_buffer *result
 /* Opens the newest module, and makes its state from the copy, which stays that of the previous machine. */
 static int32_t migrate(mr_wasm_machine *wasm) {
   const mr_wasm_span copies = wasm->newest->copies;
+  const uint32_t old_bytes = wasm->running->state_bytes;
+  if (!mr_version_is(wasm->newest->version.previous, wasm->running->version.sha256)) return OTHER_SWITCH;
   const int32_t code = open_module(wasm, wasm->newest);
   if (code != 0) return code;
   for (uint32_t at = 0; at + COPY_BYTES <= copies.length; at += COPY_BYTES) {
     const uint32_t from = mr_get_u16(copies.bytes + at);
     const uint32_t to = mr_get_u16(copies.bytes + at + 2);
     const uint32_t bytes = mr_get_u16(copies.bytes + at + 4);
-    if (from + bytes > wasm->files[0].state_bytes || to + bytes > wasm->newest->state_bytes) return NOT_A_MACHINE;
+    if (from + bytes > old_bytes || to + bytes > wasm->newest->state_bytes) return NOT_A_MACHINE;
     memcpy(live_state(wasm) + to, wasm->state + from, bytes);
   }
   void *function = mr_instance_function(&wasm->instance, "migrate");
@@ -149,33 +225,31 @@ static int32_t migrate(mr_wasm_machine *wasm) {
 
 static int32_t rehearse(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]) {
   mr_wasm_machine *wasm = context;
+  const mr_wasm_file *running = wasm->running;
   const int32_t code = migrate(wasm);
-  const int32_t reopened = open_module(wasm, wasm->files);
+  const int32_t reopened = open_module(wasm, running);
   if (reopened != 0) return reopened;
   undo(wasm);
-  memcpy(entry, switch_magic, sizeof switch_magic);
-  mr_put_u64(entry + SWITCH_INDEX, index);
-  memcpy(entry + SWITCH_SHA256, wasm->newest->sha256, MR_SHA256_BYTES);
+  mr_switch_write(entry, index, wasm->newest->version.sha256);
   return code;
-}
-
-static int is_switch(const uint8_t *command, uint32_t length) {
-  return length == METALRAFT_SWITCH_BYTES && memcmp(command, switch_magic, sizeof switch_magic) == 0;
 }
 
 /* The leader has rehearsed it on the state before the index that it names. At any other index it does nothing. */
 static int32_t apply_switch(mr_wasm_machine *wasm, uint64_t index, const uint8_t *entry) {
-  if (mr_get_u64(entry + SWITCH_INDEX) != index) return MALFORMED;
-  if (wasm->running == wasm->newest || memcmp(entry + SWITCH_SHA256, wasm->newest->sha256, MR_SHA256_BYTES) != 0) return OTHER_SWITCH;
-  const int32_t code = migrate(wasm);
-  if (code == 0) save(wasm);
+  if (mr_get_u64(entry + MR_SWITCH_INDEX) != index) return MALFORMED;
+  const mr_wasm_file *file = require(wasm, entry + MR_SWITCH_SHA256);
+  if (file == NULL || file == wasm->running) return OTHER_SWITCH;
+  int32_t code = set_next(wasm, &file->version);
+  if (code == MR_VERSION_NO_ROOM) return NO_ROOM;
+  if (code == 0) code = migrate(wasm);
+  if (code == 0) save_and_plan(wasm);
   return code > 0 ? OTHER_SWITCH : code;
 }
 
 static int32_t apply(void *context, uint64_t index, const uint8_t *command, uint32_t length, metalraft_buffer *result) {
   mr_wasm_machine *wasm = context;
   const mr_wasm_span input = {command, length};
-  if (is_switch(command, length)) return apply_switch(wasm, index, command);
+  if (mr_is_switch(command, length)) return apply_switch(wasm, index, command);
   int32_t code = call(wasm, wasm->apply, 0, index, input, METALRAFT_RESULT_BYTES);
   if (code > 0 && is_typed(wasm->running)) {
     /* The wrapper keeps the code, so that a repeat is refused too. */
@@ -195,7 +269,7 @@ static int is_early(const mr_wasm_machine *wasm, const uint8_t *input, uint32_t 
 static int32_t admit(void *context, const uint8_t *command, uint32_t length) {
   const mr_wasm_machine *wasm = context;
   if (is_early(wasm, command, length)) return UNKNOWN_CALL;
-  if (!is_typed(wasm->running)) return is_switch(command, length) ? MALFORMED : 0;
+  if (!is_typed(wasm->running)) return mr_is_switch(command, length) ? MALFORMED : 0;
   return length > INPUT_BYTES - METALRAFT_ENVELOPE_BYTES ? MALFORMED : 0;
 }
 
@@ -209,17 +283,30 @@ static int32_t query(void *context, const uint8_t *input, uint32_t length, metal
 
 static void snapshot(void *context, metalraft_writer *writer) {
   const mr_wasm_machine *wasm = context;
-  writer->write(writer, wasm->running->sha256, MR_SHA256_BYTES);
+  writer->write(writer, wasm->running->version.sha256, MR_SHA256_BYTES);
   writer->write(writer, wasm->state, wasm->running->state_bytes);
+}
+
+/* Opens a machine whose state is about to be replaced. */
+static int32_t open_for_snapshot(mr_wasm_machine *wasm, const mr_wasm_file *file) {
+  if (file->state_bytes > wasm->state_capacity) {
+    stop(wasm);
+    wasm->state_capacity = file->state_bytes;
+    wasm->state = mr_engine_allocate(file->state_bytes);
+    if (wasm->state == NULL) return NO_ROOM;
+  }
+  const int32_t code = open_module(wasm, file);
+  name_next(wasm, NULL);
+  return code;
 }
 
 static int32_t restore(void *context, metalraft_reader *reader) {
   mr_wasm_machine *wasm = context;
   uint8_t sha256[MR_SHA256_BYTES];
   if (reader->read(reader, sha256, sizeof sha256) != 0) return OTHER_SNAPSHOT;
-  const mr_wasm_file *file = memcmp(sha256, wasm->files[0].sha256, sizeof sha256) == 0 ? wasm->files : wasm->newest;
-  if (memcmp(sha256, file->sha256, sizeof sha256) != 0 || reader->length != sizeof sha256 + file->state_bytes) return OTHER_SNAPSHOT;
-  const int32_t code = file == wasm->running ? 0 : open_module(wasm, file);
+  const mr_wasm_file *file = require(wasm, sha256);
+  if (file == NULL || reader->length != sizeof sha256 + file->state_bytes) return OTHER_SNAPSHOT;
+  const int32_t code = file == wasm->running ? 0 : open_for_snapshot(wasm, file);
   if (code != 0) return code;
   if (reader->read(reader, live_state(wasm), file->state_bytes) != 0) return OTHER_SNAPSHOT;
   save(wasm);
@@ -228,7 +315,7 @@ static int32_t restore(void *context, metalraft_reader *reader) {
 
 static const char *describe(void *context, int32_t code) {
   const mr_wasm_machine *wasm = context;
-  for (unsigned i = 0; i < 2; i++) {
+  for (unsigned i = 0; i < MR_WASM_FILES; i++) {
     const char *text = mr_wasm_find_row(wasm->files[i].texts, (uint32_t)code);
     if (text != NULL) return text;
   }
@@ -260,7 +347,8 @@ static const char *describe(void *context, int32_t code) {
 
 const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8_t *bytes, uint32_t length) {
   memset(wasm, 0, sizeof *wasm);
-  wasm->extension = (metalraft_machine_extension){&wasm->status, admit, rehearse};
+  wasm->versions = (mr_versions){.find = find, .set_slot = set_slot, .set_next = set_next};
+  wasm->extension = (metalraft_machine_extension){&wasm->status, admit, rehearse, &wasm->versions};
   wasm->machine = (metalraft_machine){
       .name = wasm->name,
       .context = wasm,
@@ -277,7 +365,7 @@ const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8
   wasm->running = wasm->files;
   write_name(wasm->name, wasm->running);
   if (count == 0) return &wasm->machine;
-  wasm->newest = &wasm->files[count - 1];
+  wasm->newest = wasm->image = &wasm->files[count - 1];
   write_name(wasm->newest_name, wasm->newest);
   const mr_wasm_file *larger = wasm->newest->state_bytes > wasm->running->state_bytes ? wasm->newest : wasm->running;
   wasm->machine.max_snapshot_bytes = MR_SHA256_BYTES + larger->state_bytes;
@@ -295,6 +383,6 @@ int32_t mr_wasm_public_code(const metalraft_machine *machine, int32_t code) {
 const metalraft_machine *metalraft_wasm_machine(const uint8_t *bytes, uint32_t length) {
   static mr_wasm_machine wasm;
   /* A member may be running it. */
-  if ((wasm.newest != NULL && wasm.newest->module.bytes == bytes) || wasm.state != NULL) return &wasm.machine;
+  if ((wasm.image != NULL && wasm.image->version.bytes == bytes) || wasm.state != NULL) return &wasm.machine;
   return mr_wasm_machine_init(&wasm, bytes, length);
 }

@@ -7,23 +7,30 @@
 #include "wasm_file.h"
 
 #define MR_WASM_NAME (sizeof "wasm " - 1 + MR_SHA256_HEX)
+/* The machines in the files of the image and of the slots. */
+#define MR_WASM_FILES (2u * (1u + MR_SLOTS))
 
 typedef struct mr_wasm_machine {
   metalraft_machine machine;
   metalraft_machine_extension extension;
   metalraft_machine_status status;
-  /* The previous machine, if the file has one, and then the file's own: `newest`. That is NULL if the file is no machine. */
-  mr_wasm_file files[2];
-  const mr_wasm_file *newest;
-  /* The one whose module is open. */
+  mr_versions versions;
+  /* A pair for the image's file and for each slot's: the previous machine, if the file has one, and then its own. Unused ones are 0. */
+  mr_wasm_file files[MR_WASM_FILES];
+  /* The own machine of the image's file; NULL if that is no machine. */
+  const mr_wasm_file *image;
+  /* The one whose module is open, and the next one. Without a switch ahead they are the same. */
   const mr_wasm_file *running;
+  const mr_wasm_file *newest;
+  uint8_t missing[MR_SHA256_BYTES];
   char name[MR_WASM_NAME];
   char newest_name[MR_WASM_NAME];
   mr_instance instance;
   void *apply;
   void *query;
-  /* The state before the present call. It has room for that of either machine. */
+  /* The state before the present call. It has room for that of the next machine too. */
   uint8_t *state;
+  uint32_t state_capacity;
   char error[MR_ENGINE_ERROR];
 } mr_wasm_machine;
 

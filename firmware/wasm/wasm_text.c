@@ -55,7 +55,10 @@ static const char *find_call(const metalraft_machine *machine, const char *line,
 int mr_wasm_file_has_call(const metalraft_machine *machine, const char *line) {
   const mr_wasm_machine *wasm = mr_wasm_machine_of(machine);
   uint32_t selector;
-  return wasm != NULL && (find_in(wasm->files[0].calls, line, &selector) != NULL || find_in(wasm->files[1].calls, line, &selector) != NULL);
+  for (unsigned i = 0; wasm != NULL && i < MR_WASM_FILES; i++) {
+    if (find_in(wasm->files[i].calls, line, &selector) != NULL) return 1;
+  }
+  return 0;
 }
 
 const char *mr_wasm_signature(const metalraft_machine *machine, const char *line) {

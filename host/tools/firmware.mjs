@@ -48,7 +48,9 @@ const DIRECTORY = "build/firmware";
 /** The sources of the machines that the engine wasm2c has compiled in. */
 const COMPILED_MACHINES = [
   ...["thermostat", "irrigation"].map((name) => `firmware/examples/${name}.ts`),
-  ...["probe", "kinds", "irrigation-2", "tally-1", "tally-2"].map((name) => `firmware/wasm/test/${name}.ts`),
+  ...["probe", "kinds", "irrigation-2", "tally-1", "tally-2", "tally-3", "tally-large"].map(
+    (name) => `firmware/wasm/test/${name}.ts`,
+  ),
 ];
 /** The sources of all machines that tests and examples run. */
 const MACHINES = [...COMPILED_MACHINES, "firmware/examples/door.ts"];
@@ -56,6 +58,8 @@ const MACHINES = [...COMPILED_MACHINES, "firmware/examples/door.ts"];
 const PREVIOUS = new Map([
   ["irrigation-2", "irrigation"],
   ["tally-2", "tally-1"],
+  ["tally-3", "tally-2"],
+  ["tally-large", "tally-1"],
 ]);
 
 /** @param {string} source */
@@ -116,6 +120,7 @@ function posix(engine) {
       "metalraft-node-faults",
       "metalraft-node-counter",
       "metalraft-clock-test",
+      "metalraft-deploy-test",
       "metalraft-forwarding-test",
       "metalraft-hello-test",
       "metalraft-identity-test",

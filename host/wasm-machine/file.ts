@@ -21,7 +21,7 @@ export interface Copy {
   readonly bytes: number;
 }
 
-/** The part that boards do not read. */
+/** Boards read only `version` and `origin`, which must come first in the JSON. */
 interface Schema {
   /** 1, or one above that of the previous machine. */
   readonly version: number;
@@ -53,6 +53,8 @@ export interface MachineContent extends Schema {
 export interface MachineFile extends MachineContent {
   /** The machine's identity: the SHA-256 of the file as it was built, in hexadecimal. */
   readonly sha256: string;
+  /** The file as it was built. A previous machine is not whole, and has none. */
+  readonly bytes?: Uint8Array;
 }
 
 /** @throws {MachineFileError} */
@@ -196,5 +198,6 @@ function read(bytes: Buffer, sha256: string): MachineFile {
  * @throws {MachineFileError}
  */
 export function readMachineFile(bytes: Uint8Array): MachineFile {
-  return read(Buffer.from(bytes), digestOf(bytes).toString("hex"));
+  const copy = Buffer.from(bytes);
+  return { ...read(copy, digestOf(copy).toString("hex")), bytes: copy };
 }

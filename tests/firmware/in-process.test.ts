@@ -55,6 +55,20 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     },
   );
 
+  describe.skipIf(interpreter !== "fast" || !existsSync(fileOf("deploy")))("get a deployed file", () => {
+    const files = [1, 2, 3, "large"].map((version) => `build/firmware/machines/tally-${version}.wasm`);
+
+    it.each([
+      ["under lost, doubled and late datagrams", "seeds", /^\d+ seeds, \d{3,} power cuts\n$/],
+      ["with a power cut in every write", "cuts", /^\d{3} power cuts\n$/],
+      ["or refuse it, and run on", "refusals", /a new cluster ignores old slots\n$/],
+    ])("%s", (_, mode, expected) => {
+      const { status, stderr, stdout } = run("deploy", [mode, ...files]);
+      expect([status, stderr]).toEqual([0, ""]);
+      expect(stdout).toMatch(expected);
+    });
+  });
+
   it.skipIf(interpreter !== "fast" || !existsSync(fileOf("clock")))(
     "fire a timer on time, whatever one clock says",
     () => {

@@ -77,6 +77,8 @@ typedef struct metalraft_machine_extension {
   int32_t (*admit)(void *context, const uint8_t *command, uint32_t length);
   /* Tries the migration and undoes it. If that returns 0, `entry` makes the switch, provided that it is appended at `index`. */
   int32_t (*rehearse)(void *context, uint64_t index, uint8_t entry[METALRAFT_SWITCH_BYTES]);
+  /* For deployments. NULL in any machine but the firmware's own. */
+  const struct mr_versions *versions;
 } metalraft_machine_extension;
 
 typedef struct metalraft_machine {

@@ -41,6 +41,11 @@ typedef struct board {
   mr_platform platform;
   nor_model nor;
   uint8_t cells[SECTOR * CLUSTER_SECTORS];
+  /* The slots are a part of the same chip, and lose their power with the log. */
+  nor_model slots_nor;
+  uint8_t slot_cells[SECTOR * CLUSTER_SLOT_SECTORS];
+  mr_flash_device slots_device;
+  mr_slots slots;
   queue inbox;
   /* The source of the last datagram that was taken. */
   uint32_t source;
@@ -238,6 +243,7 @@ static void start(board *own, uint32_t members) {
       .plan = plan_of(own->id),
       .machine = &own->machine,
       .aead = keys == NULL ? NULL : &own->aead,
+      .slots = own->slots.device == NULL ? NULL : &own->slots,
       .bootstrap = bytes,
       .bootstrap_length = members == 0 ? 0 : METALRAFT_CONFIGURATION_SIZE + members * METALRAFT_MEMBER_SIZE,
   };
@@ -263,6 +269,41 @@ void cluster_restart(uint32_t id) {
 void cluster_cut_power(uint32_t id, uint32_t operations) { board_of(id)->nor.power = operations; }
 
 int cluster_has_power(uint32_t id) { return !board_of(id)->nor.off; }
+
+void cluster_switch_off(uint32_t id) { board_of(id)->nor.off = 1; }
+
+/* Programs the slots, or without bytes erases a sector. */
+static int change_slots(void *context, uint32_t address, const void *bytes, uint32_t length) {
+  board *own = context;
+  nor_model *nor = &own->slots_nor;
+  nor->power = own->nor.power;
+  nor->off = own->nor.off;
+  const int code = bytes == NULL ? nor->device.erase(nor, address / SECTOR) : nor->device.program(nor, address, bytes, length);
+  own->nor.power = nor->power;
+  own->nor.off = nor->off;
+  if (nor->violations > 0) cluster_give_up("a slot is programmed where it is not erased");
+  return code;
+}
+
+static int erase_slots(void *context, uint32_t sector) { return change_slots(context, sector * SECTOR, NULL, 0); }
+
+void cluster_fit_slots(uint32_t id, uint32_t sectors) {
+  board *own = board_of(id);
+  nor_init(&own->slots_nor, own->slot_cells, SECTOR, sectors);
+  own->slots_device =
+      (mr_flash_device){.context = own, .sector_size = SECTOR, .sector_count = sectors, .program = change_slots, .erase = erase_slots};
+  own->slots = (mr_slots){&own->slots_device, own->slot_cells};
+}
+
+nor_model *cluster_slots(uint32_t id) { return &board_of(id)->slots_nor; }
+
+void cluster_limit_pool(uint32_t bytes) {
+  void *left = mr_engine_allocate(bytes);
+  for (uint32_t piece = sizeof pool; piece >= 64;) {
+    if (mr_engine_allocate(piece) == NULL) piece /= 2;
+  }
+  mr_engine_free(left);
+}
 
 void cluster_shelve(uint32_t id) { memcpy(shelf, board_of(id)->cells, sizeof shelf); }
 

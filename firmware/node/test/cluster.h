@@ -11,6 +11,8 @@
 
 #define CLUSTER_BOARDS 4u
 #define CLUSTER_SECTORS NOR_MAX_SECTORS
+/* Of both slots together. */
+#define CLUSTER_SLOT_SECTORS 16u
 /* In ms. */
 #define CLUSTER_HEARTBEAT 100u
 /* Entries that are kept before a snapshot. */
@@ -29,6 +31,11 @@ void cluster_restart(uint32_t id);
 /* A board loses its power in the middle of a later write or erase, and then does nothing until it is restarted. */
 void cluster_cut_power(uint32_t id, uint32_t operations);
 int cluster_has_power(uint32_t id);
+/* Takes a board's power away at once. */
+void cluster_switch_off(uint32_t id);
+/* Gives a board that is not started yet slots of so many sectors. They keep their content if it is removed and started again. */
+void cluster_fit_slots(uint32_t id, uint32_t sectors);
+nor_model *cluster_slots(uint32_t id);
 /* Puts a copy of a board's flash aside, and restarts a board with that copy. */
 void cluster_shelve(uint32_t id);
 void cluster_unshelve(uint32_t id);
@@ -42,6 +49,8 @@ void cluster_draw_from(uint64_t *random_state);
 /* Boards that are started from here on run such a machine, and not the store. */
 typedef metalraft_machine cluster_machine(uint32_t id);
 void cluster_run(cluster_machine *machine);
+/* Takes all of the engine's pool but so many bytes in one piece, until the cluster is closed. */
+void cluster_limit_pool(uint32_t bytes);
 /* Decides how often each datagram arrives. */
 typedef uint32_t cluster_copies(uint32_t from, uint32_t to, const uint8_t *bytes);
 void cluster_disturb(cluster_copies *copies);

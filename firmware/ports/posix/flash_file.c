@@ -6,7 +6,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -71,23 +74,39 @@ static int is_blank(posix_flash *flash, uint32_t length) {
 /* Fills a new file, or one whose filling was cut short. One that was used and is shorter has lost what was durable. */
 static const char *fill(posix_flash *flash) {
   struct stat found;
-  const off_t whole = (off_t)POSIX_FLASH_SECTORS * POSIX_FLASH_SECTOR;
+  const off_t whole = (off_t)flash->device.sector_count * POSIX_FLASH_SECTOR;
   if (fstat(flash->file, &found) != 0) return strerror(errno);
   if (!S_ISREG(found.st_mode) || found.st_size > whole) return "it is no file of a node's flash";
   if (found.st_size == whole) return NULL;
   if (!is_blank(flash, (uint32_t)found.st_size)) return "the file has been cut: restore it, or start with another as a new node";
-  for (uint32_t sector = 0; sector < POSIX_FLASH_SECTORS; sector++) {
+  for (uint32_t sector = 0; sector < flash->device.sector_count; sector++) {
     if (erase(flash, sector) != 0) return strerror(errno);
   }
   return fsync(flash->file) == 0 ? NULL : strerror(errno);
 }
 
-const char *posix_flash_open(posix_flash *flash, const char *path) {
+static const char *open_file(posix_flash *flash, const char *path, uint32_t sectors) {
   struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
   flash->file = open(path, O_RDWR | O_CREAT, 0644);
   if (flash->file < 0) return strerror(errno);
   if (fcntl(flash->file, F_SETLK, &lock) != 0) return "another process has it: stop that one, or give another file";
-  flash->device = (mr_flash_device){flash,   POSIX_FLASH_SECTOR, POSIX_FLASH_SECTORS, read_at,
-                                    program, erase,              sync_file, 0};
-  return fill(flash);
+  flash->device = (mr_flash_device){flash, POSIX_FLASH_SECTOR, sectors, read_at, program, erase, sync_file, 0};
+  return NULL;
+}
+
+const char *posix_flash_open(posix_flash *flash, const char *path) {
+  const char *problem = open_file(flash, path, POSIX_FLASH_SECTORS);
+  return problem == NULL ? fill(flash) : problem;
+}
+
+/* A slot is erased before it is written, and checked before it is read, so the file may begin with any content. */
+const char *posix_slots_open(mr_slots *slots, posix_flash *flash, const char *path) {
+  const size_t length = POSIX_SLOT_SECTORS * POSIX_FLASH_SECTOR;
+  char name[PATH_MAX];
+  if (snprintf(name, sizeof name, "%s.slots", path) >= (int)sizeof name) return strerror(ENAMETOOLONG);
+  const char *problem = open_file(flash, name, POSIX_SLOT_SECTORS);
+  if (problem != NULL) return problem;
+  if (ftruncate(flash->file, (off_t)length) != 0) return strerror(errno);
+  *slots = (mr_slots){&flash->device, mmap(NULL, length, PROT_READ, MAP_SHARED, flash->file, 0)};
+  return slots->bytes == MAP_FAILED ? strerror(errno) : NULL;
 }

@@ -34,6 +34,8 @@ static mr_console console;
 static mr_flags options;
 static mr_udp udp;
 static posix_flash flash;
+static posix_flash slots_flash;
+static mr_slots slots;
 static mr_aead aead;
 static uint64_t random_state;
 static mr_line line;
@@ -105,6 +107,7 @@ static int start_node(void) {
       .bootstrap_length = options.members.length,
       .aead = options.datagram_key == NULL ? NULL : &aead,
       .unsealed_too = options.unsealed_too,
+      .slots = slots.device == NULL ? NULL : &slots,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) == 0) return 0;
   log_line(NULL, node.problem);
@@ -225,6 +228,11 @@ int main(int count, char **arguments) {
   problem = posix_flash_open(&flash, options.flash);
   if (problem != NULL) {
     fprintf(stderr, "metalraft-node: %s: %s\n", options.flash, problem);
+    return 1;
+  }
+  if (options.machine != NULL && options.datagram_key != NULL) problem = posix_slots_open(&slots, &slots_flash, options.flash);
+  if (problem != NULL) {
+    fprintf(stderr, "metalraft-node: %s.slots: %s\n", options.flash, problem);
     return 1;
   }
   if (options.format && mr_flash_log_format(&flash.device) != MR_FLASH_OK) {

@@ -66,6 +66,10 @@ describe("the partitions", () => {
     expect(partition(name)).toMatchObject({ type: "data", subtype: "undefined" });
   });
 
+  it("have slots for deployed machines", () => {
+    expect(partition("machines")).toMatchObject({ subtype: "undefined", size: 0x40000, flags: "encrypted" });
+  });
+
   it("have two slots for updates, and keep the settings where boards have them", () => {
     expect(partitions().flatMap(({ subtype, type }) => (type === "app" ? [subtype] : []))).toEqual(["ota_0", "ota_1"]);
     expect(partition("otadata")).toMatchObject({ subtype: "ota", size: 2 * SECTOR });

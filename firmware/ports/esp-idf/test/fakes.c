@@ -1,8 +1,8 @@
 /*
- * ESP-IDF on a PC, as far as the component and the example use it: a partition and NVS in files, Wi-Fi, a LED, a slow name server,
+ * ESP-IDF on a PC, as far as the component and the example use it: two partitions and NVS in files, Wi-Fi, a LED, a slow name server,
  * and a UART on standard input. The environment says what kind of board it is:
  *
- *   FAKE_FLASH       the file of the partition; NVS is beside it
+ *   FAKE_FLASH       the file of the log's partition; the slots and NVS are beside it
  *   FAKE_ENCRYPTED   flash encryption is on
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
  *
@@ -53,6 +53,9 @@ static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
                                     .size = FAKE_PARTITION_BYTES,
                                     .erase_size = SECTOR,
                                     .label = "raftlog"};
+/* Its cells hold what a mapping shows, so they are never encrypted. */
+static esp_partition_t slots = {.size = 0x40000, .label = "machines"};
+static uint8_t *slot_cells;
 
 /* Maps a file, which is made and filled if it is not there. */
 static void *map_file(const char *suffix, size_t bytes, int fill) {
@@ -69,6 +72,7 @@ void app_main(void);
 
 int main(void) {
   cells = map_file("", FAKE_PARTITION_BYTES, 0xff);
+  slot_cells = map_file(".slots", slots.size, 0xff);
   nvs = map_file(".nvs", MAX_NVS_ENTRIES * sizeof *nvs, 0);
   partition.encrypted = getenv("FAKE_ENCRYPTED") != NULL;
   /* ESP-IDF buffers both by lines. */
@@ -80,26 +84,35 @@ int main(void) {
 
 const esp_partition_t *esp_partition_find_first(esp_partition_type_t type, esp_partition_subtype_t subtype,
                                                 const char *label) {
-  const int found = type == partition.type && subtype == partition.subtype && strcmp(label, partition.label) == 0;
-  return found ? &partition : NULL;
+  if (type != partition.type || subtype != partition.subtype) return NULL;
+  return strcmp(label, partition.label) == 0 ? &partition : strcmp(label, slots.label) == 0 ? &slots : NULL;
 }
+
+static uint8_t *cells_of(const esp_partition_t *of) { return of == &slots ? slot_cells : cells; }
 
 static esp_err_t check(const esp_partition_t *wanted, size_t offset, size_t size) {
-  if (wanted != &partition || offset > partition.size) return ESP_ERR_INVALID_ARG;
-  return size > partition.size - offset ? ESP_ERR_INVALID_SIZE : ESP_OK;
+  if ((wanted != &partition && wanted != &slots) || offset > wanted->size) return ESP_ERR_INVALID_ARG;
+  return size > wanted->size - offset ? ESP_ERR_INVALID_SIZE : ESP_OK;
 }
 
-static uint8_t key_at(size_t offset) { return partition.encrypted ? (uint8_t)((uint32_t)offset * 0x9e3779b1u >> 24) : 0; }
+static uint8_t key_at(const esp_partition_t *of, size_t offset) { return of->encrypted ? (uint8_t)((uint32_t)offset * 0x9e3779b1u >> 24) : 0; }
+
+esp_err_t esp_partition_mmap(const esp_partition_t *of, size_t offset, size_t size, esp_partition_mmap_memory_t memory,
+                             const void **out_ptr, esp_partition_mmap_handle_t *out_handle) {
+  *out_ptr = cells_of(of) + offset;
+  *out_handle = memory;
+  return check(of, offset, size);
+}
 
 esp_err_t esp_partition_read_raw(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
   const esp_err_t error = check(from, src_offset, size);
-  if (error == ESP_OK) memcpy(dst, cells + src_offset, size);
+  if (error == ESP_OK) memcpy(dst, cells_of(from) + src_offset, size);
   return error;
 }
 
 esp_err_t esp_partition_read(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
   const esp_err_t error = esp_partition_read_raw(from, src_offset, dst, size);
-  for (size_t i = 0; error == ESP_OK && i < size; i++) ((uint8_t *)dst)[i] ^= key_at(src_offset + i);
+  for (size_t i = 0; error == ESP_OK && i < size; i++) ((uint8_t *)dst)[i] ^= key_at(from, src_offset + i);
   return error;
 }
 
@@ -110,7 +123,7 @@ esp_err_t esp_partition_write(const esp_partition_t *to, size_t dst_offset, cons
   if (error != ESP_OK) return error;
   if (dst_offset % 16 != 0 || size % 16 != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
-  for (size_t i = 0; i < size; i++) cells[dst_offset + i] &= bytes[i] ^ key_at(dst_offset + i);
+  for (size_t i = 0; i < size; i++) cells_of(to)[dst_offset + i] &= bytes[i] ^ key_at(to, dst_offset + i);
   return ESP_OK;
 }
 
@@ -119,7 +132,7 @@ esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t offset, si
   if (error != ESP_OK) return error;
   if (offset % SECTOR != 0 || size % SECTOR != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
-  memset(cells + offset, 0xff, size);
+  memset(cells_of(of) + offset, 0xff, size);
   return ESP_OK;
 }
 

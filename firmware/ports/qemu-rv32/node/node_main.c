@@ -171,6 +171,7 @@ static const char *start_node(const mr_flags *options) {
       .bootstrap_length = options->members.length,
       .aead = aead.key_count == 0 ? NULL : &aead,
       .unsealed_too = options->unsealed_too,
+      .slots = &nor_slots,
   };
   if (mr_node_start(&node, &core, &platform, &wanted) != 0) return node.problem;
   mr_console_init(&console, &node, print, NULL);

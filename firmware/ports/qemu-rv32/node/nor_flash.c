@@ -7,6 +7,7 @@
 
 #define BANK UINT32_C(0x22000000)
 #define BLOCK UINT32_C(0x40000)
+#define SLOTS (BANK + NOR_FLASH_SECTORS * BLOCK)
 
 /* Both chips are told the same, each in its half of a word. */
 #define BOTH(command) ((command) | (uint32_t)(command) << 16)
@@ -80,12 +81,9 @@ static int program_piece(uint32_t bus_address, const uint8_t *from, uint32_t len
   return wait_at(bus_address);
 }
 
-/* The log programs whole units of 16 bytes within a sector. */
-static int program(void *context, uint32_t address, const void *bytes, uint32_t length) {
-  const uint8_t *from = bytes;
-  const uint32_t start = bus_address_of(address);
+/* Whole units of 16 bytes within a block. */
+static int program_at(uint32_t start, const uint8_t *from, uint32_t length) {
   int result = 0;
-  (void)context;
   for (uint32_t bus_address = start; result == 0 && length > 0;) {
     const uint32_t room = PIECE - bus_address % PIECE;
     const uint32_t part = length < room ? length : room;
@@ -98,9 +96,19 @@ static int program(void *context, uint32_t address, const void *bytes, uint32_t 
   return result;
 }
 
-static int erase(void *context, uint32_t sector) {
-  const uint32_t bus_address = bus_address_of(sector * NOR_FLASH_SECTOR);
+static int program(void *context, uint32_t address, const void *bytes, uint32_t length) {
   (void)context;
+  return program_at(bus_address_of(address), bytes, length);
+}
+
+static int program_slot(void *context, uint32_t address, const void *bytes, uint32_t length) {
+  (void)context;
+  return program_at(SLOTS + address, bytes, length);
+}
+
+/* The context is the address of the device's first block. */
+static int erase(void *context, uint32_t sector) {
+  const uint32_t bus_address = (uint32_t)(uintptr_t)context + sector * BLOCK;
   *devices_register(bus_address) = BOTH(ERASE);
   *devices_register(bus_address) = BOTH(CONFIRM);
   const int result = wait_at(bus_address);
@@ -109,12 +117,23 @@ static int erase(void *context, uint32_t sector) {
 }
 
 const mr_flash_device nor_flash = {
+    .context = (void *)BANK,
     .sector_size = NOR_FLASH_SECTOR,
     .sector_count = NOR_FLASH_SECTORS,
     .read = read_at,
     .program = program,
     .erase = erase,
 };
+
+static const mr_flash_device slots_device = {
+    .context = (void *)SLOTS,
+    .sector_size = BLOCK,
+    .sector_count = 2,
+    .program = program_slot,
+    .erase = erase,
+};
+
+const mr_slots nor_slots = {&slots_device, (const uint8_t *)SLOTS};
 
 const char *nor_flash_open(void) {
   char letters[3];

@@ -66,3 +66,16 @@ const char *mr_flash_partition_erase(const char *label) {
   const char *problem = find(&device, label);
   return problem == NULL ? format(&device) : problem;
 }
+
+/* ESP-IDF drops the cached pages of a mapping at each write and erase, and decrypts what is read through it. */
+const mr_slots *mr_flash_partition_slots(void) {
+  static mr_flash_device device;
+  static mr_slots slots = {&device, NULL};
+  esp_partition_mmap_handle_t handle;
+  const void *bytes;
+  if (slots.bytes != NULL) return &slots;
+  if (find(&device, "machines") != NULL) return NULL;
+  if (esp_partition_mmap(device.context, 0, device.sector_count * SECTOR, ESP_PARTITION_MMAP_DATA, &bytes, &handle) != ESP_OK) return NULL;
+  slots.bytes = bytes;
+  return &slots;
+}

@@ -130,6 +130,7 @@ static const char *start_node(const mr_members *members) {
       .bootstrap_length = members->length,
       .aead = is_set(config.key) ? &aead : NULL,
       .unsealed_too = config.unsealed_too,
+      .slots = mr_flash_partition_slots(),
   };
   if (mr_node_start(&node, &core, &platform, &options) != 0) return node.problem;
   mr_console_init(&console, &node, NULL, NULL);
