@@ -7,7 +7,7 @@ export { type CallHandler, callHandler } from "./handler/call-handler.js";
 export type { Authorize, CallHandlerOptions, RequestedCall } from "./handler/options.js";
 export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
 export { InputError, type InputIssue } from "./machine/inputs.js";
-export type { CommandContext, Commands, Due, Machine, Queries } from "./machine/machine.js";
+export type { CommandContext, Commands, Due, Machine, Queries, QueryContext } from "./machine/machine.js";
 export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
@@ -23,7 +23,7 @@ export {
 } from "./node/errors.js";
 export type { Callers, Replica, ReplicaMembers, Watchers } from "./replica/api.js";
 export type { CommandOptions } from "./replica/calls/command-options.js";
-export { type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
+export { type CallerOption, type CallOptions, NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
 export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";

@@ -186,12 +186,16 @@ export interface Transfer {
 export class Reservation {
   #bytes = 0;
 
-  constructor(private readonly budget: MemoryBudget) {}
+  /** @param isLasting see {@link MemoryBudget.tryTake} */
+  constructor(
+    private readonly budget: MemoryBudget,
+    private readonly isLasting = false,
+  ) {}
 
   /** @returns false if there is no room; then nothing is reserved any more */
   resize(bytes: number): boolean {
     this.release();
-    if (!this.budget.tryTake(bytes)) return false;
+    if (!this.budget.tryTake(bytes, this.isLasting)) return false;
     this.#bytes = bytes;
     return true;
   }

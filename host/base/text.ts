@@ -21,6 +21,8 @@ const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] =
   ["utf-16le", [0xff, 0xfe]],
   ["utf-16be", [0xfe, 0xff]],
 ];
+/** Also the separators of lines, and the marks that change the direction of text. */
+const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const LINE_END = 0x0a;
 /** A line that a spreadsheet took for one cell: in quotes, with those inside doubled. */
 const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
@@ -51,6 +53,11 @@ export function linesOf(text: string): TextLine[] {
     const quoted = QUOTED.exec(line)?.[1];
     return [{ number: i + 1, text: quoted === undefined ? line : quoted.replaceAll('""', '"') }];
   });
+}
+
+/** A stranger's text as one line that a terminal only prints. */
+export function escapeControls(text: string): string {
+  return text.replace(CONTROLS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 function encodingOf(bytes: Uint8Array): string {

@@ -1,7 +1,7 @@
 /** The definition of a machine that keeps its state in a store of its own. */
 
 import type { BaseDefinition, MaybePromise, StoreEnvironment } from "./machine.js";
-import type { NoInputs } from "./schema.js";
+import type { InputSchema, NoInputs } from "./schema.js";
 
 type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
@@ -13,7 +13,8 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "n
 }
 
 /** The replica calls one function at a time, and waits for the promise of each. */
-export interface DurableDefinition<Store, C, Q, I = NoInputs> extends BaseDefinition<C, Q, Store, I> {
+export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
+  extends BaseDefinition<C, Q, Store, I, S> {
   /** Opens the store, or creates it. */
   open(environment: DurableEnvironment): MaybePromise<Store>;
   /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */

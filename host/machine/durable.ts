@@ -12,7 +12,7 @@ import {
   type Queries,
   type QueriesFor,
 } from "./machine.js";
-import type { Inputs, NoInputs, WithInputs } from "./schema.js";
+import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -44,12 +44,19 @@ const FUNCTIONS = {
  */
 export function defineDurableMachine<
   Store,
-  C extends Commands<Store, never>,
+  C extends Commands<Store, never, never>,
   Q extends Queries<Store, never> = Record<never, never>,
   I extends Inputs = NoInputs,
+  S extends InputSchema | undefined = undefined,
 >(
-  definition: DurableDefinition<Store, C & CommandsFor<Store, NoInfer<I>>, Q & QueriesFor<Store, NoInfer<I>>, I>,
-): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>>;
+  definition: DurableDefinition<
+    Store,
+    C & CommandsFor<Store, NoInfer<I>, NoInfer<S>>,
+    Q & QueriesFor<Store, NoInfer<I>, NoInfer<S>>,
+    I,
+    S
+  >,
+): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
   definition: DurableDefinition<Store, C, Q>,
 ): Machine<Store, C, Q> {

@@ -1,13 +1,17 @@
-/** Checks inputs with the schemas of a machine. Any library that implements Standard Schema, version 1, provides such schemas. */
+/** Checks inputs and callers with the schemas of a machine. Any library that implements Standard Schema, version 1, provides such schemas. */
 
 import { kindOf } from "../base/checks.js";
+import { codeOf, reasonOf } from "../base/fs-errors.js";
 import { handlerOf, isPromise, type Machine, type MaybePromise } from "./machine.js";
-import type { SchemaIssue, SchemaResult } from "./schema.js";
+import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
+import { validateWithZod } from "./zod.js";
 
 /** A long array can have an issue for each item. */
 const MAX_ISSUES = 20;
 const MAX_MESSAGE_LENGTH = 500;
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
+/** The codes with which Node refuses an argument, as `new URL` does. */
+const BAD_ARGUMENT = /^ERR_(INVALID_(?!STATE)|OUT_OF_RANGE|ENCODING_)/;
 
 export interface InputIssue {
   /** Such as `input.seats[2]`. */
@@ -15,7 +19,7 @@ export interface InputIssue {
   readonly message: string;
 }
 
-/** An input does not fit its schema. The call had no effect. */
+/** An input or a caller does not fit its schema. The call had no effect. */
 export class InputError extends TypeError {
   override readonly name = "InputError";
   readonly definite = true;
@@ -31,38 +35,65 @@ export class InputError extends TypeError {
   }
 }
 
+/** A schema has failed by itself, as when its database is down. Only the cause has the internal text. */
+export class SchemaError extends Error {
+  override readonly name = "SchemaError";
+}
+
 /**
  * Checks the input of a command or a query.
  * @returns the value for the handler, with the schema's defaults and transformations. It is a promise only if the schema is asynchronous
- * @throws {InputError}
+ * @throws {InputError | SchemaError}
  */
 export function validateInput(machine: Pick<Machine, "inputs">, name: string, input: unknown): MaybePromise<unknown> {
   const schema = machine.inputs && handlerOf(machine.inputs, name);
-  if (schema === undefined) return input;
+  return schema === undefined ? input : validate(schema, input, name);
+}
+
+/** Like {@link validateInput}, for the option `caller`. A call need not have one. */
+export function validateCaller({ caller: schema }: Pick<Machine, "caller">, caller: unknown): MaybePromise<unknown> {
+  return schema === undefined || caller === undefined ? undefined : validate(schema, caller, undefined);
+}
+
+/** @param name of the command or query; undefined for a caller */
+function validate(
+  schema: InputSchema<unknown, unknown>,
+  value: unknown,
+  name: string | undefined,
+): MaybePromise<unknown> {
   const unwrap = (result: SchemaResult) => {
     if (result.issues) throw inputError(name, result.issues);
     return result.value;
   };
-  const fail = (error: unknown): never => {
-    throw inputError(name, [{ message: error instanceof Error ? error.message : kindOf(error) }]);
+  const fail = (cause: unknown): never => {
+    throw new SchemaError(`the schema of ${subjectOf(name)} has failed`, { cause });
   };
   let result: MaybePromise<SchemaResult>;
   try {
-    result = schema["~standard"].validate(input);
+    const standard = schema["~standard"];
+    result = standard.vendor === "zod" ? validateWithZod(schema, value) : standard.validate(value);
   } catch (error) {
-    return fail(error);
+    // A synchronous schema mostly throws because of its input, as `BigInt(text)` does. Errors of the system and of drivers have codes.
+    const code = codeOf(error);
+    if (code !== undefined && !BAD_ARGUMENT.test(code)) fail(error);
+    throw inputError(name, [{ message: error instanceof Error ? reasonOf(error) : kindOf(error) }]);
   }
   return isPromise(result) ? result.then(unwrap, fail) : unwrap(result);
 }
 
-function inputError(name: string, found: readonly SchemaIssue[]): InputError {
+function subjectOf(name: string | undefined): string {
+  return name === undefined ? "the caller" : `the input of "${name}"`;
+}
+
+function inputError(name: string | undefined, found: readonly SchemaIssue[]): InputError {
+  const root = name === undefined ? "caller" : "input";
   // The lists of some libraries are subclasses of Array with constructors of their own.
   const issues = [...found].slice(0, MAX_ISSUES).map(({ message, path = [] }) => ({
-    path: `input${[...path].map((step) => stepOf(typeof step === "object" ? step?.key : step)).join("")}`,
+    path: `${root}${[...path].map((step) => stepOf(typeof step === "object" ? step?.key : step)).join("")}`,
     message: message.slice(0, MAX_MESSAGE_LENGTH),
   }));
   const list = issues.map(({ message, path }) => `${path}: ${message}`).join("; ");
-  return new InputError(`the input of "${name}" is not valid: ${list}`, issues);
+  return new InputError(`${subjectOf(name)} is not valid: ${list}`, issues);
 }
 
 function stepOf(key: unknown): string {

@@ -5,12 +5,18 @@
 
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
-import type { Inputs, OutputOf } from "./schema.js";
+import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 
+/** The third argument of a query, in a machine that declares `caller`. */
+export interface QueryContext<Caller = unknown> {
+  /** The output of the machine's schema `caller`. Undefined for a timer, and for a call that names no caller. */
+  readonly caller?: Caller | undefined;
+}
+
 /** The only sources of time and chance in a command. They are the same on all members. */
-export interface CommandContext {
+export interface CommandContext<Caller = unknown> extends QueryContext<Caller> {
   /** The time of day at which the leader took the command, in ms since 1970. It never goes back. */
   readonly now: number;
   /** The command's position in the log. It is unique, and rises from command to command. */
@@ -20,14 +26,17 @@ export interface CommandContext {
 }
 
 // Declared as methods, so that a handler may give its input a narrower type.
-interface Handlers<State, Input = unknown> {
-  command(state: State, input: Input, context: CommandContext): unknown;
-  query(state: State, input: Input): unknown;
+interface Handlers<State, Input = unknown, Caller = unknown> {
+  command(state: State, input: Input, context: CommandContext<Caller>): unknown;
+  query(state: State, input: Input, ...context: never[]): unknown;
+  queryWithCaller(state: State, input: Input, context: QueryContext<Caller>): unknown;
   due(state: State): MaybePromise<number | null | undefined>;
 }
 
 /** The commands of a machine, by name. Each may change the state. */
-export type Commands<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["command"]>>;
+export type Commands<State, Input = unknown, Caller = unknown> = Readonly<
+  Record<string, Handlers<State, Input, Caller>["command"]>
+>;
 /** The queries of a machine, by name. None may change the state. */
 export type Queries<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["query"]>>;
 /** The timers of a machine, by the name of a command. None may change the state. */
@@ -35,12 +44,18 @@ export type Due<State> = Readonly<Record<string, Handlers<State>["due"]>>;
 
 /** Any name. The intersection keeps the names with a schema from merging into `string`. */
 type NameIn<I> = keyof I | (string & {});
-/** The handlers in a definition with the schemas `I`. */
-export type CommandsFor<State, I> = { readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>>["command"] };
-export type QueriesFor<State, I> = { readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>>["query"] };
+/** The handlers in a definition with the schemas `I` of its inputs, and `S` of its callers. */
+export type CommandsFor<State, I, S = undefined> = {
+  readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>, CallerOf<S>>["command"];
+};
+export type QueriesFor<State, I, S = undefined> = {
+  readonly [Name in NameIn<I>]?: Handlers<State, OutputOf<I, Name>, CallerOf<S>>[S extends undefined
+    ? "query"
+    : "queryWithCaller"];
+};
 
 /** The fields that the definitions of all kinds share. */
-export interface BaseDefinition<C, Q, State = never, I = Inputs> {
+export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema> {
   /** Members with another name refuse each other. */
   readonly name: string;
   /** A whole number from 1 on; default 1. The cluster moves to a higher version when all members have it. */
@@ -54,12 +69,14 @@ export interface BaseDefinition<C, Q, State = never, I = Inputs> {
   readonly queries?: Q;
   /** A Standard Schema for the input of each named command or query. It is checked before the log, and never at a replay. */
   readonly inputs?: I;
+  /** A Standard Schema for the option `caller` of a call. Handlers get its output as `context.caller`, and the log keeps it. */
+  readonly caller?: S;
   /** For each named command, the time of day in ms at which the leader runs it, without an input; or undefined. */
   readonly due?: Due<State>;
 }
 
 /** A definition that has been checked. It holds no state, so any number of replicas can share it. */
-export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State>> {
+export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State>, Caller = unknown> {
   readonly name: string;
   /** Part of the name as far as members are concerned, such as the hash of a `.wasm` file. */
   readonly fingerprint?: string;
@@ -72,6 +89,7 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly commands: C;
   readonly queries: Q;
   readonly inputs?: Inputs | undefined;
+  readonly caller?: InputSchema<Caller, unknown> | undefined;
   readonly due?: Due<State> | undefined;
   /** Draws an input for each command and query. `simulate` uses these unless it is given its own. */
   readonly generate?: Readonly<Record<string, (random: { below(bound: number): number; float(): number }) => unknown>>;
@@ -157,7 +175,7 @@ export interface CommandIsolation {
 /** Names are stored with a length of one byte. */
 const MAX_NAME_BYTES = 255;
 const MAX_VERSION = 0xffffffff;
-const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "due"];
+const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "caller", "due"];
 
 /**
  * Checks the fields that all kinds share, and fills in their defaults.
@@ -169,7 +187,7 @@ export function checkDefinition<C, Q, State>(
   functions: Readonly<Record<string, boolean>>,
 ) {
   expectObject("the definition of a machine", definition);
-  const { commands, due, inputs, name, previous, queries = {} as Q, version = 1 } = definition;
+  const { caller, commands, due, inputs, name, previous, queries = {} as Q, version = 1 } = definition;
   expectText("the name of a machine", name);
   const what = `machine "${name}"`;
   expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions)]);
@@ -190,11 +208,12 @@ export function checkDefinition<C, Q, State>(
   checkHandlers("commands", what, commands);
   checkHandlers("queries", what, queries);
   if (inputs !== undefined) checkInputs(what, inputs, Object.keys({ ...commands, ...queries } as object));
+  if (caller !== undefined) expectSchema(`caller of ${what}`, caller);
   if (due !== undefined) {
     checkHandlers("due", what, due);
     expectNames("due", what, due, "command", Object.keys(commands as object));
   }
-  return { name, version, previous, commands, queries, inputs, due };
+  return { name, version, previous, commands, queries, inputs, caller, due };
 }
 
 /** @throws {TypeError} */
@@ -218,6 +237,13 @@ export function handlerOf<Handler>(handlers: Readonly<Record<string, Handler>>, 
   return Object.hasOwn(handlers, name) ? handlers[name] : undefined;
 }
 
+/** Calls a query of a machine. Only a machine that declares `caller` gives it a context. */
+export function callQuery(machine: Machine, name: string, state: unknown, input: unknown, caller?: unknown): unknown {
+  const query = machine.queries[name] as Handlers<unknown>["query"];
+  if (machine.caller === undefined) return query.call(machine.queries, state, input);
+  return query.call(machine.queries, state, input, { caller } as never);
+}
+
 export function isPromise(value: unknown): value is Promise<unknown> {
   return typeof value === "object" && value !== null && typeof (value as Promise<unknown>).then === "function";
 }
@@ -225,12 +251,12 @@ export function isPromise(value: unknown): value is Promise<unknown> {
 function checkInputs(what: string, inputs: Inputs, names: readonly string[]): void {
   expectObject(`inputs of ${what}`, inputs);
   expectNames("inputs", what, inputs, "command or query", names);
-  for (const [name, schema] of Object.entries(inputs)) {
-    if (typeof schema?.["~standard"]?.validate === "function") continue;
-    throw new TypeError(
-      `inputs.${name} of ${what} is ${kindOf(schema)}: give a Standard Schema, such as one of zod, valibot or ArkType`,
-    );
-  }
+  for (const [name, schema] of Object.entries(inputs)) expectSchema(`inputs.${name} of ${what}`, schema);
+}
+
+function expectSchema(what: string, schema: InputSchema): void {
+  if (typeof schema?.["~standard"]?.validate === "function") return;
+  throw new TypeError(`${what} is ${kindOf(schema)}: give a Standard Schema, such as one of zod, valibot or ArkType`);
 }
 
 function expectNames(field: string, what: string, value: object, kind: string, names: readonly string[]): void {

@@ -15,7 +15,7 @@ import {
   type StateStore,
   type Undo,
 } from "./machine.js";
-import type { Inputs, NoInputs, WithInputs } from "./schema.js";
+import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 
 /** Frames are joined to pieces of this size. */
@@ -25,8 +25,8 @@ const BYTES_PER_WORD = 2;
 
 type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
 
-export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine = Machine>
-  extends BaseDefinition<C, Q, State, I> {
+export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine = Machine, S = InputSchema>
+  extends BaseDefinition<C, Q, State, I, S> {
   readonly previous?: P;
   /** Makes the state of a new cluster. */
   initial(): State;
@@ -47,13 +47,21 @@ export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine 
  */
 export function defineMachine<
   State,
-  C extends Commands<State, never>,
+  C extends Commands<State, never, never>,
   Q extends Queries<State, never> = Record<never, never>,
   I extends Inputs = NoInputs,
   P extends Machine = Machine,
+  S extends InputSchema | undefined = undefined,
 >(
-  definition: MachineDefinition<State, C & CommandsFor<State, NoInfer<I>>, Q & QueriesFor<State, NoInfer<I>>, I, P>,
-): Machine<State, WithInputs<C, I>, WithInputs<Q, I>>;
+  definition: MachineDefinition<
+    State,
+    C & CommandsFor<State, NoInfer<I>, NoInfer<S>>,
+    Q & QueriesFor<State, NoInfer<I>, NoInfer<S>>,
+    I,
+    P,
+    S
+  >,
+): Machine<State, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
   definition: MachineDefinition<State, C, Q>,
 ): Machine<State, C, Q> {

@@ -32,6 +32,16 @@ export type OutputOf<I, Name> = Name extends keyof I
     : never
   : unknown;
 
+/** The caller that handlers get from a machine with the schema `S`. */
+export type CallerOf<S> = S extends InputSchema<unknown, infer Output> ? Output : unknown;
+
+/** The caller that calls give to such a machine. It is `unknown` only without a schema. */
+export type GivenCallerOf<S> = [S] extends [InputSchema<infer Input, unknown>]
+  ? unknown extends Input
+    ? NonNullable<unknown> | null
+    : Input
+  : unknown;
+
 /** Handlers as their callers see them: each handler with a schema takes the schema's input. */
 export type WithInputs<Handlers, I> = [keyof I] extends [never]
   ? Handlers

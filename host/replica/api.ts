@@ -1,11 +1,12 @@
 /** A running replica, as a program sees it. The types of its commands and queries follow from the machine's definition. */
 
 import type { Machine } from "../machine/machine.js";
+import type { InputSchema } from "../machine/schema.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import type { NodeId } from "../traits/transport.js";
 import type { CommandOptions } from "./calls/command-options.js";
-import type { CallOptions } from "./calls/limits.js";
+import type { CallerOption, CallOptions } from "./calls/limits.js";
 import type { QueryOptions } from "./calls/queries.js";
 import type { LeaderWork } from "./cluster/leadership.js";
 import type { Member } from "./cluster/membership.js";
@@ -29,6 +30,10 @@ export type Watchers<Handlers, Options> = {
     : never;
 };
 
+/** Only a machine that declares `caller` takes that option. */
+type WithCaller<Options, Caller> = unknown extends Caller ? Options : Options & CallerOption<Caller>;
+type CallerIn<M> = M extends { readonly caller?: InputSchema<infer Caller, unknown> | undefined } ? Caller : unknown;
+
 /** `Symbol.asyncDispose`, for a program whose TypeScript knows it. */
 export type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol } ? Key : never;
 
@@ -37,26 +42,26 @@ export type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: in
  * @example const replicas: Replica<typeof bank>[] = [];
  */
 export type Replica<M extends Pick<Machine<unknown, unknown, unknown>, "commands" | "queries"> = Machine> =
-  ReplicaMembers<M["commands"], M["queries"]> & Record<AsyncDispose, () => Promise<void>>;
+  ReplicaMembers<M["commands"], M["queries"], CallerIn<M>> & Record<AsyncDispose, () => Promise<void>>;
 
-export interface ReplicaMembers<C, Q> {
+export interface ReplicaMembers<C, Q, Caller = unknown> {
   /**
    * The machine's commands. Each works on any member and takes effect exactly once, in the order of this replica's calls. It rejects with the
    * command's own error, or with a RaftError whose `definite` says whether it certainly did not take effect.
    * @example await replica.commands.transfer({ from: "treasury", to: "ada", amount: 100 }, { timeout: 5000 });
    */
-  readonly commands: Callers<C, CommandOptions>;
+  readonly commands: Callers<C, WithCaller<CommandOptions, Caller>>;
   /**
    * The machine's queries, linearizable unless asked otherwise.
    * @example await replica.queries.balance("ada", { consistency: "local" });
    */
-  readonly queries: Callers<Q, QueryOptions>;
+  readonly queries: Callers<Q, WithCaller<QueryOptions, Caller>>;
   /**
    * Live queries: the result now, and then each different one. A slow reader gets the latest. The loop ends when the signal is aborted or the
    * replica stops, and throws if the query does.
    * @example for await (const balance of replica.watch.balance("ada", { signal })) show(balance);
    */
-  readonly watch: Watchers<Q, QueryOptions>;
+  readonly watch: Watchers<Q, WithCaller<QueryOptions, Caller>>;
   readonly id: NodeId;
   /** The address at which the other members reach this one; empty without one. */
   readonly address: string;

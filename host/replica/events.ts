@@ -1,5 +1,6 @@
 /** The events of a replica. */
 
+import { escapeControls } from "../base/text.js";
 import type { StoreNotice } from "../machine/machine.js";
 import { type MemberNotice, warnUnlessRoutine } from "../member/notices.js";
 import type { NodeNotice } from "../node/options.js";
@@ -57,6 +58,10 @@ export type ReplicaNoticeKind =
   | "time-frozen"
   | "due-stuck"
   | "due-failed"
+  | "command-failed"
+  | "query-failed"
+  | "schema-failed"
+  | "slow-call"
   | "responses-failed"
   | "credentials-refused"
   | "request-failed"
@@ -73,6 +78,8 @@ export interface ReplicaNotice {
 /** A notice of this release. */
 export interface KnownNotice extends ReplicaNotice {
   readonly kind: ReplicaNoticeKind;
+  /** Those of a stack. Each becomes a line of the message. */
+  readonly frames?: readonly string[];
 }
 
 export interface ReplicaEvents<Change = ChangeEvent> {
@@ -123,7 +130,9 @@ export class Events {
     for (const listener of this.#listeners[name]) this.#deliver(name, listener, event);
   }
 
-  notice(notice: KnownNotice): void {
+  /** A message may quote a caller's text, which must not forge a line of a log, or control a terminal. */
+  notice({ frames = [], ...known }: KnownNotice): void {
+    const notice = { ...known, message: [known.message, ...frames].map(escapeControls).join("\n    ") };
     if (this.has("notice")) this.emit("notice", notice);
     else warnUnlessRoutine(notice);
   }

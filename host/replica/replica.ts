@@ -139,6 +139,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       store,
       runtime,
       timeout,
+      electionTimeout,
       maxPending,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),

@@ -3,58 +3,76 @@
 import type { Machine } from "../../machine/machine.js";
 import type { KeySettings } from "../state/deduplication.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
+import type { DeliveryOption } from "./delivery.js";
+import { HandlerMonitor } from "./handler-monitor.js";
 import { KeyLimiter } from "./key-limiter.js";
-import { CallLimits, type CallOptions } from "./limits.js";
+import { type CallerOption, CallLimits, type CallOptions } from "./limits.js";
 import { type QueriesOptions, type QueryOptions, QueryRunner } from "./queries.js";
-import { Scheduler, type SchedulerOptions } from "./scheduler.js";
+import { Scheduler, type SchedulerOptions, type TimerCounts } from "./scheduler.js";
 import { Submitter } from "./submitter.js";
-import { type Caller, Validation } from "./validation.js";
+import { type CallFunction, Validation } from "./validation.js";
 import { Watches } from "./watches.js";
 
 type ByName<Value> = Readonly<Record<string, Value>>;
 
-export interface CallsOptions extends SchedulerOptions, Pick<QueriesOptions, "replayEnd" | "onError"> {
+export interface CallsOptions
+  extends Omit<SchedulerOptions, "handlers" | "counts">,
+    Pick<QueriesOptions, "replayEnd" | "onError"> {
   readonly machine: Machine;
   /** Counts calls for the metrics. */
   readonly monitor: {
-    wrap<Options>(kind: "command" | "query", name: string, caller: Caller<Options>): Caller<Options>;
+    wrap<Options>(kind: "command" | "query", name: string, call: CallFunction<Options>): CallFunction<Options>;
   };
   readonly maxPending: number;
   readonly timeout: number;
+  readonly electionTimeout: number;
   readonly keys: KeySettings | undefined;
 }
 
+export interface CallStats extends TimerCounts {
+  /** The timers that should have run a second ago. Only a leader knows any. */
+  readonly overdueTimers: number;
+  /** The memory of the idempotency keys, as `keys.maxBytes` counts it. */
+  readonly keyBytes: number;
+  readonly liveQueries: number;
+}
+
 export class Calls {
-  readonly commands: ByName<Caller<RemoteOptions>>;
-  readonly queries: ByName<Caller<QueryOptions>>;
-  readonly watch: ByName<(input?: unknown, options?: QueryOptions) => AsyncGenerator<unknown, void>>;
+  readonly commands: ByName<CallFunction<RemoteOptions & CallerOption>>;
+  readonly queries: ByName<CallFunction<QueryOptions & CallerOption & DeliveryOption>>;
+  readonly watch: ByName<(input?: unknown, options?: QueryOptions & CallerOption) => AsyncGenerator<unknown, void>>;
   readonly watches: Watches;
   readonly submitter: Submitter;
   readonly #queryRunner: QueryRunner;
   readonly #options: CallsOptions;
   readonly #encoder: CommandEncoder;
+  readonly #handlers: HandlerMonitor;
+  readonly #counts: TimerCounts = { timerRuns: new Map(), timerErrors: new Map() };
   #scheduler: Scheduler | undefined;
 
   constructor(options: CallsOptions) {
     const { interpreter, keys, forwarding, machine, maxPending, monitor, node, runtime, timeout } = options;
     const limits = new CallLimits(runtime, timeout, maxPending);
+    const handlers = new HandlerMonitor(options);
     const submitter = new Submitter({ node, forwarding, versions: interpreter.versions, limits, runtime });
-    const queryRunner = new QueryRunner({ ...options, limits, hasPrevious: machine.previous !== undefined });
-    const validation = new Validation(machine, limits, timeout, runtime);
+    const queryRunner = new QueryRunner({ ...options, limits, handlers, hasPrevious: machine.previous !== undefined });
+    const validation = new Validation({ machine, limits, handlers });
     this.#options = options;
     this.submitter = submitter;
     this.#queryRunner = queryRunner;
-    this.#encoder = new CommandEncoder(submitter, keys);
+    this.#encoder = new CommandEncoder(submitter, limits, keys);
+    this.#handlers = handlers;
     this.watches = new Watches(queryRunner, validation, runtime);
     this.commands = byName(machine.commands, (name) =>
-      monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.caller(name))),
+      monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.functionOf(name))),
     );
     this.queries = byName(machine.queries, (name) =>
-      monitor.wrap("query", name, validation.wrap("query", name, queryRunner.caller(name))),
+      monitor.wrap("query", name, validation.wrap("query", name, queryRunner.functionOf(name))),
     );
     this.watch = byName(machine.queries, (name) => (input, settings) => this.watches.values(name, input, settings));
     forwarding.keyLimiter = new KeyLimiter(node, interpreter);
     interpreter.client = submitter;
+    interpreter.handlers = handlers;
     interpreter.onChanged = () => {
       this.watches.changed();
       this.#scheduler?.changed();
@@ -63,7 +81,7 @@ export class Calls {
 
   /** Resolves when the query could run. A local query that follows has the same consistency. */
   confirm(name: string, options: QueryOptions): Promise<unknown> {
-    return this.#queryRunner.caller(name, "confirm")(undefined, options);
+    return this.#queryRunner.functionOf(name, "confirm")(undefined, options);
   }
 
   /** See {@link CommandEncoder.openSession}. */
@@ -71,10 +89,20 @@ export class Calls {
     return this.#encoder.openSession(session, options);
   }
 
+  stats(): CallStats {
+    const { deduplication, time } = this.#options.interpreter;
+    return {
+      ...this.#counts,
+      overdueTimers: this.#scheduler?.overdue ?? 0,
+      keyBytes: deduplication.keyBytesAt(time),
+      liveQueries: this.watches.size,
+    };
+  }
+
   /** The leader's work during one term. */
   async runTimers(signal: AbortSignal, term: number): Promise<void> {
     if (!hasTimers(this.#options.machine)) return;
-    this.#scheduler = new Scheduler(this.#options, signal, term);
+    this.#scheduler = new Scheduler({ ...this.#options, handlers: this.#handlers, counts: this.#counts }, signal, term);
     await this.#scheduler.run();
   }
 

@@ -1,6 +1,7 @@
 /** Turns the calls of commands into log entries. */
 
 import { checkData, encodeData, encodeTransient } from "../../machine/codec.js";
+import { OutcomeUnknownError } from "../../node/errors.js";
 import {
   encodeClientCommand,
   encodeClientSession,
@@ -10,47 +11,80 @@ import {
 } from "../state/deduplication.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import { type CommandOptions, checkCommandOptions } from "./command-options.js";
-import type { CallOptions } from "./limits.js";
+import { DELIVERY, type Delivery, type DeliveryOption, NO_ROOM_YET, noRoomError, SizeEstimate } from "./delivery.js";
+import type { CallLimits, CallOptions } from "./limits.js";
 import type { Submitter } from "./submitter.js";
-import type { CheckedCaller } from "./validation.js";
+import type { CheckedCall } from "./validation.js";
 
 /** The option of a command that comes from a client of `connect`. A key takes precedence over it. */
 export const TICKET = Symbol("ticket");
 
-export interface RemoteOptions extends CommandOptions {
+export interface RemoteOptions extends CommandOptions, DeliveryOption {
   readonly [TICKET]?: Ticket;
 }
 
 export class CommandEncoder {
   constructor(
     private readonly submitter: Submitter,
+    private readonly limits: CallLimits,
     private readonly keys: KeySettings | undefined,
   ) {}
 
   /** The function that submits the command of this name. */
-  caller(name: string): CheckedCaller<RemoteOptions> {
+  functionOf(name: string): CheckedCall<RemoteOptions> {
     const subject = `command "${name}"`;
     const nameBytes = new TextEncoder().encode(name);
-    const encode = (input: unknown, options: RemoteOptions | undefined, given: unknown) => {
+    const estimate = new SizeEstimate();
+    const encode = (input: unknown, options: RemoteOptions | undefined, given: unknown, caller?: Uint8Array) => {
       if (options?.key !== undefined) {
         const body = encodeKeyedCommand(options.key, given, encodeData(input), this.keys);
-        return encodeEntry(EntryKind.KEYED_COMMAND, body, nameBytes);
+        return encodeEntry(EntryKind.KEYED_COMMAND, body, nameBytes, caller);
       }
       const ticket = options?.[TICKET];
-      if (ticket === undefined) return encodeEntry(EntryKind.COMMAND, encodeTransient(input), nameBytes);
-      return encodeEntry(EntryKind.CLIENT_COMMAND, encodeClientCommand(ticket, encodeData(input)), nameBytes);
+      if (ticket === undefined) return encodeEntry(EntryKind.COMMAND, encodeTransient(input), nameBytes, caller);
+      return encodeEntry(EntryKind.CLIENT_COMMAND, encodeClientCommand(ticket, encodeData(input)), nameBytes, caller);
     };
-    return (input, options, given) => {
+    return (input, options, given, caller) => {
       try {
         if (options !== undefined) checkCommandOptions(subject, options);
         checkData(input, subject, "input");
         if (options?.key !== undefined && given !== input) checkData(given, subject, "input");
-        // A client's command must not hold up the others of its batch.
-        return this.submitter.submit(name, encode(input, options, given), options, options?.[TICKET] === undefined);
+        const entry = encode(input, options, given, caller);
+        const delivery = options?.[DELIVERY];
+        if (options !== undefined && delivery !== undefined)
+          return this.#submitRemote(name, entry, options, delivery, estimate);
+        return this.submitter.submit(name, entry, options, mayWait(options));
       } catch (error) {
         return Promise.reject(error);
       }
     };
+  }
+
+  /** Submits a command once there is room for its result. */
+  async #submitRemote(
+    name: string,
+    entry: Uint8Array,
+    options: RemoteOptions,
+    delivery: Delivery,
+    estimate: SizeEstimate,
+  ): Promise<unknown> {
+    const subject = `command "${name}"`;
+    const pack = (result: unknown) => {
+      const encoded = delivery.pack(result, estimate);
+      if (encoded !== undefined) return encoded;
+      throw new OutcomeUnknownError(`${subject} has taken effect, but this member has no memory for its result`);
+    };
+    const room = delivery.reserve(estimate);
+    if (room === true) return this.submitter.submit(name, entry, options, mayWait(options), pack);
+    if (room !== false && mayWait(options)) {
+      const waiting = this.limits.wait(room, options, entry.length, `${subject} did not run: ${NO_ROOM_YET}`);
+      const [hasRoom, timeout] = await waiting;
+      if (hasRoom) return this.submitter.submit(name, entry, { ...options, timeout }, true, pack);
+    }
+    // Otherwise an estimate that is too high would last for ever.
+    if (room === false) estimate.record(0);
+    delivery.release();
+    throw noRoomError(subject);
   }
 
   /** @param session a random id. It must never be opened again, because the cluster may have dropped it meanwhile */
@@ -62,4 +96,9 @@ export class CommandEncoder {
       false,
     );
   }
+}
+
+/** A client's command must not hold up the others of its batch. */
+function mayWait(options: RemoteOptions | undefined): boolean {
+  return options?.[TICKET] === undefined;
 }

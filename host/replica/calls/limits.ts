@@ -15,6 +15,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface CallerOption<Caller = unknown> {
+  /** The caller, as the application has identified it. The machine's schema `caller` checks it. */
+  readonly caller?: Caller | undefined;
+}
+
 /** The call's time or signal ended before anything had happened, and nothing will. */
 export class NotAppliedError extends RaftError {
   override readonly name = "NotAppliedError";
@@ -42,6 +47,7 @@ interface Subscription {
 export class CallLimits {
   readonly #deadlines: Deadlines;
   readonly #signals = new Map<AbortSignal, Subscription>();
+  readonly #runtime: MemberRuntime;
   readonly #timeout: number;
   readonly #maxPending: number;
   #pending = 0;
@@ -49,6 +55,7 @@ export class CallLimits {
 
   constructor(runtime: MemberRuntime, timeout: number, maxPending: number) {
     this.#deadlines = new Deadlines(runtime);
+    this.#runtime = runtime;
     this.#timeout = timeout;
     this.#maxPending = maxPending;
   }
@@ -76,6 +83,34 @@ export class CallLimits {
     this.#pendingBytes += bytes;
     if (timeout !== Number.POSITIVE_INFINITY) this.#deadlines.add(call, timeout);
     if (signal !== undefined) this.#subscribe(signal).calls.add(call);
+  }
+
+  /**
+   * Counts a call while it waits for a step before its real work.
+   * @param effect the end of the message if the call expires meanwhile
+   * @returns the step's result, and the ms that are left for the call
+   */
+  async wait<T>(
+    step: Promise<T>,
+    options: CallOptions | undefined,
+    bytes: number,
+    effect: string,
+  ): Promise<[T, number]> {
+    let admission: Admission | undefined;
+    const begun = this.#runtime.now();
+    try {
+      const result = await new Promise<T>((resolve, reject) => {
+        step.then(resolve, reject);
+        checkTimeout(options?.timeout);
+        checkSignal(options?.signal);
+        admission = this.admit(options, bytes, (reason, cause) =>
+          reject(new NotAppliedError(`${reason}, and ${effect}`, cause)),
+        );
+      });
+      return [result, Math.max(0, Math.ceil(begun + (options?.timeout ?? this.#timeout) - this.#runtime.now()))];
+    } finally {
+      if (admission !== undefined) this.release(admission);
+    }
   }
 
   release(call: Admission): void {
@@ -107,6 +142,8 @@ export class CallLimits {
 /** @throws {TypeError | RangeError} */
 export function checkCallOptions(subject: string, options: CallOptions, fields: readonly string[]): void {
   expectObject(`${subject} takes one input and then options, but its second argument`, options);
+  if ("caller" in options)
+    throw new TypeError(`${subject} takes no caller here: only a replica does, if its machine declares caller`);
   expectKnownFields(`the options object of ${subject}`, options, fields);
   checkTimeout(options.timeout);
   checkSignal(options.signal);

@@ -1,8 +1,14 @@
-/** Runs queries on this replica's own state, after the node has confirmed that it is up to date. */
+/**
+ * Runs queries on this replica's own state, after the node has confirmed that it is up to date.
+ *
+ *   confirmed -> its position in the machine's queue -> a time slice -> room for the result -> the handler
+ *
+ * A query that has reached its position may run on any later state. So it waits for a slice or for room outside the queue, and commands pass it.
+ */
 
 import { kindOf } from "../../base/checks.js";
 import { checkData, copyData, decodeData, encodeData } from "../../machine/codec.js";
-import { handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import { callQuery, handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
@@ -10,10 +16,15 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
+import { DELIVERY, type Delivery, type DeliveryOption, NO_ROOM_YET, noRoomError, SizeEstimate } from "./delivery.js";
+import type { HandlerMonitor } from "./handler-monitor.js";
 import { type Admission, type CallLimits, type CallOptions, checkCallOptions, NotAppliedError } from "./limits.js";
+import type { CheckedCall } from "./validation.js";
 
 /** ms before the queries that could not run are tried again. */
 const RETRY_MS = 20;
+/** Heartbeats and commands get a tick each time that queries have taken this many ms. */
+const SLICE_MS = 5;
 const OPTIONS = ["timeout", "signal", "consistency"];
 
 export interface QueryOptions extends CallOptions {
@@ -33,16 +44,23 @@ export interface EncodedResult {
   readonly ms: number;
 }
 
-interface Pending {
-  readonly purpose: Purpose;
+/** A query with its input and its caller in CBOR. */
+export interface EncodedQuery {
   readonly name: string;
   readonly input: Uint8Array;
+  readonly caller: Uint8Array | undefined;
+}
+
+interface Pending extends EncodedQuery {
+  readonly purpose: Purpose;
+  readonly delivery: Delivery | undefined;
   readonly isLocal: boolean;
   readonly admission: Admission | undefined;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** Why it has not run yet. */
   obstacle: string;
+  hasAskedForRoom: boolean;
 }
 
 export interface QueriesOptions {
@@ -56,6 +74,7 @@ export interface QueriesOptions {
   readonly replayEnd: number;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
+  readonly handlers: HandlerMonitor;
   readonly runtime: MemberRuntime;
 }
 
@@ -64,6 +83,12 @@ export class QueryRunner {
   readonly #pending = new Set<Pending>();
   /** The queries that wait for the next attempt. */
   readonly #waiting = new Set<Pending>();
+  /** The queries that wait for a time slice, in the order of their arrival. */
+  readonly #deferred = new Set<Pending>();
+  readonly #estimates = new Map<string, SizeEstimate>();
+  /** The ms that queries have taken since the last pause. */
+  #spent = 0;
+  #isSliceScheduled = false;
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
   #closeReason = "the replica has stopped";
@@ -75,9 +100,9 @@ export class QueryRunner {
   }
 
   /** The function that runs the query of this name. */
-  caller(name: string, purpose: Purpose = "call"): (input?: unknown, options?: QueryOptions) => Promise<unknown> {
+  functionOf(name: string, purpose: Purpose = "call"): CheckedCall<QueryOptions & DeliveryOption> {
     const subject = `query "${name}"`;
-    return (value, options) =>
+    return (value, options, _given, caller) =>
       new Promise((resolve, reject) => {
         if (options !== undefined) checkCallOptions(subject, options, OPTIONS);
         const { consistency = "linearizable" } = options ?? {};
@@ -87,7 +112,7 @@ export class QueryRunner {
         checkData(value, subject, "input");
         if (this.#isClosed) throw new StoppedError(this.#closeReason);
         const input = encodeData(value);
-        const admission = this.#options.limits.admit(options, input.length, (reason, cause) =>
+        const admission = this.#options.limits.admit(options, input.length + (caller?.length ?? 0), (reason, cause) =>
           this.#settle(pending, {
             error: new NotAppliedError(`${reason}, and ${subject} has no result: ${pending.obstacle}`, cause),
           }),
@@ -96,11 +121,14 @@ export class QueryRunner {
           purpose,
           name,
           input,
+          caller,
+          delivery: options?.[DELIVERY],
           isLocal: consistency === "local",
           admission,
           resolve,
           reject,
           obstacle: "",
+          hasAskedForRoom: false,
         };
         this.#pending.add(pending);
         this.#attempt(pending);
@@ -108,17 +136,20 @@ export class QueryRunner {
   }
 
   /** Runs a live query again, on this member's state. */
-  refresh(name: string, input: Uint8Array): Promise<EncodedResult> {
+  refresh({ caller, input, name }: EncodedQuery): Promise<EncodedResult> {
     return new Promise<unknown>((resolve, reject) => {
       const pending: Pending = {
         purpose: "refresh",
         name,
         input,
+        caller,
+        delivery: undefined,
         isLocal: true,
         admission: undefined,
         resolve,
         reject,
         obstacle: "",
+        hasAskedForRoom: false,
       };
       this.#pending.add(pending);
       this.#attempt(pending);
@@ -137,7 +168,7 @@ export class QueryRunner {
     const { node, queue } = this.#options;
     const enqueue = () => {
       pending.obstacle = "the machine is busy";
-      queue.run(() => this.#run(pending));
+      queue.run(() => (this.#mustDefer(pending) ? this.#defer(pending) : this.#start(pending)));
     };
     const confirmed = () => {
       this.#isConfirmed = true;
@@ -174,42 +205,118 @@ export class QueryRunner {
     });
   }
 
-  #run(pending: Pending): MaybePromise<void> {
+  #mustDefer({ purpose }: Pending): boolean {
+    return purpose !== "confirm" && (this.#spent >= SLICE_MS || this.#deferred.size > 0);
+  }
+
+  #defer(pending: Pending): void {
     if (!this.#pending.has(pending)) return;
-    const { interpreter, store } = this.#options;
-    const { machine } = interpreter.versions;
-    const handler = handlerOf(machine.queries, pending.name);
-    if (handler === undefined || !this.#fitsCode()) {
-      pending.obstacle = handler === undefined ? "not all members have it yet" : "this member has not caught up yet";
+    pending.obstacle = "other queries are ahead of it";
+    this.#deferred.add(pending);
+    this.#scheduleSlice();
+  }
+
+  #scheduleSlice(): void {
+    if (this.#isSliceScheduled) return;
+    this.#isSliceScheduled = true;
+    const { queue, runtime } = this.#options;
+    runtime.nextTurn(() =>
+      queue.run(() => {
+        this.#spent = 0;
+        return this.#runSlice();
+      }),
+    );
+  }
+
+  #runSlice(): MaybePromise<void> {
+    for (const pending of this.#deferred) {
+      if (this.#spent >= SLICE_MS) break;
+      this.#deferred.delete(pending);
+      const running = this.#start(pending);
+      if (isPromise(running)) return running.then(() => this.#runSlice());
+    }
+    this.#isSliceScheduled = false;
+    if (this.#deferred.size > 0) this.#scheduleSlice();
+  }
+
+  #start(pending: Pending): MaybePromise<void> {
+    if (!this.#pending.has(pending)) return;
+    const { delivery, name } = pending;
+    const isKnown = handlerOf(this.#options.interpreter.versions.machine.queries, name) !== undefined;
+    if (!isKnown || !this.#fitsCode()) {
+      pending.obstacle = isKnown ? "this member has not caught up yet" : "not all members have it yet";
       return this.#retry(pending);
     }
-    const subject = `query "${pending.name}"`;
     if (pending.purpose === "confirm") return this.#settle(pending, { result: undefined });
-    const detach = pending.purpose === "refresh" ? this.#timedEncoder() : copyData;
-    const succeed = (result: unknown) => this.#settle(pending, { result: detach(result, subject, "result") });
-    const fail = (error: unknown) => {
-      this.#options.onError(error);
-      this.#settle(pending, { error: detachError(error) });
+    if (delivery?.isGone() === true)
+      return this.#settle(pending, { error: new NotAppliedError(`the caller of query "${name}" has left`) });
+    // Without room for the expected size, the real one decides.
+    const room = pending.hasAskedForRoom ? undefined : delivery?.reserve(this.#estimateOf(name));
+    if (!isPromise(room)) return this.#run(pending);
+    pending.hasAskedForRoom = true;
+    pending.obstacle = NO_ROOM_YET;
+    void room.then(() => this.#defer(pending));
+  }
+
+  #run(pending: Pending): MaybePromise<void> {
+    const { handlers, interpreter, onError, runtime, store } = this.#options;
+    const { caller, input, name } = pending;
+    const begun = runtime.now();
+    const finish = (outcome: Outcome) => {
+      this.#spent += runtime.now() - begun;
+      this.#settle(pending, outcome);
     };
-    const run = () => handler.call(machine.queries, store.state, decodeData(pending.input));
+    const succeed = (result: unknown) => finish(this.#detach(pending, result, begun));
+    const fail = (error: unknown) => {
+      onError(error);
+      handlers.threw("query", name, error);
+      finish({ error: detachError(error) });
+    };
+    const run = () => {
+      try {
+        return callQuery(
+          interpreter.versions.machine,
+          name,
+          store.state,
+          decodeData(input),
+          caller && decodeData(caller),
+        );
+      } finally {
+        handlers.took("query", name, runtime.now() - begun);
+      }
+    };
     try {
       const result = store.durability?.isolation?.read(run) ?? run();
       if (!isPromise(result)) return succeed(result);
       if (store.durability !== undefined) return Promise.resolve(result).then(succeed).catch(fail);
       result.then(undefined, () => undefined);
-      throw asyncError(subject);
+      throw asyncError(`query "${name}"`);
     } catch (error) {
       fail(error);
     }
   }
 
-  #timedEncoder(): (...checked: Parameters<typeof checkData>) => EncodedResult {
-    const { runtime } = this.#options;
-    const begun = runtime.now();
-    return (result, subject, root) => {
-      checkData(result, subject, root);
-      return { bytes: encodeData(result), ms: runtime.now() - begun };
-    };
+  /**
+   * A result in a form that shares nothing with the state.
+   * @throws {DataError}
+   */
+  #detach(pending: Pending, result: unknown, begun: number): Outcome {
+    const { delivery, name, purpose } = pending;
+    const subject = `query "${name}"`;
+    // An asynchronous query may outlast its caller, who has then released the delivery.
+    if (!this.#pending.has(pending)) return { result: undefined };
+    if (purpose === "call" && delivery === undefined) return { result: copyData(result, subject, "result") };
+    checkData(result, subject, "result");
+    if (delivery === undefined)
+      return { result: { bytes: encodeData(result), ms: this.#options.runtime.now() - begun } };
+    const encoded = delivery.pack(result, this.#estimateOf(name));
+    return encoded === undefined ? { error: noRoomError(subject) } : { result: encoded };
+  }
+
+  #estimateOf(name: string): SizeEstimate {
+    const estimate = this.#estimates.get(name) ?? new SizeEstimate();
+    this.#estimates.set(name, estimate);
+    return estimate;
   }
 
   /** A durable store has no contents before the first activation, and may be of a later version than the entries that are replayed. */
@@ -222,6 +329,7 @@ export class QueryRunner {
   #settle(pending: Pending, outcome: Outcome): void {
     if (!this.#pending.delete(pending)) return;
     this.#waiting.delete(pending);
+    this.#deferred.delete(pending);
     if (pending.admission !== undefined) this.#options.limits.release(pending.admission);
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);

@@ -5,7 +5,6 @@
  * then appends the command. It is an ordinary entry in a session of its own, and is never sent again: `due` plays no part in a replay.
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeData } from "../../machine/codec.js";
@@ -22,6 +21,7 @@ import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { Backlog } from "./backlog.js";
 import type { Forwarding } from "./forwarding.js";
+import { type HandlerMonitor, textOf } from "./handler-monitor.js";
 import { Throttle } from "./throttle.js";
 
 /** The time of day can jump, so it is read at least this often. */
@@ -35,8 +35,19 @@ const MAX_BACKOFF_MS = 30_000;
 const RUNS_BEFORE_NOTICE = 3;
 /** A stuck command is measured again, because another one may have removed its obstacle. */
 const STAYS_PER_MEASUREMENT = 4;
+/** A timer is overdue this many ms after its time. */
+const OVERDUE_MS = 1000;
+
+/** By command, since this member's start. */
+export interface TimerCounts {
+  readonly timerRuns: Map<string, number>;
+  /** The command threw, or its function in `due` failed. */
+  readonly timerErrors: Map<string, number>;
+}
 
 export interface SchedulerOptions {
+  readonly handlers: HandlerMonitor;
+  readonly counts: TimerCounts;
   readonly node: RaftNode<void>;
   readonly forwarding: Forwarding;
   readonly queue: QueuedMachine;
@@ -79,6 +90,12 @@ export class Scheduler {
     this.#term = term;
     this.#throttle = new Throttle(options.runtime);
     signal.addEventListener("abort", () => this.#wake?.());
+  }
+
+  get overdue(): number {
+    if (this.#signal.aborted) return 0;
+    const now = this.#now() ?? this.#options.runtime.timeOfDay();
+    return [...this.#times.values()].filter((time) => time < now - OVERDUE_MS).length;
   }
 
   changed(): void {
@@ -144,8 +161,15 @@ export class Scheduler {
 
   /** Reads a timer after all entries that the node has passed on. */
   async #read(name: string): Promise<number | undefined> {
-    const { interpreter, notice, queue, runtime, store } = this.#options;
-    const read = () => dueTime(interpreter.versions.machine, name, store.state);
+    const { counts, handlers, interpreter, notice, queue, runtime, store } = this.#options;
+    const read = () => {
+      const begun = runtime.now();
+      try {
+        return dueTime(interpreter.versions.machine, name, store.state);
+      } finally {
+        handlers.took("due", name, runtime.now() - begun);
+      }
+    };
     this.#times.delete(name);
     queue.run(async () => {
       const begun = runtime.now();
@@ -156,9 +180,10 @@ export class Scheduler {
         if (time !== undefined) this.#times.set(name, time);
         this.#unreadable.delete(name);
       } catch (error) {
-        const message = `command "${name}" is not scheduled, because due.${name} failed: ${reasonOf(error)}`;
+        const message = `command "${name}" is not scheduled, because due.${name} failed: ${textOf(error)}`;
         if (!this.#unreadable.has(name)) notice({ kind: "due-failed", message });
         this.#unreadable.add(name);
+        increment(counts.timerErrors, name);
       }
       this.#throttle.charge(runtime.now() - begun);
     });
@@ -250,7 +275,9 @@ export class Scheduler {
   }
 
   #account(name: string, outcome: Outcome, isStuck: boolean): void {
-    const { notice, runtime } = this.#options;
+    const { counts, notice, runtime } = this.#options;
+    increment(counts.timerRuns, name);
+    if ("error" in outcome) increment(counts.timerErrors, name);
     const failures = (this.#backoffs.get(name)?.failures ?? 0) + 1;
     const stays = "error" in outcome ? 0 : (this.#backoffs.get(name)?.stays ?? 0) + 1;
     this.#backoffs.delete(name);
@@ -259,11 +286,15 @@ export class Scheduler {
     this.#backoffs.set(name, { failures, stays, time: this.#times.get(name), until: runtime.now() + ms });
     const pauses = `the leader pauses up to ${MAX_BACKOFF_MS / 1000} s between runs`;
     if ("error" in outcome) {
-      const message = `the due command "${name}" threw, so ${pauses}: ${reasonOf(outcome.error)}`;
+      const message = `the due command "${name}" threw, so ${pauses}: ${textOf(outcome.error)}`;
       if (failures === 1 || ms === MAX_BACKOFF_MS) notice({ kind: "due-failed", message });
     } else if (stays === RUNS_BEFORE_NOTICE || ms === MAX_BACKOFF_MS) {
       const message = `command "${name}" is still due after ${failures} runs, so ${pauses}: let it handle everything up to context.now`;
       notice({ kind: "due-stuck", message });
     }
   }
+}
+
+function increment(counts: Map<string, number>, name: string): void {
+  counts.set(name, (counts.get(name) ?? 0) + 1);
 }

@@ -16,7 +16,7 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { SessionTable } from "../../session/session-table.js";
 import { UpgradeNeededError } from "../errors.js";
 import { ClusterVersion } from "../state/cluster-version.js";
-import { EntryKind, encodeEntry, kindOfEntry, setSession } from "../state/entry.js";
+import { EntryKind, encodeEntry, hasCaller, kindOfEntry, setSession } from "../state/entry.js";
 import { SESSION_WINDOW, type SessionClient } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { Versions } from "../state/versions.js";
@@ -41,6 +41,7 @@ class Pending implements Admission {
     readonly entry: Uint8Array,
     readonly signal: AbortSignal | undefined,
     readonly mayPark: boolean,
+    readonly pack: ((result: unknown) => unknown) | undefined,
     readonly resolve: (result: unknown) => void,
     readonly reject: (error: unknown) => void,
     private readonly onExpiry: (pending: Pending, reason: string, options?: ErrorOptions) => void,
@@ -90,13 +91,22 @@ export class Submitter implements SessionClient {
     this.#options = options;
   }
 
-  /** @param mayPark whether a command waits until all members have it */
-  submit(name: string, entry: Uint8Array, options: CallOptions | undefined, mayPark: boolean): Promise<unknown> {
+  /**
+   * @param mayPark whether a command waits until all members have it
+   * @param pack replaces the result, before the next command's is made
+   */
+  submit(
+    name: string,
+    entry: Uint8Array,
+    options: CallOptions | undefined,
+    mayPark: boolean,
+    pack?: (result: unknown) => unknown,
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.#isClosed) throw new StoppedError(this.#closeReason);
       const { limits, node } = this.#options;
       if (entry.length > node.maxCommandBytes) throw new TooLargeError(entry.length, node.maxCommandBytes);
-      const pending = new Pending(name, entry, options?.signal, mayPark, resolve, reject, this.#expire);
+      const pending = new Pending(name, entry, options?.signal, mayPark, pack, resolve, reject, this.#expire);
       limits.enter(pending, options?.timeout);
       this.#enqueue(pending);
     });
@@ -277,9 +287,9 @@ export class Submitter implements SessionClient {
   #isSupported(pending: Pending): boolean {
     const { versions } = this.#options;
     const kind = kindOfEntry(pending.entry);
-    if (kind !== EntryKind.COMMAND && versions.clusterVersion < ClusterVersion.V0_3) {
-      const what = kind === EntryKind.KEYED_COMMAND ? "a command with a key" : "a command of a client";
-      const message = `${what} needs metalraft 0.3.0 or later on all members: upgrade and start the others, or remove them`;
+    const needs = checkRelease(pending.entry, versions.clusterVersion);
+    if (needs !== undefined) {
+      const message = `${needs} or later on all members: upgrade and start the others, or remove them`;
       this.#settle(pending, { error: new UpgradeNeededError(message) });
     } else if (kind === EntryKind.CLIENT_SESSION || versions.hasCommand(pending.name)) return true;
     else if (pending.mayPark) {
@@ -322,8 +332,12 @@ export class Submitter implements SessionClient {
   #settle(pending: Pending, outcome: Outcome): void {
     if (this.#parked.size === 0 || !this.#parked.delete(pending)) this.#vacate(pending);
     this.#options.limits.release(pending);
-    if ("error" in outcome) pending.reject(outcome.error);
-    else pending.resolve(outcome.result);
+    try {
+      if ("error" in outcome) pending.reject(outcome.error);
+      else pending.resolve(pending.pack === undefined ? outcome.result : pending.pack(outcome.result));
+    } catch (error) {
+      pending.reject(error);
+    }
   }
 
   #vacate({ sequence }: Pending): void {
@@ -336,4 +350,13 @@ export class Submitter implements SessionClient {
     }
     if (this.#head === this.#end) this.#onIdle?.();
   }
+}
+
+/** @returns the release that an entry needs, if the cluster's version is older */
+function checkRelease(entry: Uint8Array, clusterVersion: number): string | undefined {
+  if (clusterVersion >= ClusterVersion.V0_4) return undefined;
+  if (hasCaller(entry)) return "a command with a caller needs metalraft 0.4.0";
+  const kind = kindOfEntry(entry);
+  if (kind === EntryKind.COMMAND || clusterVersion >= ClusterVersion.V0_3) return undefined;
+  return `a command ${kind === EntryKind.KEYED_COMMAND ? "with a key" : "of a client"} needs metalraft 0.3.0`;
 }

@@ -1,64 +1,87 @@
-/** Checks inputs with their schemas before a call goes on. Commands keep their order, also if a schema is asynchronous. */
+/** Checks inputs and callers with their schemas before a call goes on. Commands keep their order, also if a schema is asynchronous. */
 
-import { copyData } from "../../machine/codec.js";
-import { validateInput } from "../../machine/inputs.js";
-import { isPromise, type Machine } from "../../machine/machine.js";
+import { checkData, copyData, encodeData } from "../../machine/codec.js";
+import { SchemaError, validateCaller, validateInput } from "../../machine/inputs.js";
+import { isPromise, type Machine, type MaybePromise } from "../../machine/machine.js";
 import type { CommandOptions } from "./command-options.js";
-import { type CallLimits, type CallOptions, checkSignal, checkTimeout, NotAppliedError } from "./limits.js";
+import type { HandlerMonitor } from "./handler-monitor.js";
+import { type CallerOption, type CallLimits, NotAppliedError } from "./limits.js";
 
-export type Caller<Options> = (input?: unknown, options?: Options) => Promise<unknown>;
-/** Takes the schema's output and, for a call with a key, the input as the caller gave it. */
-export type CheckedCaller<Options> = (input: unknown, options: Options | undefined, given: unknown) => Promise<unknown>;
+export type CallFunction<Options> = (input?: unknown, options?: Options) => Promise<unknown>;
+/**
+ * A call after its schemas.
+ * @param input the schema's output
+ * @param given for a call with a key, the input before the schema
+ * @param caller in CBOR. The options no longer have it
+ */
+export type CheckedCall<Options> = (
+  input: unknown,
+  options: Options | undefined,
+  given?: unknown,
+  caller?: Uint8Array,
+) => Promise<unknown>;
+
+export interface ValidationOptions {
+  readonly machine: Machine;
+  readonly limits: CallLimits;
+  readonly handlers: HandlerMonitor;
+}
 
 export class Validation {
   /** Resolves when all earlier commands have gone on or failed; undefined if they have. */
   #earlier: Promise<unknown> | undefined;
 
-  /** @param timeout the default time limit of calls, in ms */
-  constructor(
-    private readonly machine: Machine,
-    private readonly limits: CallLimits,
-    private readonly timeout: number,
-    private readonly clock: { now(): number },
-  ) {}
+  constructor(private readonly options: ValidationOptions) {}
 
   wrap<Options extends CommandOptions>(
     kind: "command" | "query",
     name: string,
-    next: CheckedCaller<Options>,
-  ): Caller<Options> {
-    if (this.machine.inputs === undefined) return (given, options) => next(given, options, given);
+    next: CheckedCall<Options>,
+  ): CallFunction<Options & CallerOption> {
+    const { handlers, limits, machine } = this.options;
+    if (machine.inputs === undefined && machine.caller === undefined)
+      return (given, options) => next(given, options, given);
     const subject = `${kind} "${name}"`;
+    const fail = (error: unknown) => {
+      if (!(error instanceof SchemaError)) return Promise.reject(error);
+      const { cause, message } = error;
+      handlers.schemaFailed(message, cause);
+      return Promise.reject(new NotAppliedError(`${message}, so ${subject} did not run: try again`, { cause }));
+    };
     const nextWhenReady = async (
       input: unknown,
       options: Options | undefined,
       given: unknown,
+      caller: MaybePromise<Uint8Array | undefined>,
       earlier: Promise<unknown> | undefined,
     ) => {
-      const deadline = this.clock.now() + (options?.timeout ?? this.timeout);
       // The caller may change its object while the call waits. A key is bound to the input as it was given.
       const copy = async (value: unknown) => copyData(value, subject, "input");
       const ready = Promise.all([
         isPromise(input) ? input : copy(input),
         options?.key === undefined ? undefined : copy(given),
+        caller,
         earlier,
-      ]);
-      const passed = this.#withinLimits(subject, ready, options).then(([checked, original]) => {
-        const timeout = Math.max(0, Math.ceil(deadline - this.clock.now()));
-        return { outcome: next(checked, { ...options, timeout } as Options, original) };
-      });
+      ]).catch(fail);
+      const effect = `${subject} did not run: an asynchronous schema has not finished`;
+      const passed = limits.wait(ready, options, 0, effect).then(([[checked, original, encoded], timeout]) => ({
+        outcome: next(checked, { ...options, timeout } as Options, original, encoded),
+      }));
       if (kind === "command") this.#precede(Promise.allSettled([earlier, passed]));
       return (await passed).outcome;
     };
     // Not async, which would cost each call another promise and two microtasks.
-    return (given, options) => {
+    return (given, all) => {
       try {
-        const input = validateInput(this.machine, name, given);
+        const caller = encodeCaller(validateCaller(machine, all?.caller), subject);
+        const options = machine.caller === undefined ? all : withoutCaller(all);
+        const input = validateInput(machine, name, given);
         const earlier = kind === "command" ? this.#earlier : undefined;
-        if (earlier === undefined && !isPromise(input)) return next(input, options, given);
-        return nextWhenReady(input, options, given, earlier);
+        if (earlier === undefined && !isPromise(input) && !isPromise(caller))
+          return next(input, options, given, caller);
+        return nextWhenReady(input, options, given, caller, earlier);
       } catch (error) {
-        return Promise.reject(error);
+        return fail(error);
       }
     };
   }
@@ -69,19 +92,23 @@ export class Validation {
     });
     this.#earlier = earlier;
   }
+}
 
-  #withinLimits<T>(subject: string, waiting: Promise<T>, options: CallOptions | undefined): Promise<T> {
-    let release = () => {};
-    return new Promise<T>((resolve, reject) => {
-      waiting.then(resolve, reject);
-      checkTimeout(options?.timeout);
-      checkSignal(options?.signal);
-      const admission = this.limits.admit(options, 0, (reason, cause) =>
-        reject(
-          new NotAppliedError(`${reason}, and ${subject} did not run: an asynchronous schema has not finished`, cause),
-        ),
-      );
-      release = () => this.limits.release(admission);
-    }).finally(() => release());
+function encodeCaller(caller: unknown, subject: string): MaybePromise<Uint8Array | undefined> {
+  if (caller === undefined) return undefined;
+  if (!isPromise(caller)) {
+    checkData(caller, subject, "caller");
+    return encodeData(caller);
   }
+  const encoding = caller.then((checked) => encodeCaller(checked, subject));
+  // Nothing waits for it if the input is refused first.
+  encoding.catch(() => undefined);
+  return encoding;
+}
+
+/** Anything but an object is left for the check of the options. */
+function withoutCaller<Options>(options: (Options & CallerOption) | undefined): Options | undefined {
+  if (typeof options !== "object" || options === null || !("caller" in options)) return options;
+  const { caller: _, ...rest } = options;
+  return rest as Options;
 }

@@ -1,14 +1,17 @@
 /**
- * Live queries. Watchers with the same query and input share a subscription, which holds only the latest result. A query runs again when the state
+ * Live queries. Watchers with the same query, input and caller share a subscription, which holds only the latest result. A query runs again when the state
  * has changed and a watcher waits. A result is never older than the request for it, so a reader sees the effect of its own commands.
  */
 
 import { equalBytes } from "../../base/bytes.js";
+import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import { allowManyListeners } from "../../base/system.js";
 import { checkData, decodeData, encodeData } from "../../machine/codec.js";
 import { hashOf } from "../../machine/equality.js";
 import type { MemberRuntime } from "../../member/runtime.js";
-import type { QueryOptions, QueryRunner } from "./queries.js";
+import { FREE_BYTES, noRoomError } from "./delivery.js";
+import type { CallerOption } from "./limits.js";
+import type { EncodedQuery, QueryOptions, QueryRunner } from "./queries.js";
 import { Throttle } from "./throttle.js";
 import type { Validation } from "./validation.js";
 
@@ -33,10 +36,10 @@ interface Watcher {
   reject(error: unknown): void;
 }
 
-interface Subscription {
+interface Subscription extends EncodedQuery {
   readonly id: string;
-  readonly name: string;
-  readonly input: Uint8Array;
+  /** For the result. It is set once a remote caller watches. */
+  reservation: Reservation | undefined;
   readonly watchers: Set<Watcher>;
   readonly waiting: Set<Watcher>;
   result: WatchResult | undefined;
@@ -64,22 +67,36 @@ export class Watches {
     this.#throttle = new Throttle(runtime);
   }
 
+  /** The number of watchers. */
+  get size(): number {
+    return [...this.#subscriptions.values()].reduce((sum, { watchers }) => sum + watchers.size, 0);
+  }
+
   /** Each watcher gets its own copy of a result. */
-  async *values(name: string, input: unknown, options?: QueryOptions): AsyncGenerator<unknown, void> {
+  async *values(name: string, input: unknown, options?: QueryOptions & CallerOption): AsyncGenerator<unknown, void> {
     for await (const { bytes } of this.results(name, input, options)) yield decodeData(bytes);
   }
 
-  /** Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start. */
-  async *results(name: string, given: unknown, options?: QueryOptions): AsyncGenerator<WatchResult, void> {
+  /**
+   * Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start.
+   * @param budget pays for the latest result. Without room, the live query fails with an OverloadedError
+   */
+  async *results(
+    name: string,
+    given: unknown,
+    options?: QueryOptions & CallerOption,
+    budget?: MemoryBudget,
+  ): AsyncGenerator<WatchResult, void> {
     const signal = options?.signal;
     const hasEnded = () => this.#isClosed || signal?.aborted === true;
     const wasClosed = this.#isClosed;
-    const input = await this.#begin(name, given, options).catch((error: unknown) => {
+    const query = await this.#begin(name, given, options).catch((error: unknown) => {
       if (wasClosed || !hasEnded()) throw error;
     });
-    if (input === undefined || hasEnded()) return;
+    if (query === undefined || hasEnded()) return;
     const watcher: Watcher = { last: undefined, revision: 0, resolve() {}, reject() {} };
-    const subscription = this.#subscribe(name, input, watcher);
+    const subscription = this.#subscribe(query, watcher);
+    if (budget !== undefined) subscription.reservation ??= new Reservation(budget, true);
     const leave = () => this.#leave(subscription, watcher);
     if (signal !== undefined) allowManyListeners(signal);
     signal?.addEventListener("abort", leave);
@@ -105,26 +122,26 @@ export class Watches {
     for (const each of this.#subscriptions.values()) for (const watcher of each.watchers) this.#leave(each, watcher);
   }
 
-  /** Resolves with the checked input when the state is up to date. */
-  #begin(name: string, given: unknown, options: QueryOptions | undefined): Promise<Uint8Array> {
-    const confirm = async (input: unknown, limits: QueryOptions | undefined) => {
+  /** Resolves with the checked query when the state is up to date. */
+  #begin(name: string, given: unknown, options: QueryOptions | undefined): Promise<EncodedQuery> {
+    const confirm = async (input: unknown, limits: QueryOptions | undefined, _?: unknown, caller?: Uint8Array) => {
       checkData(input, `query "${name}"`, "input");
-      const bytes = encodeData(input);
-      await this.queries.caller(name, "confirm")(undefined, limits);
-      return bytes;
+      const query = { name, input: encodeData(input), caller };
+      await this.queries.functionOf(name, "confirm")(undefined, limits);
+      return query;
     };
-    return this.validation.wrap("query", name, confirm)(given, options) as Promise<Uint8Array>;
+    return this.validation.wrap("query", name, confirm)(given, options) as Promise<EncodedQuery>;
   }
 
-  #subscribe(name: string, input: Uint8Array, watcher: Watcher): Subscription {
-    const { high, low } = hashOf(input);
-    let id = `${low} ${high} ${name}`;
+  #subscribe(query: EncodedQuery, watcher: Watcher): Subscription {
+    const { high, low } = hashOf([query.input, query.caller]);
+    let id = `${low} ${high} ${query.name}`;
     // Inputs come from outside, and the hash is easy to forge.
-    while (!equalBytes(this.#subscriptions.get(id)?.input ?? input, input)) id = `+${id}`;
+    while (!isSameCall(this.#subscriptions.get(id) ?? query, query)) id = `+${id}`;
     const subscription = this.#subscriptions.get(id) ?? {
+      ...query,
       id,
-      name,
-      input,
+      reservation: undefined,
       watchers: new Set(),
       waiting: new Set(),
       result: undefined,
@@ -136,9 +153,12 @@ export class Watches {
     return subscription;
   }
 
-  #leave({ id, waiting, watchers }: Subscription, watcher: Watcher): void {
+  #leave({ id, reservation, waiting, watchers }: Subscription, watcher: Watcher): void {
     waiting.delete(watcher);
-    if (watchers.delete(watcher) && watchers.size === 0) this.#subscriptions.delete(id);
+    if (watchers.delete(watcher) && watchers.size === 0) {
+      this.#subscriptions.delete(id);
+      reservation?.release();
+    }
     watcher.resolve(undefined);
   }
 
@@ -192,11 +212,12 @@ export class Watches {
   }
 
   async #refresh(subscription: Subscription): Promise<void> {
-    const { input, name, result, waiting } = subscription;
+    const { result, waiting } = subscription;
     const revision = this.#revision;
     subscription.isRunning = true;
     try {
-      const { bytes, ms } = await this.queries.refresh(name, input);
+      const { bytes, ms } = await this.queries.refresh(subscription);
+      charge(subscription, bytes);
       const [begun, count] = [this.runtime.now(), waiting.size];
       if (result === undefined || !equalBytes(result.bytes, bytes))
         subscription.result = { bytes, number: (result?.number ?? 0) + 1 };
@@ -210,6 +231,17 @@ export class Watches {
     subscription.isRunning = false;
     if (this.#isStale(subscription)) this.#schedule();
   }
+}
+
+function isSameCall(one: EncodedQuery, other: EncodedQuery): boolean {
+  const hasSameCaller = one.caller && other.caller ? equalBytes(one.caller, other.caller) : one.caller === other.caller;
+  return hasSameCaller && equalBytes(one.input, other.input);
+}
+
+/** @throws {OverloadedError} */
+function charge({ name, reservation, watchers }: Subscription, { length }: Uint8Array): void {
+  if (length <= FREE_BYTES || watchers.size === 0) reservation?.release();
+  else if (reservation?.resize(length) === false) throw noRoomError(`live query "${name}"`);
 }
 
 /** Gives a waiting watcher the result, if that is recent enough and differs from its last one. */

@@ -4,7 +4,7 @@ import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { encodeData } from "../../machine/codec.js";
-import { handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
+import { callQuery, handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
@@ -111,11 +111,11 @@ export class Replay {
   }
 
   async query(name: string, input: unknown): Promise<unknown> {
-    const { queries } = this.#interpreter.versions.machine;
-    const handler = handlerOf(queries, name);
-    if (handler === undefined)
+    const { machine } = this.#interpreter.versions;
+    const { queries } = machine;
+    if (handlerOf(queries, name) === undefined)
       throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
-    return handler.call(queries, this.store.state, input);
+    return callQuery(machine, name, this.store.state, input);
   }
 
   /** The contents of a backup of the present state. A restore replaces its members. */

@@ -20,10 +20,10 @@ import { connectOverTcp } from "./tcp-connection.js";
  * });
  * await replica.commands.add(5);
  */
-export function startReplica<State, C, Q>(
-  machine: Machine<State, C, Q>,
+export function startReplica<State, C, Q, Caller = unknown>(
+  machine: Machine<State, C, Q, Caller>,
   options: ReplicaOptions = {},
-): Promise<Replica<Machine<State, C, Q>>> {
+): Promise<Replica<Machine<State, C, Q, Caller>>> {
   const platform = { openData: openDataDirectory, connect: connectOverTcp, writeBackup, prepareRestore };
   return startOn(platform, machine as Machine, options) as Promise<never>;
 }

@@ -7,9 +7,11 @@ export const ClusterVersion = {
   /** Also that of a log without such an entry, and of a member that names none. */
   V0_2: 1,
   V0_3: 2,
+  /** Entries may have a caller, and a key equals its quoted form. */
+  V0_4: 3,
 } as const;
 
-export const NEWEST_CLUSTER_VERSION = ClusterVersion.V0_3;
+export const NEWEST_CLUSTER_VERSION = ClusterVersion.V0_4;
 
 /** @throws {Error} if this release lacks the version */
 export function checkClusterVersion(version: number): number {

@@ -10,6 +10,8 @@
  * Whether a command runs follows from the log alone. It depends neither on a member's settings, which the entry carries, nor on the stored
  * responses, which a member may lack or word differently.
  *
+ * A key is bound to its command, its input and its caller. A response in a client's session is bound to its caller.
+ *
  * A snapshot has frames, each with a u32 length: one with the sessions, any number with a u64 lifetime and some of its keys, and an empty one.
  */
 
@@ -20,6 +22,8 @@ import { readKey } from "../../session/envelope.js";
 import { KeyTable } from "../../session/key-table.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { type Admission, SessionTable } from "../../session/session-table.js";
+import { bindResponse, fingerprintOf, unbindResponse } from "./callers.js";
+import { ClusterVersion } from "./cluster-version.js";
 import { type Entry, EntryKind } from "./entry.js";
 import { encodeRejection, encodeResult } from "./outcome.js";
 
@@ -164,9 +168,9 @@ export class Deduplication {
     return usages.reduce((sum, { bytes, size }) => sum + size * BYTES_PER_KEY + bytes, 0);
   }
 
-  decide(entry: Entry, time: number): Decision {
+  decide(entry: Entry, time: number, clusterVersion: number): Decision {
     const now = Math.floor(time);
-    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now);
+    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now, clusterVersion);
     const body = new FieldReader(entry.body);
     const session = body.u64();
     if (entry.kind === EntryKind.CLIENT_SESSION) {
@@ -176,7 +180,7 @@ export class Deduplication {
     }
     const admission = this.#clients.admit(session, body.u64(), body.u64(), now);
     this.#clients.dropResponses(MAX_CLIENT_BYTES);
-    return decisionOf(admission, { ...entry, body: inputOf(entry) });
+    return decisionOf(boundToCaller(admission, entry), { ...entry, body: inputOf(entry) });
   }
 
   /** Opens those sessions of a CLIENT_SESSION entry that are not open. */
@@ -185,24 +189,27 @@ export class Deduplication {
       if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, Math.floor(time));
   }
 
-  #decideByKey(entry: Entry, now: number): Decision {
-    const { hash, hasRoom, key, lifetime, maxBytes } = keyFieldsOf(entry);
-    let known: KeyTable | undefined;
+  #decideByKey(entry: Entry, now: number, clusterVersion: number): Decision {
+    const { hash, hasRoom, key: given, lifetime, maxBytes } = keyFieldsOf(entry);
     for (const [each, table] of this.#keys) {
       table.expire(now);
       if (table.size === 0) this.#keys.delete(each);
-      if (table.has(key)) known = table;
     }
+    const tableWith = (key: string) => [...this.#keys.values()].findLast((table) => table.has(key));
+    const forms = clusterVersion < ClusterVersion.V0_4 ? [given] : [given, otherFormOf(given)];
+    const key = forms.find(tableWith) ?? given;
+    const known = tableWith(key);
     if (known === undefined && !hasRoom) {
       const reason = `the idempotency keys fill their ${maxBytes} bytes, so command "${entry.name}" did not take effect`;
       const hint = "wait until keys expire, or raise keys.maxBytes";
       return { response: encodeRejection("KeyLimitError", `${reason}: ${hint}`) };
     }
-    const admission = (known ?? this.#tableOf(lifetime)).admit(key, concat([hash, encoder.encode(entry.name)]), now);
+    const command = concat([hash, encoder.encode(entry.name), fingerprintOf(entry.caller)]);
+    const admission = (known ?? this.#tableOf(lifetime)).admit(key, command, now);
     const measure = ({ length }: Uint8Array) =>
       this.outcomeBytes.set(entry.name, Math.max(length, DECAY * (this.outcomeBytes.get(entry.name) ?? 0)));
     if (admission.kind === "answered") measure(admission.response);
-    return decisionOf(admission, { ...entry, key, body: inputOf(entry) }, measure);
+    return decisionOf(admission, { ...entry, key: given, body: inputOf(entry) }, measure);
   }
 
   #tableOf(keyLifetime: number): KeyTable {
@@ -233,6 +240,25 @@ function framed(pieces: readonly Uint8Array[]): Uint8Array[] {
   return [head.take(), ...pieces];
 }
 
+/** The header Idempotency-Key may have a key as a quoted string (RFC 8941). Adds the quotes, or removes them. */
+function otherFormOf(key: string): string {
+  const quoted = /^"((?:[^"\\]|\\["\\])+)"$/.exec(key)?.[1];
+  return quoted === undefined ? JSON.stringify(key) : quoted.replace(/\\(.)/g, "$1");
+}
+
+function boundToCaller(admission: Admission, { caller, name }: Entry): Admission {
+  if (admission.kind === "new" && caller !== undefined)
+    return {
+      kind: "new",
+      keep: (response) => admission.keep(response && bindResponse(response, fingerprintOf(caller))),
+    };
+  if (admission.kind !== "answered") return admission;
+  const response =
+    unbindResponse(admission.response, fingerprintOf(caller)) ??
+    encodeRejection("OutcomeUnknownError", `command "${name}" has run before, for another caller`);
+  return { kind: "answered", response };
+}
+
 function decisionOf(admission: Admission, entry: Entry, onResponse?: (response: Uint8Array) => void): Decision {
   if (admission.kind === "answered") return admission;
   if (admission.kind === "new") {
@@ -246,7 +272,7 @@ function decisionOf(admission: Admission, entry: Entry, onResponse?: (response: 
   if (admission.code === "unknown session")
     return { response: encodeRejection("SessionExpiredError", admission.reason) };
   if (admission.code === "key reused") {
-    const reason = `the key ${JSON.stringify(entry.key)} was used for another command or input`;
+    const reason = `the key ${JSON.stringify(entry.key)} was used for another command, input or caller`;
     return { response: encodeRejection("KeyReusedError", `${reason}: use a new key for each operation`) };
   }
   const lost = `command "${entry.name}" has run before, but this member no longer has its outcome`;

@@ -1,8 +1,8 @@
 /**
- * The log entries of a replica, format 1. Little-endian.
+ * The log entries of a replica. Little-endian.
  *
  *   offset 0   u8   0xA7; an entry that begins otherwise is not the replica's, and is ignored
- *          1   u8   format
+ *          1   u8   format: 1, or 2 for a command with a caller
  *          2   u8   an EntryKind
  *          3   u8   length of the name
  *          4   u32  seed, low word   \
@@ -11,14 +11,20 @@
  *         20   f64  session
  *         28   f64  sequence number
  *         36   f64  lowest sequence number that the session still waits for
- *         44        the command's name in UTF-8, then the body in CBOR
+ *         44        the command's name in UTF-8
+ *                   in format 2: a u32 length, and the caller in CBOR
+ *                   the body in CBOR
  */
 
 import { SlabAllocator } from "../../base/slab.js";
+import { decodeData } from "../../machine/codec.js";
 import type { CommandContext } from "../../machine/machine.js";
 
 const MARK = 0xa7;
 const FORMAT = 1;
+/** From cluster version 3 on. */
+const FORMAT_WITH_CALLER = 2;
+const CALLER_LENGTH_BYTES = 4;
 const KIND = 2;
 const NAME_LENGTH = 3;
 const SEED = 4;
@@ -60,6 +66,10 @@ export function kindOfEntry(entry: Uint8Array): number | undefined {
   return entry[KIND];
 }
 
+export function hasCaller(entry: Uint8Array): boolean {
+  return entry[1] === FORMAT_WITH_CALLER;
+}
+
 export interface Entry {
   readonly kind: number;
   readonly seedLow: number;
@@ -71,20 +81,32 @@ export interface Entry {
   readonly name: string;
   /** The idempotency key, once it has been taken from the body. */
   readonly key?: string;
-  /** Not a copy. */
+  /** In CBOR. Like the body, it is not a copy. */
+  readonly caller: Uint8Array | undefined;
   readonly body: Uint8Array;
 }
 
 const entries = new SlabAllocator();
 
-export function encodeEntry(kind: number, body: Uint8Array, name: Uint8Array = NO_NAME): Uint8Array {
-  const entry = entries.allocate(HEADER_BYTES + name.length + body.length);
+export function encodeEntry(
+  kind: number,
+  body: Uint8Array,
+  name: Uint8Array = NO_NAME,
+  caller?: Uint8Array,
+): Uint8Array {
+  const nameEnd = HEADER_BYTES + name.length;
+  const bodyOffset = caller === undefined ? nameEnd : nameEnd + CALLER_LENGTH_BYTES + caller.length;
+  const entry = entries.allocate(bodyOffset + body.length);
   entry[0] = MARK;
-  entry[1] = FORMAT;
+  entry[1] = caller === undefined ? FORMAT : FORMAT_WITH_CALLER;
   entry[KIND] = kind;
   entry[NAME_LENGTH] = name.length;
   entry.set(name, HEADER_BYTES);
-  entry.set(body, HEADER_BYTES + name.length);
+  if (caller !== undefined) {
+    viewOf(entry).setUint32(nameEnd, caller.length, true);
+    entry.set(caller, nameEnd + CALLER_LENGTH_BYTES);
+  }
+  entry.set(body, bodyOffset);
   return entry;
 }
 
@@ -109,10 +131,12 @@ export function isEntry(bytes: Uint8Array): boolean {
 
 /** @throws {Error} if the entry has a later format */
 export function decodeEntry(bytes: Uint8Array): Entry {
-  if (bytes[1] !== FORMAT)
+  if (bytes[1] !== FORMAT && !hasCaller(bytes))
     throw new Error(`the log has an entry of format ${bytes[1]}: upgrade metalraft on this member`);
   copyFields(bytes, header, KIND, HEADER_BYTES);
-  const bodyOffset = HEADER_BYTES + view.getUint8(NAME_LENGTH);
+  const nameEnd = HEADER_BYTES + view.getUint8(NAME_LENGTH);
+  const callerOffset = nameEnd + CALLER_LENGTH_BYTES;
+  const bodyOffset = hasCaller(bytes) ? callerOffset + viewOf(bytes).getUint32(nameEnd, true) : nameEnd;
   return {
     kind: view.getUint8(KIND),
     seedLow: view.getUint32(SEED, true),
@@ -121,7 +145,8 @@ export function decodeEntry(bytes: Uint8Array): Entry {
     session: view.getFloat64(SESSION, true),
     sequence: view.getFloat64(SEQUENCE, true),
     lowest: view.getFloat64(LOWEST, true),
-    name: nameOf(bytes, bodyOffset),
+    name: nameOf(bytes, nameEnd),
+    caller: hasCaller(bytes) ? bytes.subarray(callerOffset, bodyOffset) : undefined,
     body: bytes.subarray(bodyOffset),
   };
 }
@@ -140,14 +165,14 @@ function nameOf(entry: Uint8Array, end: number): string {
 }
 
 /** The generator is part of the format: a later release must draw the same numbers from the same entry. */
-export function contextOf({ seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
+export function contextOf({ caller, seedHigh, seedLow }: Entry, index: number, now: number): CommandContext {
   let counter = 0;
   const random = () => {
     const high = randomWord(seedLow, seedHigh, ++counter) >>> 5;
     const low = randomWord(seedLow, seedHigh, ++counter) >>> 6;
     return (high * 2 ** 26 + low) / 2 ** 53;
   };
-  return { now, index, random };
+  return caller === undefined ? { now, index, random } : { now, index, random, caller: decodeData(caller) };
 }
 
 function randomWord(seedLow: number, seedHigh: number, counter: number): number {
@@ -159,6 +184,10 @@ export function scramble(value: number): number {
   const first = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
   return second ^ (second >>> 16);
+}
+
+function viewOf({ buffer, byteLength, byteOffset }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, byteLength);
 }
 
 function copyFields(source: Uint8Array, target: Uint8Array, from: number, to: number): void {

@@ -66,6 +66,13 @@ export interface SessionClient {
   restored(sessions: SessionTable): void;
 }
 
+/** Hears of slow commands, and of errors. */
+export interface CommandMonitor {
+  now(): number;
+  took(kind: "command", name: string, ms: number): void;
+  threw(kind: "command", name: string, error: unknown): void;
+}
+
 export interface AppliedCommand {
   readonly index: number;
   readonly name: string;
@@ -73,6 +80,8 @@ export interface AppliedCommand {
   readonly key?: string | undefined;
   /** A copy. */
   readonly input: unknown;
+  /** A copy; undefined if the entry has none. */
+  readonly caller?: unknown;
   /** With a copy of the result or the error. */
   readonly outcome: Outcome;
   /** The version of the code that ran. */
@@ -153,6 +162,7 @@ export class Interpreter {
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
   client: SessionClient | undefined;
+  handlers: CommandMonitor | undefined;
   deduplication = new Deduplication();
   /** Set for a durable machine with a data directory. */
   responses: ResponseFiles | undefined;
@@ -442,7 +452,7 @@ export class Interpreter {
 
   /** A command that may have come through another member before. */
   #runOnce(entry: Entry, index: number, keepInSession: Keep): MaybePromise<void> {
-    const decision = this.deduplication.decide(entry, this.#time);
+    const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion);
     if ("response" in decision) {
       keepInSession(decision.response);
       if (entry.session === this.client?.session)
@@ -468,7 +478,14 @@ export class Interpreter {
     }
     const input = decodeData(entry.body);
     const now = this.#time;
-    const run = () => handler.call(machine.commands, state, input, contextOf(entry, index, now));
+    const run = () => {
+      const begun = this.handlers?.now() ?? 0;
+      try {
+        return handler.call(machine.commands, state, input, contextOf(entry, index, now));
+      } finally {
+        this.handlers?.took("command", name, this.handlers.now() - begun);
+      }
+    };
     this.changedAt = index;
     if (durability !== undefined) return this.#runDurably(entry, index, keep, run, durability, beforeCommit);
     this.#complete(entry, index, keep, executeInMemory(name, run));
@@ -499,9 +516,12 @@ export class Interpreter {
 
   #complete(entry: Entry, index: number, keep: Keep, execution: Execution): void {
     const { observer, onChange, store } = this.#options;
-    const { checksum, response } = execution;
+    const { checksum, own, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
+    // An earlier run has reported the errors that a replay meets.
+    if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
+      this.handlers?.threw("command", entry.name, own.error);
     if (entry.session === this.client?.session) this.#notifications.push({ sequence: entry.sequence, execution });
     observer?.applied?.(this.#describe(entry, index, response), store.state);
     const listener = onChange();
@@ -518,6 +538,7 @@ export class Interpreter {
       name,
       key: entry.key,
       input: decodeData(entry.body),
+      caller: entry.caller && decodeData(entry.caller),
       outcome: decodeOutcome(response),
       version: this.versions.machine.version,
       session,

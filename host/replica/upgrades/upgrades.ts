@@ -88,10 +88,11 @@ export class Upgrades {
       await Promise.race([monitor.round(), sleep(runtime, 2 * heartbeat, signal)]);
     const statuses = monitor.statuses();
     const known = statuses.flatMap(([, status]) => status ?? []);
-    const isNewest = known.every(hasNewestLibrary);
+    const common = commonClusterVersion(known);
     if (2 * known.length <= statuses.length) throw new Error("too few members have told their release");
-    if (isNewest) await this.#propose(EntryKind.CLUSTER_VERSION, NEWEST_CLUSTER_VERSION, signal);
-    const firstState = isNewest ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
+    const isVersioned = common >= ClusterVersion.V0_3;
+    if (isVersioned) await this.#propose(EntryKind.CLUSTER_VERSION, common, signal);
+    const firstState = isVersioned ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
     await this.#activate(this.#release, signal, firstState === undefined ? {} : { firstState });
   }
 
@@ -100,7 +101,7 @@ export class Upgrades {
     await this.#withdraw(signal);
     // A member may have gone back since its last status.
     if (this.#canRaise() || this.#canActivate() || rehearsals.isFresh) await monitor.round();
-    if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, NEWEST_CLUSTER_VERSION, signal);
+    if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
     if (this.#canActivate()) await this.#upgrade(signal);
     if (!signal.aborted) rehearsals.expire();
   }
@@ -133,8 +134,11 @@ export class Upgrades {
   }
 
   #canRaise(): boolean {
-    if (this.#context.interpreter.versions.clusterVersion === NEWEST_CLUSTER_VERSION) return false;
-    return this.#options.monitor.statuses().every(([, status]) => hasNewestLibrary(status));
+    return this.#commonClusterVersion() > this.#context.interpreter.versions.clusterVersion;
+  }
+
+  #commonClusterVersion(): number {
+    return commonClusterVersion(this.#options.monitor.statuses().map(([, status]) => status));
   }
 
   #canActivate(): boolean {
@@ -147,7 +151,9 @@ export class Upgrades {
   #awaited(wanted: MachineVersion): NodeId[] {
     const migrates = this.#context.interpreter.versions.migratesTo(wanted.version);
     const isReady = (status: ProgramStatus | undefined) =>
-      status !== undefined && supports(status.release, wanted) && (!migrates || hasNewestLibrary(status));
+      status !== undefined &&
+      supports(status.release, wanted) &&
+      (!migrates || commonClusterVersion([status]) >= ClusterVersion.V0_3);
     return this.#options.monitor.statuses().flatMap(([member, status]) => (isReady(status) ? [] : [member]));
   }
 
@@ -167,8 +173,10 @@ export class Upgrades {
   }
 }
 
-function hasNewestLibrary(status: ProgramStatus | undefined): boolean {
-  return (status?.release.clusterVersion ?? ClusterVersion.V0_2) >= NEWEST_CLUSTER_VERSION;
+/** The newest cluster version that this member and all these have. */
+function commonClusterVersion(statuses: readonly (ProgramStatus | undefined)[]): number {
+  const versions = statuses.map((status) => status?.release.clusterVersion ?? ClusterVersion.V0_2);
+  return Math.min(NEWEST_CLUSTER_VERSION, ...versions);
 }
 
 /** The version or the commands that one release has beyond another. */

@@ -3,43 +3,13 @@
  * error may have been made before the run, so its message must also be one of an engine. In doubt, an error is deliberate.
  */
 
+import { ENGINE_ERROR_CLASSES, hasEngineMessage } from "../../../host/machine/engine-errors.js";
 import type { Patches } from "./patches.js";
-
-const MESSAGES: Readonly<Record<string, RegExp>> = {
-  ReferenceError: /is not defined|before initialization|super constructor/,
-  TypeError: new RegExp(
-    [
-      "^Cannot (read|set|destructure|convert|mix|assign|add|create|delete|define|redefine|use)",
-      "is not (a function|a constructor|(async )?iterable|an (entry )?object|callable|extensible)",
-      "^(Assignment to constant|Reduce of empty|Converting circular|Do not know how|Invalid value used)",
-      "incompatible receiver|called on (null|non-object)|(requires|without) 'new'|comparison function must",
-      "^(Spread syntax|Right-hand side of|Found non-callable|Object prototype may only)|non-global RegExp|a global RegExp",
-      "^This (database connection|statement) is busy",
-      "^SQLite3 can only bind|cannot be bound to SQLite|^This statement does not return",
-    ].join("|"),
-  ),
-  RangeError: new RegExp(
-    [
-      "^Invalid (time value|(typed )?array (buffer )?length|string length|count value|code point)",
-      "^(Maximum call stack|Division by zero)|cannot be converted to a BigInt|argument must be between",
-      "^[Oo]ffset is out|^Too (few|many) parameter values|^Missing named parameter",
-      "^The supplied SQL string contains",
-    ].join("|"),
-  ),
-};
-/** A statement that can never run, as opposed to a constraint that refuses an input. */
-const BAD_SQL = new RegExp(
-  [
-    "^no such (table|column|function|index|collation)|has no column named|^ambiguous column",
-    "^near .*: syntax error|^incomplete input|^unrecognized token|^misuse of|^ON CONFLICT clause does not match",
-    "values were supplied|values for \\d+ columns|^wrong number of arguments|^sub-select returns|^row value misused",
-  ].join("|"),
-);
 
 const constructed = new WeakSet<object>();
 
 export function patchErrors(patches: Patches): void {
-  for (const name of Object.keys(MESSAGES)) {
+  for (const name of ENGINE_ERROR_CLASSES) {
     patches.class(globalThis, name, (_, args, real) => {
       const error = real(...args) as Error;
       constructed.add(error);
@@ -49,9 +19,5 @@ export function patchErrors(patches: Patches): void {
 }
 
 export function isEngineError(error: unknown): boolean {
-  if (typeof error !== "object" || error === null || constructed.has(error)) return false;
-  const { cause, code, message } = error as Error & { readonly code?: unknown };
-  if (cause instanceof WebAssembly.RuntimeError || code === "ERR_INVALID_ARG_TYPE") return true;
-  if (code === "SQLITE_ERROR" || code === "ERR_SQLITE_ERROR") return BAD_SQL.test(message);
-  return MESSAGES[error.constructor?.name]?.test(message) === true;
+  return typeof error === "object" && error !== null && !constructed.has(error) && hasEngineMessage(error);
 }

@@ -55,8 +55,8 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
   }
 
   /** Starts a member, on the disk that it had before. With `contact`, it joins. */
-  async open<State, C, Q>(
-    machine: Machine<State, C, Q>,
+  async open<State, C, Q, Caller>(
+    machine: Machine<State, C, Q, Caller>,
     id: number,
     more: Partial<ReplicaParts> & { contact?: number } = {},
   ) {
@@ -90,10 +90,14 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
     this.onCreated(replica);
     await created.start();
     this.started(id, replica);
-    return replica as unknown as Replica<Machine<State, C, Q>>;
+    return replica as unknown as Replica<Machine<State, C, Q, Caller>>;
   }
 
-  start<State, C, Q>(machine: Machine<State, C, Q>, id: number, more: Parameters<VirtualCluster["open"]>[2] = {}) {
+  start<State, C, Q, Caller>(
+    machine: Machine<State, C, Q, Caller>,
+    id: number,
+    more: Parameters<VirtualCluster["open"]>[2] = {},
+  ) {
     return this.settle(this.open(machine, id, more));
   }
 
@@ -101,7 +105,10 @@ export class VirtualCluster extends InProcessCluster<Replica, VirtualClock> {
    * Starts all members.
    * @returns them, the leader first
    */
-  async startAll<State, C, Q>(machine: Machine<State, C, Q>, more: (id: number) => Partial<ReplicaParts> = () => ({})) {
+  async startAll<State, C, Q, Caller>(
+    machine: Machine<State, C, Q, Caller>,
+    more: (id: number) => Partial<ReplicaParts> = () => ({}),
+  ) {
     const replicas = await this.settle(Promise.all(this.ids.map((id) => this.open(machine, id, more(id)))));
     await this.until(() => replicas.every(({ version }) => version > 0) && replicas.some(({ isLeader }) => isLeader));
     type One = (typeof replicas)[number];

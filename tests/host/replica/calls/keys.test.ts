@@ -5,6 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { BusyError, defineMachine, startReplica } from "../../../../host/index.js";
 import { ByteReader } from "../../../../host/machine/byte-stream.js";
 import { KeyLimitError, KeyReusedError } from "../../../../host/replica/errors.js";
+import { ClusterVersion } from "../../../../host/replica/state/cluster-version.js";
 import { Deduplication, encodeKeyedCommand, markRoom } from "../../../../host/replica/state/deduplication.js";
 import { decodeEntry, EntryKind, encodeEntry } from "../../../../host/replica/state/entry.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
@@ -81,13 +82,32 @@ describe("a command with a key", () => {
     expect(await burst("later", 400, 50_000)).toBe(20);
   });
 
+  it("is the same in quotes, from cluster version 3 on", () => {
+    const areOne = (first: string, second: string, version: number) => {
+      const table = new Deduplication();
+      return [first, second].some((each) => {
+        const entry = decodeEntry(encodeEntry(EntryKind.KEYED_COMMAND, encodeKeyedCommand(each, 0, Uint8Array.of(0))));
+        markRoom(entry, true);
+        const decision = table.decide(entry, 0, version);
+        if ("keep" in decision) decision.keep(Uint8Array.of(1));
+        return "response" in decision;
+      });
+    };
+    for (const plain of ["k", 'a"b\\']) {
+      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.V0_4)).toBe(true);
+      expect(areOne(JSON.stringify(plain), plain, ClusterVersion.V0_4)).toBe(true);
+      expect(areOne(plain, JSON.stringify(plain), ClusterVersion.V0_3)).toBe(false);
+    }
+    expect(areOne("k", '"k', ClusterVersion.V0_4)).toBe(false);
+  });
+
   it("enters a snapshot in small pieces, while later keys come and go", async () => {
     const [before, after] = [new Deduplication(), new Deduplication()];
     const isNew = (table: Deduplication, number: number, now = 0) => {
       const body = encodeKeyedCommand(`key-${number}`, 0, Uint8Array.of(0), { lifetime: 10 + (number % 2) });
       const entry = decodeEntry(encodeEntry(EntryKind.KEYED_COMMAND, body));
       markRoom(entry, true);
-      const decision = table.decide(entry, now);
+      const decision = table.decide(entry, now, ClusterVersion.V0_4);
       if ("keep" in decision) decision.keep(new Uint8Array(1000));
       return "keep" in decision;
     };

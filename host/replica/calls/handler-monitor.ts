@@ -1,0 +1,91 @@
+/** Makes the faults of the application's code visible: its bugs, its failing schemas, and calls that block the member. */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { hasEngineMessage } from "../../machine/engine-errors.js";
+import { DataError } from "../../machine/plain-data.js";
+import type { KnownNotice } from "../events.js";
+
+/** A kind of notice is given once in this many ms for each handler. */
+const NOTICE_INTERVAL_MS = 60_000;
+const MAX_TEXT_LENGTH = 500;
+const MAX_FRAMES = 10;
+
+export type HandlerKind = "command" | "query" | "due";
+
+export interface HandlerMonitorOptions {
+  readonly runtime: { now(): number };
+  readonly electionTimeout: number;
+  notice(notice: KnownNotice): void;
+}
+
+export class HandlerMonitor {
+  /** By kind of notice and handler: the time of the last notice, and the cases since. */
+  readonly #notices = new Map<string, { time: number; skipped: number }>();
+
+  constructor(private readonly options: HandlerMonitorOptions) {}
+
+  now(): number {
+    return this.options.runtime.now();
+  }
+
+  /** @param ms the time until the handler returned, during which nothing else ran */
+  took(kind: HandlerKind, name: string, ms: number): void {
+    const { electionTimeout } = this.options;
+    if (ms <= electionTimeout) return;
+    const subject = kind === "due" ? `due.${name}` : `${kind} "${name}"`;
+    this.#report("slow-call", subject, () => {
+      const effect = `longer than the election timeout of ${electionTimeout} ms`;
+      return `${subject} blocked this member for ${Math.round(ms)} ms, ${effect}: do less in one call, or raise capacity.electionTimeout`;
+    });
+  }
+
+  /** An error that the handler has thrown on purpose gives no notice. */
+  threw(kind: "command" | "query", name: string, error: unknown): void {
+    if (!isBug(error)) return;
+    const subject = `${kind} "${name}"`;
+    this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);
+  }
+
+  schemaFailed(failure: string, cause: unknown): void {
+    this.#report("schema-failed", failure, () => `${failure}: ${textOf(cause)}`, cause);
+  }
+
+  #report(kind: KnownNotice["kind"], subject: string, describe: () => string, error?: unknown): void {
+    const [key, time] = [`${kind} ${subject}`, this.now()];
+    const last = this.#notices.get(key);
+    if (last !== undefined && time - last.time < NOTICE_INTERVAL_MS) {
+      last.skipped++;
+      return;
+    }
+    this.#notices.set(key, { time, skipped: 0 });
+    const more = last === undefined || last.skipped === 0 ? "" : ` (and ${last.skipped} more since the last notice)`;
+    this.options.notice({ kind, message: `${describe()}${more}`, frames: framesOf(error) });
+  }
+}
+
+/** The errors that `simulate` reports: those of an engine, and results that are not plain data. */
+function isBug(error: unknown): boolean {
+  try {
+    return hasEngineMessage(error) || error instanceof DataError;
+  } catch {
+    return false;
+  }
+}
+
+/** An error's text for a notice. It may come from a caller, and have any length. */
+export function textOf(error: unknown): string {
+  const text = reasonOf(error);
+  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}...` : text;
+}
+
+/** The lines of a stack after its message, whose own lines may look like frames. */
+function framesOf(error: unknown): string[] {
+  try {
+    const [stack, message] = [String((error as Error).stack), reasonOf(error)];
+    if (!stack.includes(message)) return [];
+    const lines = stack.slice(stack.indexOf(message) + message.length).split("\n", MAX_FRAMES + 1);
+    return lines.slice(1).map((line) => textOf(line.trim()));
+  } catch {
+    return [];
+  }
+}
