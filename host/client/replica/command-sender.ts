@@ -7,8 +7,8 @@ import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
 import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
-import { Attempts, type Endpoints } from "./endpoints.js";
-import { errorOf, isTransient } from "./errors.js";
+import { Attempts, type Endpoints, NameSearch } from "./endpoints.js";
+import { errorOf, isTransient, isUnknownName } from "./errors.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
 
 /** How far a command may be ahead of the oldest one without an outcome. The cluster allows no more. */
@@ -22,6 +22,7 @@ interface Pending {
   readonly input: Uint8Array;
   readonly key: string | null;
   readonly admission: Admission;
+  readonly search: NameSearch;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
   /** Attempts that are in flight, or that ended without a definite response. */
@@ -64,6 +65,7 @@ export class CommandSender {
         input,
         key,
         admission,
+        search: new NameSearch(this.endpoints),
         resolve,
         reject,
         openAttempts: 0,
@@ -111,7 +113,7 @@ export class CommandSender {
     const failures = sent.flatMap((pending, at) => this.#receive(pending, replies[at] as Reply) ?? []);
     if (failures.length < sent.length) this.#attempts.succeeded();
     if (failures.some(({ error }) => error === "session expired")) this.#dropSession();
-    return failures[0];
+    return failures.find(isUnknownName) ?? failures[0];
   }
 
   #nextBatch(): Pending[] {
@@ -131,7 +133,7 @@ export class CommandSender {
     else if (reply.thrown !== undefined || reply.error === "key reused") this.#remove(pending)?.reject(errorOf(reply));
     else {
       if (reply.definite === true) pending.openAttempts--;
-      if (isTransient(reply) || reply.error === "session expired") return reply;
+      if (pending.search.continuesAfter(reply) || isTransient(reply) || reply.error === "session expired") return reply;
       this.#giveUp(pending, errorOf(reply) as Error);
     }
     return undefined;

@@ -5,6 +5,9 @@ import { OutcomeUnknownError, RaftError } from "../../node/errors.js";
 import { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica/errors.js";
 import type { Failure } from "./protocol.js";
 
+/** The `error` of a response from something between the client and the members, such as a proxy. */
+export const NOT_FROM_REPLICA = "unexpected";
+
 /** A member has refused the request, such as for its token, its size, or an unknown name. It had no effect. */
 export class RequestError extends RaftError {
   override readonly name = "RequestError";
@@ -21,6 +24,11 @@ export class RequestError extends RaftError {
 /** Whether a later attempt, or another member, may do better. */
 export function isTransient({ error, status }: Failure): boolean {
   return status === 408 || (status === 429 && error !== "too many keys") || (status >= 500 && status !== 501);
+}
+
+/** Whether the member serves no call of that name. */
+export function isUnknownName({ error, status }: Failure): boolean {
+  return status === 404 && error !== NOT_FROM_REPLICA;
 }
 
 export function errorOf({ definite, error, issues, message, status, thrown }: Failure): unknown {

@@ -1,15 +1,12 @@
 /** A client's queries and live queries. They change nothing, so they are simply sent again to the next member. */
 
-import { decodeData } from "../../machine/codec.js";
 import { StoppedError } from "../../node/errors.js";
 import { type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
 import type { QueryOptions } from "../../replica/calls/queries.js";
-import { eventsOf } from "../event-stream.js";
-import { Attempts, type EndpointRequest, type Endpoints } from "./endpoints.js";
+import { Attempts, busyTimeoutOf, type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient } from "./errors.js";
-import { FAILURE_EVENT, type Failure, Path, type Reply } from "./protocol.js";
-
-const ENDED: Failure = { status: 503, error: "unreachable", message: "the live query has ended", definite: true };
+import { decodeEvent, type LiveQuery, type LiveStream, LiveStreams, queryPathOf } from "./live-streams.js";
+import { CBOR_SEQUENCE_TYPE, CBOR_TYPE, Path, type Reply } from "./protocol.js";
 
 export interface WatchOptions extends QueryOptions {
   /** Called with true when a member begins to send results, and with false when it is lost, so that the last result may be out of date. */
@@ -17,72 +14,77 @@ export interface WatchOptions extends QueryOptions {
 }
 
 export class QuerySender {
-  readonly #running = new Set<AbortController>();
+  /** Each function ends a call. */
+  readonly #running = new Set<(error: Error) => void>();
+  readonly #streams: LiveStreams;
 
-  /** @param signal aborted when the client is closed */
+  /**
+   * @param timeout the default time limit of calls, in ms
+   * @param signal aborted when the client is closed
+   */
   constructor(
     private readonly endpoints: Endpoints,
     private readonly limits: CallLimits,
+    private readonly timeout: number,
     private readonly signal: AbortSignal,
   ) {
+    this.#streams = new LiveStreams(endpoints, timeout);
     signal.addEventListener("abort", () => {
-      for (const call of this.#running) call.abort(new StoppedError("the client is closed"));
+      for (const end of this.#running) end(new StoppedError("the client is closed"));
     });
   }
 
   async query(name: string, body: Uint8Array, options: QueryOptions | undefined): Promise<unknown> {
-    const [call, attempts] = [new AbortController(), new Attempts(this.endpoints)];
-    const release = this.#admit(name, body, options, call, attempts);
-    return this.#repeat(call, attempts, () => ({ path: pathOf(Path.QUERY, name, options), body })).finally(release);
+    const { endpoints } = this;
+    const [call, attempts, search] = [new AbortController(), new Attempts(endpoints), new NameSearch(endpoints)];
+    const { signal } = call;
+    const end = (reason: Error | Reply) => call.abort(reason);
+    const release = this.#admit(name, body, options, end, () => attempts.obstacle);
+    const request = {
+      path: queryPathOf(Path.QUERY, name, options?.consistency),
+      body,
+      signal,
+      accept: `${CBOR_SEQUENCE_TYPE}, ${CBOR_TYPE}`,
+      maxSilence: () => busyTimeoutOf(endpoints, options?.timeout ?? this.timeout),
+      onLateReply: (reply: Reply) => void (("result" in reply || reply.thrown !== undefined) && end(reply)),
+    };
+    this.#running.add(end);
+    while (!signal.aborted) {
+      const reply = await attempts.send(request);
+      if ("result" in reply || !(search.continuesAfter(reply) || isTransient(reply))) end(reply);
+      else await attempts.failed(reply, signal);
+    }
+    this.#running.delete(end);
+    release();
+    const outcome = signal.reason as Error | Reply;
+    if (outcome instanceof Error) throw outcome;
+    if ("result" in outcome) return outcome.result;
+    throw errorOf({ ...outcome, definite: true });
   }
 
-  /** Reads the stream as it comes, and keeps only the latest result for the caller. */
-  async *watch(name: string, body: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
+  async *watch(name: string, input: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
     const hasEnded = () => this.signal.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
-    const [call, attempts] = [new AbortController(), new Attempts(this.endpoints)];
-    const release = this.#admit(name, body, { timeout: options?.timeout }, call, attempts);
-    const abort = () => call.abort();
-    let latest = "";
-    let failure: { readonly error: unknown } | undefined;
-    let wake = () => {};
-    let isConnected = false;
-    const report = (connected: boolean) => {
-      // An error of the listener must not pass for one of the connection.
-      if (connected !== isConnected && !call.signal.aborted) queueMicrotask(() => options?.onConnection?.(connected));
-      isConnected = connected;
-    };
-    const onEvents = (chunks: AsyncIterable<Uint8Array>) =>
-      readEvents(chunks, (data) => {
-        if (latest === "") release();
-        latest = data;
-        attempts.succeeded();
-        report(true);
-        wake();
-      }).finally(() => report(false));
-    // A resumed query is linearizable, so its first result is not older than any from another member.
-    const request = () => ({ path: pathOf(Path.WATCH, name, latest === "" ? options : undefined), body, onEvents });
-    this.#repeat(call, attempts, request).catch((error: unknown) => {
-      if (latest === "") release();
-      failure = { error };
-      wake();
-    });
-    options?.signal?.addEventListener("abort", abort);
+    const watcher = new Watcher(name, input, options, new NameSearch(this.endpoints));
+    const expire = (error: Error) => watcher.onError(error);
+    const obstacle = () => watcher.stream?.attempts.obstacle ?? "";
+    watcher.release = this.#admit(name, input, { timeout: options?.timeout }, expire, obstacle);
+    const end = () => watcher.end();
+    this.#running.add(end);
+    options?.signal?.addEventListener("abort", end);
+    this.#streams.add(watcher);
     try {
-      for (let yielded = ""; !hasEnded(); ) {
-        if (latest !== yielded) {
-          yielded = latest;
-          yield decodeEvent(latest);
-        } else if (failure !== undefined) throw failure.error;
-        else {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-        }
+      for (let yielded: string | undefined; !hasEnded(); ) {
+        if (watcher.latest !== undefined && watcher.latest !== yielded) {
+          yielded = watcher.latest;
+          yield decodeEvent(yielded);
+        } else if (watcher.failure !== undefined) throw watcher.failure.error;
+        else await watcher.change();
       }
     } finally {
-      options?.signal?.removeEventListener("abort", abort);
-      abort();
+      options?.signal?.removeEventListener("abort", end);
+      this.#running.delete(end);
+      end();
     }
   }
 
@@ -91,52 +93,73 @@ export class QuerySender {
     name: string,
     body: Uint8Array,
     options: QueryOptions | undefined,
-    call: AbortController,
-    attempts: Attempts,
+    expire: (error: Error) => void,
+    obstacle: () => string,
   ): () => void {
     const admission = this.limits.admit(options, body.length, (reason, cause) =>
-      call.abort(new NotAppliedError(`${reason}, and query "${name}" has no result (${attempts.obstacle})`, cause)),
+      expire(new NotAppliedError(`${reason}, and query "${name}" has no result (${obstacle()})`, cause)),
     );
     return () => this.limits.release(admission);
   }
+}
 
-  async #repeat(
-    call: AbortController,
-    attempts: Attempts,
-    request: () => Omit<EndpointRequest, "signal">,
-  ): Promise<unknown> {
-    const { signal } = call;
-    this.#running.add(call);
-    try {
-      while (!signal.aborted) {
-        const reply = await attempts.send({ ...request(), signal });
-        if ("result" in reply) return reply.result;
-        if (!isTransient(reply)) throw errorOf({ ...reply, definite: true });
-        await attempts.failed(reply, signal);
-      }
-      throw signal.reason;
-    } finally {
-      this.#running.delete(call);
-    }
+/** The state of a live query between its stream and its reader. It keeps only the latest result. */
+class Watcher implements LiveQuery {
+  readonly consistency: LiveQuery["consistency"];
+  latest: string | undefined;
+  stream: LiveStream | undefined;
+  failure: { readonly error: unknown } | undefined;
+  /** Lifts the limits, which hold until the first result. */
+  release: (() => void) | undefined;
+  #isConnected = false;
+  #wake: (() => void) | undefined;
+
+  constructor(
+    readonly name: string,
+    readonly input: Uint8Array,
+    private readonly options: WatchOptions | undefined,
+    readonly search: NameSearch,
+  ) {
+    this.consistency = options?.consistency ?? "linearizable";
   }
-}
 
-async function readEvents(chunks: AsyncIterable<Uint8Array>, onResult: (data: string) => void): Promise<Reply> {
-  for await (const { data, event } of eventsOf(chunks)) {
-    if (event === FAILURE_EVENT) return decodeEvent(data) as Failure;
-    if (data !== "") onResult(data);
+  /** Resolves at the next result, or at the end. */
+  change(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
   }
-  return ENDED;
-}
 
-function pathOf(prefix: string, name: string, options: QueryOptions | undefined): string {
-  const query = options?.consistency === undefined ? "" : `?consistency=${encodeURIComponent(options.consistency)}`;
-  return prefix + encodeURIComponent(name) + query;
-}
+  onResult(data: string): void {
+    this.latest = data;
+    this.#report(true);
+    this.#notify();
+  }
 
-function decodeEvent(base64: string): unknown {
-  const text = atob(base64);
-  const bytes = new Uint8Array(text.length);
-  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return decodeData(bytes);
+  onInterruption(): void {
+    this.#report(false);
+  }
+
+  onError(error: unknown): void {
+    this.failure = { error };
+    this.#report(false);
+    this.end();
+  }
+
+  end(): void {
+    this.stream?.delete(this);
+    this.#notify();
+  }
+
+  #notify(): void {
+    this.release?.();
+    this.release = undefined;
+    this.#wake?.();
+  }
+
+  #report(isConnected: boolean): void {
+    // An error of the listener must not pass for one of the connection.
+    if (isConnected !== this.#isConnected) queueMicrotask(() => this.options?.onConnection?.(isConnected));
+    this.#isConnected = isConnected;
+  }
 }

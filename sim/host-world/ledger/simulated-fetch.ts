@@ -2,7 +2,7 @@
 
 import { TimeSlicer } from "../../../host/base/time-slicer.js";
 import type { Fetch, FetchResponse } from "../../../host/client/replica/endpoints.js";
-import { EVENT_STREAM_TYPE, MAX_REQUEST_MS, Path } from "../../../host/client/replica/protocol.js";
+import { CBOR_SEQUENCE_TYPE, EVENT_STREAM_TYPE, MAX_REQUEST_MS, Path } from "../../../host/client/replica/protocol.js";
 import { CallProtocol } from "../../../host/handler/call-protocol.js";
 import { replicaTarget } from "../../../host/handler/replica-target.js";
 import { type CallRoute, routeOf } from "../../../host/handler/requests.js";
@@ -13,6 +13,8 @@ import { requestInProcess } from "../../../host/server/net/http/in-process.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { type HttpEndpoint, sendRequest } from "../servers/http.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
+
+const CBOR_NULL = 0xf6;
 
 const endpoints = new WeakMap<RunningReplica, HttpEndpoint>();
 
@@ -29,11 +31,16 @@ export function simulatedFetch(
         signal.addEventListener("abort", () => giveUp(signal.reason));
         return () => undefined;
       };
+      let isFirst = true;
       const onChunk = (chunk: Uint8Array) => {
         pipe.write(chunk);
         void pipe.ready();
-        // The network tells a status only at the end of the response.
-        if (new TextDecoder().decode(chunk).startsWith("data:")) respond(responseOf(200, EVENT_STREAM_TYPE, pipe));
+        // The network tells a status only at the end of the response. The first chunk shows a head that was sent early.
+        if (!isFirst) return;
+        isFirst = false;
+        if (chunk[0] === CBOR_NULL) respond(responseOf(200, CBOR_SEQUENCE_TYPE, pipe));
+        else if (/^(data|id|event|):/.test(new TextDecoder().decode(chunk)))
+          respond(responseOf(200, EVENT_STREAM_TYPE, pipe));
       };
       const request = { method, target: pathname + search, headers, body, timeout: MAX_REQUEST_MS, onStart, onChunk };
       void sendRequest(world, from, host && { id: host.id, endpoint: endpointOf(world, host) }, request).then(

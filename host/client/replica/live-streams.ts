@@ -1,0 +1,249 @@
+/**
+ * Carries a client's live queries in one stream, because a browser opens only six connections to a server. When the list changes, the stream's
+ * request is replaced by one with the new list. A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
+ */
+
+import { decodeData, encodeData } from "../../machine/codec.js";
+import { eventsOf } from "../event-stream.js";
+import {
+  Attempts,
+  busyTimeoutOf,
+  DEFAULT_ATTEMPT_TIMEOUT,
+  type EndpointRequest,
+  type Endpoints,
+  type NameSearch,
+} from "./endpoints.js";
+import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.js";
+import {
+  FAILURE_EVENT,
+  type Failure,
+  MAX_BATCH_BYTES,
+  MAX_STREAM_QUERIES,
+  Path,
+  RENEW_EVENT,
+  type Reply,
+  type StreamQuery,
+  WATCH_MANY_PATH,
+} from "./protocol.js";
+
+const ENDED: Failure = { status: 503, error: "unreachable", message: "the live query has ended", definite: true };
+/** How long a change of the list waits for the first results of the list before it. Without a wait, steady changes would let none arrive. */
+const SETTLE_MS = 1000;
+
+export interface LiveQuery {
+  readonly name: string;
+  readonly input: Uint8Array;
+  readonly consistency: StreamQuery[2];
+  readonly search: NameSearch;
+  /** The latest result, as CBOR in base64; undefined before the first. */
+  readonly latest: string | undefined;
+  /** Set while it has not ended. */
+  stream: LiveStream | undefined;
+  onResult(data: string): void;
+  /** Its member is lost. Another one will be tried. */
+  onInterruption(): void;
+  onError(error: unknown): void;
+}
+
+/** One request of a stream. */
+interface StreamRequest {
+  /** The id of an event is a position in this list. */
+  readonly queries: readonly LiveQuery[];
+  /** The queries without a result or a failure in this request. */
+  readonly unanswered: Set<LiveQuery>;
+  readonly replaced: AbortController;
+  /** It has had the time for its first results, so it may be replaced. */
+  isSettled: boolean;
+  /** The pause after the first query that has failed and needs another request. */
+  retry: Promise<void> | undefined;
+}
+
+export class LiveStreams {
+  /** There are several only beyond the limits of one request. */
+  readonly #shared = new Set<LiveStream>();
+
+  /** @param timeout the default time limit of calls, in ms */
+  constructor(
+    private readonly endpoints: Endpoints,
+    private readonly timeout: number,
+  ) {}
+
+  add(query: LiveQuery): void {
+    const stream =
+      [...this.#shared].find((each) => each.hasRoomFor(query)) ??
+      new LiveStream(this.endpoints, this.timeout, "shared", () => this.#shared.delete(stream));
+    this.#shared.add(stream);
+    stream.add(query);
+  }
+}
+
+export class LiveStream {
+  readonly attempts: Attempts;
+  readonly #queries = new Set<LiveQuery>();
+  /** Aborted when the last query has left. The stream is not used again. */
+  readonly #emptied = new AbortController();
+  #bytes = 0;
+  #request: StreamRequest | undefined;
+  /** The request has an old list, or one of its queries is due for another attempt. */
+  #isOutdated = false;
+
+  constructor(
+    private readonly endpoints: Endpoints,
+    private readonly timeout: number,
+    private readonly route: "shared" | "single",
+    private readonly onEmpty?: () => void,
+  ) {
+    this.attempts = new Attempts(endpoints);
+    void this.#run();
+  }
+
+  hasRoomFor({ input }: LiveQuery): boolean {
+    return this.#queries.size < MAX_STREAM_QUERIES && this.#bytes + input.length <= MAX_BATCH_BYTES;
+  }
+
+  add(query: LiveQuery): void {
+    query.stream = this;
+    this.#queries.add(query);
+    this.#bytes += query.input.length;
+    this.#outdate();
+  }
+
+  delete(query: LiveQuery): void {
+    this.#remove(query);
+    this.#request?.unanswered.delete(query);
+    this.#outdate();
+  }
+
+  #remove(query: LiveQuery): void {
+    query.stream = undefined;
+    this.#queries.delete(query);
+    this.#bytes -= query.input.length;
+    if (this.#queries.size > 0) return;
+    this.onEmpty?.();
+    this.#emptied.abort();
+    this.#request?.replaced.abort();
+  }
+
+  #outdate(): void {
+    this.#isOutdated = true;
+    if (this.#request?.isSettled === true) this.#request.replaced.abort();
+  }
+
+  #settle(request: StreamRequest): void {
+    request.isSettled = true;
+    if (this.#isOutdated) request.replaced.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#emptied;
+    for (;;) {
+      // The changes of one tick share a request.
+      await new Promise<void>((resolve) => this.endpoints.runtime.nextTurn(resolve));
+      if (signal.aborted) return;
+      const request: StreamRequest = {
+        queries: [...this.#queries],
+        unanswered: new Set(this.#queries),
+        replaced: new AbortController(),
+        isSettled: false,
+        retry: undefined,
+      };
+      [this.#request, this.#isOutdated] = [request, false];
+      const reply = await this.attempts.send(this.#endpointRequestOf(request));
+      this.#request = undefined;
+      if (request.replaced.signal.aborted) continue;
+      const failure = "result" in reply ? ENDED : reply;
+      for (const query of request.queries) if (query.stream === this) this.#onRequestFailure(query, failure);
+      await (request.retry ?? this.attempts.failed(failure, signal));
+    }
+  }
+
+  #endpointRequestOf(request: StreamRequest): EndpointRequest {
+    const { attemptTimeout, runtime } = this.endpoints;
+    // A resumed query is linearizable, so its first result is not older than any from another member.
+    const queries = request.queries.map(
+      ({ consistency, input, latest, name }): StreamQuery => [name, input, latest ? "linearizable" : consistency],
+    );
+    const [[name, input, consistency]] = queries as [StreamQuery];
+    const begun = runtime.now();
+    let silence: number | undefined;
+    const maxSilence = () => {
+      if (request.unanswered.size > 0) return busyTimeoutOf(this.endpoints, this.timeout);
+      // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
+      silence ??= Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, Math.ceil(2 * (runtime.now() - begun)));
+      return silence;
+    };
+    const isShared = this.route === "shared";
+    return {
+      path: isShared ? WATCH_MANY_PATH : queryPathOf(Path.WATCH, name, consistency),
+      body: isShared ? encodeData({ queries }) : input,
+      signal: request.replaced.signal,
+      maxSilence,
+      onEvents: (chunks) => this.#read(request, chunks).finally(runtime.after(SETTLE_MS, () => this.#settle(request))),
+    };
+  }
+
+  async #read(request: StreamRequest, chunks: AsyncIterable<Uint8Array>): Promise<Reply> {
+    for await (const { data, event, id = 0 } of eventsOf(chunks)) {
+      if (event === RENEW_EVENT) request.replaced.abort();
+      // Results that arrive after those of the next request would be older.
+      if (request !== this.#request || request.replaced.signal.aborted) break;
+      const query = request.queries[Number(id)];
+      if (data !== "" && query?.stream === this) this.#onEvent(request, query, event, data);
+      if (request.unanswered.size === 0) this.#settle(request);
+    }
+    return ENDED;
+  }
+
+  #onEvent(request: StreamRequest, query: LiveQuery, event: string, data: string): void {
+    request.unanswered.delete(query);
+    if (event === FAILURE_EVENT) {
+      const failure = decodeEvent(data) as Failure;
+      if (!this.#onFailure(query, failure)) return;
+      // The other queries go on during the pause.
+      request.retry ??= this.attempts.failed(failure, this.#emptied.signal).then(() => {
+        if (request === this.#request) this.#outdate();
+      });
+    } else {
+      query.search.continuesAfter(undefined);
+      query.onResult(data);
+      if (request.unanswered.size === 0 && request.retry === undefined) this.attempts.succeeded();
+    }
+  }
+
+  #onRequestFailure(query: LiveQuery, failure: Failure): void {
+    // A proxy may let only the paths of single queries pass.
+    const lacksRoute = isUnknownName(failure) || (failure.error === NOT_FROM_REPLICA && !isRetried(query, failure));
+    if (this.route === "shared" && lacksRoute) {
+      this.#remove(query);
+      new LiveStream(this.endpoints, this.timeout, "single").add(query);
+    } else if (failure === ENDED) query.onInterruption();
+    else this.#onFailure(query, failure);
+  }
+
+  /** @returns whether the query is tried again */
+  #onFailure(query: LiveQuery, failure: Failure): boolean {
+    if (query.search.continuesAfter(failure) || isRetried(query, failure)) {
+      query.onInterruption();
+      return true;
+    }
+    this.#remove(query);
+    query.onError(errorOf({ ...failure, definite: true }));
+    return false;
+  }
+}
+
+/** After a result, the URL is known to be right. A proxy's error is then a passing one, whatever its status. */
+function isRetried({ latest }: LiveQuery, failure: Failure): boolean {
+  return isTransient(failure) || (latest !== undefined && failure.error === NOT_FROM_REPLICA);
+}
+
+export function queryPathOf(prefix: string, name: string, consistency: StreamQuery[2] | undefined): string {
+  return prefix + encodeURIComponent(name) + (consistency === "local" ? "?consistency=local" : "");
+}
+
+export function decodeEvent(base64: string): unknown {
+  const text = atob(base64);
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return decodeData(bytes);
+}

@@ -1,0 +1,95 @@
+/** The options and URLs of `connect`, and their checks. */
+
+import { expectFunction, expectObject, expectWhole, kindOf } from "../../base/checks.js";
+import { expectKnownFields } from "../../machine/machine.js";
+import type { MemberRuntime } from "../../member/runtime.js";
+import { checkTimeout } from "../../replica/calls/limits.js";
+import { checkToken } from "../headers.js";
+import { type Credentials, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type Fetch } from "./endpoints.js";
+
+const FIELDS = ["token", "headers", "credentials", "timeout", "attemptTimeout", "maxPending", "fetch"];
+const CREDENTIALS: readonly unknown[] = [undefined, "omit", "same-origin", "include"];
+const MAX_ATTEMPT_TIMEOUT = 3_600_000;
+const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
+const HEADER_VALUE = /^[\t -~\x80-\xff]*$/;
+const URL_HINT = 'give the URLs of the members, such as ["http://127.0.0.1:8201"], or in a page a path, such as "/api"';
+
+/** An object, or a `Headers`. A header whose value is undefined is left out. */
+export type ClientHeaders = Readonly<Record<string, string | undefined>> | Iterable<readonly [string, string]>;
+
+export interface ClientOptions {
+  /** The `token` of `serveReplica`. */
+  readonly token?: string | undefined;
+  /** Further headers, such as a login for `authorize`. A function is called for each request. */
+  readonly headers?: ClientHeaders | (() => ClientHeaders | Promise<ClientHeaders>) | undefined;
+  /** As for `fetch`. A page sends its cookies to its own origin, and with "include" to the others too. */
+  readonly credentials?: Credentials | undefined;
+  /** The default time limit of calls, with all their attempts, in ms. Default 30,000. */
+  readonly timeout?: number | undefined;
+  /** ms after which a silent member counts as dead, unless it has started the query. Default 3,500. */
+  readonly attemptTimeout?: number | undefined;
+  /** Calls that may be pending; further ones fail with an OverloadedError. Default 65,536. */
+  readonly maxPending?: number | undefined;
+  /** In place of the global function, such as one that presents a certificate. */
+  readonly fetch?: Fetch | undefined;
+}
+
+/** @throws {TypeError | RangeError} for a bad URL or option */
+export function endpointsOf(
+  runtime: MemberRuntime,
+  urls: string | readonly string[],
+  options: ClientOptions,
+): Endpoints {
+  checkOptions(options);
+  const { attemptTimeout = DEFAULT_ATTEMPT_TIMEOUT, credentials, headers = {}, token } = options;
+  const list = [urls].flat();
+  if (list.length === 0) throw new TypeError(`connect has no URL: ${URL_HINT}`);
+  const send: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
+  const bearer = token === undefined ? {} : { authorization: `Bearer ${token}` };
+  const fixed = typeof headers === "function" ? bearer : { ...bearer, ...checkHeaders(headers) };
+  return {
+    urls: list.map((url) => resolveUrl(url, options.fetch !== undefined).replace(/\/+$/, "")),
+    current: 0,
+    fetch: credentials === undefined ? send : (url, init) => send(url, { ...init, credentials }),
+    headers: async () => (typeof headers === "function" ? { ...fixed, ...checkHeaders(await headers()) } : fixed),
+    attemptTimeout,
+    runtime,
+  };
+}
+
+function checkOptions(options: ClientOptions): void {
+  expectObject("the options object of connect", options);
+  expectKnownFields("the options object of connect", options, FIELDS);
+  checkToken("token", options.token);
+  checkTimeout(options.timeout);
+  expectWhole("attemptTimeout", options.attemptTimeout ?? 1, 1, MAX_ATTEMPT_TIMEOUT);
+  expectWhole("maxPending", options.maxPending ?? 1, 1, Number.MAX_SAFE_INTEGER);
+  expectFunction("fetch", options.fetch);
+  if (!CREDENTIALS.includes(options.credentials))
+    throw new TypeError(`credentials is ${kindOf(options.credentials)}: give "omit", "same-origin" or "include"`);
+}
+
+/** The message does not show a value, which may be a secret. */
+function checkHeaders(headers: ClientHeaders): Record<string, string> {
+  expectObject("headers", headers);
+  const checked: Record<string, string> = {};
+  for (const [name, value] of Symbol.iterator in headers ? headers : Object.entries(headers)) {
+    if (value === undefined) continue;
+    if (!HEADER_NAME.test(name) || typeof value !== "string" || !HEADER_VALUE.test(value))
+      throw new TypeError(`the header ${JSON.stringify(name)} does not fit HTTP: give one line of ASCII text`);
+    checked[name.toLowerCase()] = value;
+  }
+  return checked;
+}
+
+/** A path is resolved at once, because a page's own address changes as it navigates. */
+function resolveUrl(url: string, hasOwnFetch: boolean): string {
+  if (/^https?:\/\/[^\s?#@]+$/i.test(url) && URL.canParse(url)) return String(url);
+  if (typeof url === "string" && /^\.{0,2}\/[^\s?#]*$/.test(url)) {
+    const page = globalThis as { document?: { baseURI: string }; location?: { href: string } };
+    const base = page.document?.baseURI ?? page.location?.href;
+    if (base !== undefined) return new URL(url, base).href;
+    if (hasOwnFetch) return url;
+  }
+  throw new TypeError(`a URL of connect is ${kindOf(url)}: ${URL_HINT}`);
+}

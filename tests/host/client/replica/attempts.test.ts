@@ -1,0 +1,148 @@
+/** Which member a client asks, for how long, and with which headers. */
+
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { connect, NotAppliedError } from "../../../../host/client/replica/index.js";
+import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
+
+const outcomeOf = (call: Promise<unknown>) => call.catch((error: unknown) => error);
+
+describe("a silent member", () => {
+  it("is left after 3.5 s, or after the caller's limit", async () => {
+    for (const attemptTimeout of [undefined, 200, 90_000]) {
+      const { asked, client, last, requests } = scriptedClient(undefined, { attemptTimeout, timeout: 100_000 });
+      const result = client.queries.one();
+      await pass((attemptTimeout ?? 3500) - 1);
+      expect(asked()).toBe("a");
+      expect(Number(last().init.headers["metalraft-timeout"])).toBeLessThanOrEqual(60_000);
+      await pass(30);
+      last().reply({ result: 2 });
+      expect([await result, asked(), requests[0]?.init.signal.aborted]).toEqual([2, "ab", true]);
+    }
+  });
+
+  it.each([
+    [undefined, 19_000],
+    [120_000, 79_000],
+  ])("that has started the query is awaited: with the timeout %s for %d ms", async (timeout, ms) => {
+    const { asked, client, last } = scriptedClient((request) => request.acknowledge());
+    const result = client.queries.one(undefined, { timeout });
+    await pass(ms);
+    last().reply({ result: 1 });
+    expect([await result, asked()]).toEqual([1, "a"]);
+  });
+
+  it("that has died after the start leaves time for another one", async () => {
+    const { client } = scriptedClient((request) =>
+      request.url.startsWith("http://a") ? request.acknowledge() : request.reply({ result: 2 }),
+    );
+    const result = client.queries.one();
+    await pass(21_000);
+    expect(await result).toBe(2);
+  });
+
+  it("of 0.3.0, which tells no start, may still give the result", async () => {
+    const { asked, client, last, requests } = scriptedClient();
+    const result = client.queries.one();
+    await pass(6000);
+    requests[0]?.reply({ result: 1 });
+    expect([await result, asked(), last().init.signal.aborted]).toEqual([1, "ab", true]);
+  });
+
+  it("has at most one open request of a query that waits for ever", async () => {
+    const { client, requests } = scriptedClient();
+    void outcomeOf(client.queries.one(undefined, { timeout: Number.POSITIVE_INFINITY }));
+    await pass(600_000);
+    expect(requests.length).toBeGreaterThan(12);
+    expect(requests.filter(({ init }) => !init.signal.aborted).length).toBeLessThanOrEqual(4);
+  });
+});
+
+describe.each(["commands", "queries"] as const)("a new name of %s", (kind) => {
+  /** @param replyOf undefined for a member that is down */
+  async function call(replyOf: (member: string) => object | undefined, urls?: string[]) {
+    const answer = (request: ScriptedRequest) => {
+      const reply = request.url.endsWith("sessions") ? { result: 1 } : replyOf(new URL(request.url).hostname);
+      if (reply === undefined) request.fail(Object.assign(new Error("refused"), { code: "ECONNREFUSED" }));
+      else request.reply((request.url.endsWith("commands") ? { result: [reply] } : reply) as never);
+    };
+    const { client } = scriptedClient(answer, {}, urls);
+    const begun = Date.now();
+    const outcome = outcomeOf(kind === "commands" ? client.commands.add() : client.queries.one());
+    const timed = outcome.then((value) => ({ value, ms: Date.now() - begun }));
+    await pass(30_000);
+    return timed;
+  }
+
+  it("is tried until the member that has it is back and ready", async () => {
+    const replies = [undefined, BUSY, undefined, BUSY, { result: 7 }];
+    expect((await call((member) => (member === "c" ? replies.shift() : UNKNOWN_NAME))).value).toBe(7);
+  });
+
+  it("is found behind a load balancer", async () => {
+    const replies = [UNKNOWN_NAME, UNKNOWN_NAME, { result: 7 }];
+    expect((await call(() => replies.shift(), ["http://balancer"])).value).toBe(7);
+  });
+
+  it("is refused soon if no member has it", async () => {
+    const { ms, value } = await call(() => UNKNOWN_NAME);
+    expect(value).toMatchObject({ name: "RequestError", status: 404 });
+    expect(ms).toBeLessThan(500);
+  });
+
+  it("is named in the error while a member is down", async () => {
+    const { value } = await call((member) => (member === "b" ? undefined : UNKNOWN_NAME));
+    expect(value).toBeInstanceOf(NotAppliedError);
+    expect(String(value)).toContain("no such name");
+  });
+});
+
+describe("a request", () => {
+  it("has fresh headers, and is repeated if they cannot be had", async () => {
+    let count = 0;
+    const headers = async () => {
+      if (++count === 1) throw new Error("no login yet");
+      return { Authorization: `Bearer ${count}`, "x-absent": undefined, "Content-Type": "text/plain" };
+    };
+    const { client, requests } = scriptedClient((request) => request.reply(count === 2 ? BUSY : { result: 1 }), {
+      headers,
+      token: "fixed",
+      credentials: "include",
+    });
+    await Promise.all([client.queries.one(), pass(100)]);
+    expect(requests.map(({ init }) => init.headers["authorization"])).toEqual(["Bearer 2", "Bearer 3"]);
+    expect(requests[0]?.init).toMatchObject({
+      credentials: "include",
+      headers: { "content-type": "application/cbor" },
+    });
+    expect(Object.keys(requests[0]?.init.headers ?? {})).not.toContain("x-absent");
+  });
+
+  it("certainly had no effect while its headers hang", async () => {
+    const { client, requests } = scriptedClient(undefined, { headers: () => new Promise(() => {}) });
+    const [error] = await Promise.all([outcomeOf(client.commands.add()), pass(30_000)]);
+    expect([error, requests]).toEqual([expect.any(NotAppliedError), []]);
+  });
+
+  it.each([
+    ["/api/", "https://shop.example/api/v1/queries/one"],
+    ["/", "https://shop.example/v1/queries/one"],
+    ["./api", "https://shop.example/hall/api/v1/queries/one"],
+  ])("to the path %s goes to the page's origin, with the default credentials", async (path, url) => {
+    vi.stubGlobal("location", { href: "https://shop.example/hall/seats?row=1" });
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const headers = new Headers({ "x-user": "ada" });
+    const { client, last } = scriptedClient((request) => request.reply({ result: 1 }), { headers }, [path]);
+    await client.queries.one();
+    expect([last().url, last().init.headers["x-user"], "credentials" in last().init]).toEqual([url, "ada", false]);
+  });
+
+  it.each([
+    ["/api", {}, "or in a page a path"],
+    ["http://a", { headers: { token: "secret\nline" } }, /^the header "token" does not fit HTTP: give one line/],
+    ["http://a", { headers: "cookie" }, "headers is the string"],
+    ["http://a", { credentials: true }, 'give "omit"'],
+    ["http://a", { attemptTimeout: 0 }, "attemptTimeout is 0"],
+  ])("to %s with %j is refused at once", (url, options, message) => {
+    expect(() => connect(url, options as never)).toThrow(message);
+  });
+});

@@ -1,0 +1,160 @@
+/** The stream that carries a client's live queries. */
+
+import { expect, it } from "vitest";
+import type { WatchOptions } from "../../../../host/client/replica/index.js";
+import { FAILURE_EVENT, MAX_STREAM_QUERIES, WATCH_MANY_PATH } from "../../../../host/client/replica/protocol.js";
+import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
+
+type Watch = (input: unknown, options?: WatchOptions) => AsyncIterable<unknown>;
+
+/** The log has the results, the reports of the connection, and the error's status. */
+function follow(watch: Watch, input?: unknown, options?: WatchOptions) {
+  const [log, reader] = [[] as unknown[], new AbortController()];
+  const read = async () => {
+    const onConnection = (isConnected: boolean) => log.push(isConnected);
+    for await (const result of watch(input, { ...options, onConnection, signal: reader.signal })) log.push(result);
+  };
+  read().catch(({ status }: { status?: number }) => log.push(`error ${status}`));
+  return { log, leave: () => reader.abort() };
+}
+
+/** Each query gets its name as its result. */
+function answerAll(request: ScriptedRequest): void {
+  request.begin();
+  for (const [id, [name]] of request.queries.entries()) request.event(id, name);
+}
+
+const listOf = ({ queries }: ScriptedRequest) => queries.map(([name, , consistency]) => `${name} ${consistency}`);
+const openOf = (requests: ScriptedRequest[]) => requests.filter(({ init }) => !init.signal.aborted);
+
+it("is replaced when the list changes, and no reader notices", async () => {
+  const { client, last, requests } = scriptedClient(answerAll);
+  const one = follow(client.watch.one, 1, { consistency: "local" });
+  await pass(10);
+  expect(listOf(last())).toEqual(["one local"]);
+  const [two, three] = [follow(client.watch.two, 2, { consistency: "local" }), follow(client.watch.two, 3)];
+  await pass(10);
+  expect(listOf(last())).toEqual(["one linearizable", "two local", "two linearizable"]);
+  two.leave();
+  await pass(10);
+  last().event(1, "newer").write("event: renew\ndata:\n\n");
+  await pass(10);
+  expect(requests.map(({ url }) => url)).toEqual(new Array(4).fill(`http://a${WATCH_MANY_PATH}`));
+  expect([one.log, two.log, three.log.slice(0, 3)]).toEqual([
+    [true, "one"],
+    [true, "two"],
+    [true, "two", "newer"],
+  ]);
+  expect(openOf(requests)).toHaveLength(1);
+  one.leave();
+  three.leave();
+  await pass(10);
+  expect([openOf(requests), requests.length]).toEqual([[], 4]);
+});
+
+it("gives results, and leaves a dead member, while the list changes all the time", async () => {
+  const { client, requests } = scriptedClient(
+    (request) => request.url.startsWith("http://b") && setTimeout(answerAll, 200, request),
+  );
+  const first = follow(client.watch.one);
+  for (let row = 0; row < 100; row++, await pass(50)) follow(client.watch.two, row);
+  expect(first.log).toEqual([true, "one"]);
+  expect(requests.length).toBeLessThan(12);
+});
+
+it("ends only the query that has failed, and tries a busy one again", async () => {
+  const { asked, client, last } = scriptedClient();
+  const [healthy, refused, busy] = [1, 2, 3].map((input) => follow(client.watch.one, input).log);
+  await pass(10);
+  const forbidden = { status: 403, error: "no permission", message: "no", definite: true };
+  last().begin().event(1, forbidden, FAILURE_EVENT).event(2, BUSY, FAILURE_EVENT).event(0, "first");
+  await pass(30);
+  answerAll(last());
+  await pass(10);
+  expect([asked(), healthy, refused, busy]).toEqual(["ab", [true, "first", "one"], ["error 403"], [true, "one"]]);
+});
+
+it("looks for a new name at each member, and then gives up only that query", async () => {
+  const { asked, client } = scriptedClient((request) => {
+    request.begin();
+    for (const [id, [name]] of request.queries.entries()) {
+      if (name === "one") request.event(id, name);
+      else request.event(id, UNKNOWN_NAME, FAILURE_EVENT);
+    }
+  });
+  const [known, unknown] = [follow(client.watch.one), follow(client.watch.two)];
+  await pass(1000);
+  expect([asked(), known.log, unknown.log]).toEqual(["abcab", [true, "one"], ["error 404"]]);
+});
+
+it("waits for a slow first result, and expects that query to be slow again", async () => {
+  const { asked, client, last } = scriptedClient((request) => request.begin());
+  const { log } = follow(client.watch.one);
+  await pass(6000);
+  last().event(0, 1);
+  await pass(7000);
+  last().event(0, 2);
+  await pass(11_000);
+  expect([asked(), log]).toEqual(["a", [true, 1, 2]]);
+  await pass(2000);
+  expect([asked(), log]).toEqual(["ab", [true, 1, 2, false]]);
+});
+
+it("leaves a member whose heartbeats stop", async () => {
+  const { asked, client } = scriptedClient(answerAll);
+  const { log } = follow(client.watch.one);
+  await pass(3600);
+  expect([asked(), log]).toEqual(["ab", [true, "one", false, true]]);
+});
+
+it.each([
+  [404, "text/html", "<h1>Not Found</h1>"],
+  [200, "text/html", "<h1>Maintenance</h1>"],
+  [403, "application/json", '{"error":"Forbidden","message":"by the gateway"}'],
+  [501, "application/json", "{"],
+])("outlasts a proxy's status %d in %s after a result, but not a member's refusal", async (status, type, text) => {
+  const { client, last } = scriptedClient();
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  last().begin().event(0, 1).end();
+  for (let count = 0; count < 8; count++) {
+    await pass(1000);
+    last().begin(type, status).write(text).end();
+  }
+  await pass(1000);
+  expect(last().url).toContain(WATCH_MANY_PATH);
+  last().begin().event(0, 2).end();
+  await pass(1000);
+  last().reply({ status: 401, error: "not logged in", message: "who?", definite: true });
+  await pass(10);
+  expect(log).toEqual([true, 1, false, true, 2, false, "error 401"]);
+});
+
+it("fails at once at a URL that is no replica's", async () => {
+  const { client } = scriptedClient((request) => request.begin("text/html", 404).end());
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  expect(log).toEqual(["error 404"]);
+});
+
+it("becomes a stream for each query at a member of 0.3.0", async () => {
+  const { client, requests } = scriptedClient((request) =>
+    request.url.endsWith(WATCH_MANY_PATH) ? request.reply(UNKNOWN_NAME) : request.begin().event(undefined, request.url),
+  );
+  const logs = [follow(client.watch.one).log, follow(client.watch.two, 1, { consistency: "local" }).log];
+  await pass(10);
+  expect(logs).toEqual([
+    [true, "http://a/v1/watch/one"],
+    [true, "http://a/v1/watch/two?consistency=local"],
+  ]);
+  client.close();
+  expect(openOf(requests.slice(1))).toEqual([]);
+});
+
+it("has company beyond the limits of one request", async () => {
+  const { client, requests } = scriptedClient();
+  follow(client.watch.one, "x".repeat(300_000));
+  for (let row = 0; row <= MAX_STREAM_QUERIES; row++) follow(client.watch.two, row);
+  await pass(10);
+  expect(requests.map(({ queries }) => queries.length)).toEqual([1, MAX_STREAM_QUERIES, 1]);
+});
