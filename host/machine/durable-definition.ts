@@ -15,6 +15,11 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "n
 /** The replica calls one function at a time, and waits for the promise of each. */
 export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   extends BaseDefinition<C, Q, Store, I, S> {
+  /**
+   * With `sqliteStore`: a command that throws changes nothing. By default, its statements before the error remain. It is part of the
+   * commands' behaviour, so a running cluster switches it on with a new `version`.
+   */
+  readonly atomic?: boolean;
   /** Opens the store, or creates it. */
   open(environment: DurableEnvironment): MaybePromise<Store>;
   /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */

@@ -25,6 +25,8 @@ export const ISOLATION = Symbol.for("metalraft.isolation");
 export interface Isolation<Store> {
   /** Sets the kind of the next transaction. */
   announce(store: Store, kind: TransactionKind): void;
+  batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
+  undoCommand(store: Store): void;
   beginQuery(store: Store): void;
   endQuery(store: Store): void;
   view(store: Store): StoreView<Store> | undefined;
@@ -82,6 +84,8 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store): St
 
 function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): CommandIsolation {
   return {
+    batch: (apply) => hooks.batch(current(), apply),
+    undoCommand: () => hooks.undoCommand(current()),
     async read(query) {
       hooks.beginQuery(current());
       try {

@@ -1,7 +1,8 @@
 /** Machines that keep their state in a store of their own, such as a database. */
 
+import { kindOf } from "../base/checks.js";
 import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
-import { storeOf } from "./durable-store.js";
+import { ISOLATION, storeOf } from "./durable-store.js";
 import {
   type Commands,
   type CommandsFor,
@@ -60,16 +61,27 @@ export function defineDurableMachine<
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
   definition: DurableDefinition<Store, C, Q>,
 ): Machine<Store, C, Q> {
-  const base = checkDefinition(definition, FUNCTIONS);
+  const base = checkDefinition(definition, FUNCTIONS, ["atomic"]);
   const machine: Machine<Store, C, Q> = {
     ...base,
     initial: (store) => after(definition.initial?.(store), store),
     isDurable: true,
+    isAtomic: checkAtomic(definition),
     openStore: async ({ directory, hasLog, id, notice }) =>
       storeOf(definition, await definition.open({ id, directory: await directory(), hasLog, notice })),
   };
   if (definition.migrate === undefined) return machine;
   return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
+}
+
+function checkAtomic(definition: { readonly name: string; readonly atomic?: unknown }): boolean {
+  const { atomic = false, name } = definition;
+  if (typeof atomic !== "boolean")
+    throw new TypeError(`atomic of machine "${name}" is ${kindOf(atomic)}: give true or false`);
+  if (!atomic || ISOLATION in definition) return atomic;
+  throw new TypeError(
+    `atomic of machine "${name}" needs sqliteStore: with another store, let each command undo its changes before it throws`,
+  );
 }
 
 /** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */

@@ -84,6 +84,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly codeDigest?: string;
   /** Whether its state is in a store of its own. */
   readonly isDurable?: boolean;
+  /** Whether a command that throws changes nothing. Its store has {@link CommandIsolation}. */
+  readonly isAtomic?: boolean;
   readonly version: number;
   readonly previous: Machine | undefined;
   readonly commands: C;
@@ -153,7 +155,10 @@ export interface Durability {
   transaction(index: number, apply: () => MaybePromise<void>, kind?: TransactionKind): MaybePromise<unknown>;
   /** Whether a command's error is a failure of this member's store, which other members do not share. */
   isFatal(error: unknown): boolean;
-  /** Set if each entry gets a transaction of its own. A commit that the store refuses is then the outcome of that command. */
+  /**
+   * Set if each entry gets a `transaction` of its own. A commit that the store refuses is then the outcome of that command. The store may
+   * roll an entry back, and call its `apply` again.
+   */
   readonly isolation?: CommandIsolation | undefined;
 }
 
@@ -164,6 +169,10 @@ export interface Durability {
 export type TransactionKind = "command" | "migration" | "rehearsal" | "verbatim";
 
 export interface CommandIsolation {
+  /** Lets the store commit the transactions of `apply` together. They are stored when this resolves. */
+  batch<Result>(apply: () => Promise<Result>): Promise<Result>;
+  /** Inside a transaction: it will store nothing but its index. */
+  undoCommand(): void;
   /** Runs a query, which cannot write. */
   read(query: () => unknown): Promise<unknown>;
   /** Whether the store has contents from before the replica's first start. */
@@ -180,17 +189,19 @@ const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inpu
 /**
  * Checks the fields that all kinds share, and fills in their defaults.
  * @param functions the further fields of this kind, each a function, and whether it is required
+ * @param others the further fields that the caller checks
  * @throws {TypeError | RangeError} that names the field
  */
 export function checkDefinition<C, Q, State>(
   definition: BaseDefinition<C, Q, State>,
   functions: Readonly<Record<string, boolean>>,
+  others: readonly string[] = [],
 ) {
   expectObject("the definition of a machine", definition);
   const { caller, commands, due, inputs, name, previous, queries = {} as Q, version = 1 } = definition;
   expectText("the name of a machine", name);
   const what = `machine "${name}"`;
-  expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions)]);
+  expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions), ...others]);
   for (const [field, isRequired] of Object.entries(functions)) {
     if (isRequired) expectObject(what, definition, [field]);
     else expectFunction(`${field} of ${what}`, Reflect.get(definition, field));

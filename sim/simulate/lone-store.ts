@@ -48,6 +48,11 @@ export class LoneStore {
     );
   }
 
+  /** For a command of an atomic machine that has thrown. */
+  undoCommand(): void {
+    this.#store?.durability?.isolation?.undoCommand();
+  }
+
   /** Runs a query. */
   read(query: () => MaybePromise<void>): unknown {
     const isolation = this.#store?.durability?.isolation;

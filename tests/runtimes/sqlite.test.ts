@@ -143,3 +143,14 @@ it.each([
   const args = ["--test-reporter=tap", "sqlite-rules.mjs", driver];
   expect(await run(projectWithPrograms(installed("better-sqlite3")), program, args)).toMatch(/^# fail 0$/m);
 });
+
+it.each([
+  { driver: "better-sqlite3", program: process.execPath },
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
+  { driver: "bun:sqlite", program: RUNTIMES.Bun },
+])("$driver: outcomes and rows do not depend on batches", async ({ driver, program }) => {
+  const args = ["sqlite-batches.mjs", driver, "1", "90"];
+  const reached = JSON.parse(await run(projectWithPrograms(installed("better-sqlite3")), program, args));
+  expect(reached.shared).toBeGreaterThan(300);
+  expect(reached.repeated).toBeGreaterThan(5);
+});

@@ -1,60 +1,91 @@
 /**
- * A connection that the application's code gets. Its methods and statements are wrapped, so that this code cannot leave the replica's
- * transaction, keep an iterator open beyond it, or hide a failure of the disk.
+ * A connection that the application's code gets. Its methods and statements are wrapped, so that each call passes the rules of the present
+ * {@link Scope}, and no iterator outlasts it.
  */
 
-import type { MaybePromise, TransactionKind } from "../machine.js";
-import { hasTable, type SqliteDatabase, type Statement } from "./driver.js";
-import { isFatalIfCaught } from "./failures.js";
-import { checkDrops, checkForeignKeys, hasForeignKeys, KEYS_OFF } from "./foreign-keys.js";
+import type { Executable, SqliteDatabase, Statement } from "./driver.js";
 import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
-import { saveSettings } from "./pragmas.js";
+import { QueryScope } from "./query-scope.js";
+import { outline, splitScript } from "./sql-text.js";
 
-export const INDEX_TABLE = "metalraft_applied";
-const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
 /** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
+const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM)\b/i;
+const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
+
+/** A statement or a script, as the driver gets it. */
+export interface Sql {
+  readonly text: string;
+  /** Whether it may change the schema or the connection. A keyword in a text or a comment counts too. */
+  readonly isStructural: boolean;
+  /** Whether it has a BEGIN that has become a savepoint. */
+  readonly begins: boolean;
+}
+
+/** A transaction or a query. */
+export interface Scope {
+  /** Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled. */
+  run<Result>(sql: Sql, call: () => Result): Result;
+}
 
 export class Connection<Database extends SqliteDatabase> {
-  /** That of the next transaction. */
-  kind: TransactionKind = "command";
-  readonly #exec: (sql: string, ...rest: unknown[]) => unknown;
-  readonly #prepare: (sql: string, ...rest: unknown[]) => Statement;
-  /** The statements around each command. */
+  /** The driver's own methods, for the store's statements. */
+  readonly raw: Executable;
+  /** Undefined between transactions and queries, when a program may use a connection that it has kept. */
+  scope: Scope | undefined;
+  /** Whether SQL reaches the driver unchanged, as in 0.2.0. */
+  isVerbatim = false;
+  /** The number of calls with structural SQL. */
+  structuralCalls = 0;
+  // These two stay set, because a prepared statement may run again.
+  hasSeenVacuum = false;
+  hasSeenRollback = false;
+  /** Whether the statements that `connect` has prepared are wrapped too. */
+  isTrackedFromStart = false;
   readonly #prepared = new Map<string, Statement>();
   readonly #iterators: Iterator<unknown>[] = [];
-  /** The index of the transaction, while the application's code runs in it. */
-  #index: number | undefined;
   /** Undefined if the application may have changed the pragma. */
   #isReadOnly: boolean | undefined = false;
-  /** Stays set, because a prepared statement may run again. */
-  #hasSeenVacuum = false;
-  /** Whether the application has run BEGIN, and has tried to turn foreign keys off, in this transaction. */
-  #hasBegun = false;
-  #wantsKeysOff = false;
-  /** A failure of this member that the application has got in this transaction, and may have caught. */
-  #failure: unknown;
 
   constructor(readonly db: Database) {
-    this.#prepare = db.prepare.bind(db);
-    this.#exec = db.exec.bind(db);
-    db.exec = (sql, ...rest) => this.#guard(() => this.#exec(this.#admitScript(sql), ...rest));
-    db.prepare = (sql, ...rest) => {
-      // Also in a query: a command may take the statement from a cache.
-      const nested = this.#admit(sql);
-      const statement = this.#guard(() => this.#prepare(nested, ...rest));
-      if (WRAPPED in statement) return statement;
-      this.#track(statement);
-      return nested === sql ? statement : this.#trackSavepoint(statement, nested);
+    const prepare: (sql: string, ...rest: unknown[]) => Statement = db.prepare.bind(db);
+    const exec: (sql: string, ...rest: unknown[]) => unknown = db.exec.bind(db);
+    this.raw = { exec, prepare };
+    db.exec = (text, ...rest) => {
+      if (!this.#isWriting) return this.#runScript(text, (part) => exec(part, ...rest));
+      const sql = this.#admit(text);
+      return this.#guard(sql, () =>
+        exec(sql.text === text ? text : sql.text.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`), ...rest),
+      );
     };
-    // The `pragma` of better-sqlite3 uses neither.
-    const pragma: unknown = Reflect.get(db, "pragma");
-    if (typeof pragma === "function")
-      Reflect.set(db, "pragma", (sql: string, ...rest: unknown[]) => pragma.call(db, this.#admit(sql), ...rest));
+    db.prepare = (text, ...rest) => {
+      // Also in a query: a command may take the statement from a cache.
+      const sql = this.#admit(text);
+      const statement = this.#guard(sql, () => prepare(sql.text, ...rest));
+      if (WRAPPED in statement) return statement;
+      this.#track(statement, sql);
+      return sql.text === text ? statement : this.#trackSavepoint(statement, sql.text);
+    };
+    // These use neither `exec` nor `prepare`: the first is of better-sqlite3, the second of Bun.
+    this.#wrap("pragma", (text, call) => this.#guard(this.#describe(`PRAGMA ${text}`), () => call(text)));
+    this.#wrap("run", (text, call) =>
+      this.#isWriting ? this.#guard(this.#describe(text), () => call(text)) : this.#runScript(text, call),
+    );
   }
 
   get hasIterators(): boolean {
     return this.#iterators.length > 0;
+  }
+
+  get isInTransaction(): boolean {
+    const reported = this.db.inTransaction ?? this.db.isTransaction;
+    if (reported !== undefined) return reported;
+    try {
+      this.raw.exec("BEGIN; ROLLBACK");
+      return false;
+    } catch {
+      return true;
+    }
   }
 
   /**
@@ -65,15 +96,17 @@ export class Connection<Database extends SqliteDatabase> {
     const prototype: Partial<SqliteDatabase> = Object.getPrototypeOf(this.db) ?? {};
     const { prepare } = prototype;
     if (prepare === undefined) return new Connection(connect());
-    let prepared: [unknown, Statement][] | undefined = [];
+    let prepared: [unknown, Statement, string][] | undefined = [];
     Reflect.set(prototype, "prepare", function (this: unknown, ...args: [string]) {
       const statement = prepare.apply(this, args);
-      prepared?.push([this, statement]);
+      prepared?.push([this, statement, args[0]]);
       return statement;
     });
     try {
       const sibling = new Connection(connect());
-      for (const [db, statement] of prepared) if (db === sibling.db) sibling.#track(statement);
+      for (const [db, statement, text] of prepared)
+        if (db === sibling.db) sibling.#track(statement, sibling.#describe(text));
+      sibling.isTrackedFromStart = true;
       return sibling;
     } finally {
       // The sibling has bound the wrapper, which must collect no more.
@@ -84,49 +117,50 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Changes the pragma only if necessary, because SQLite then compiles all statements again. */
   setReadOnly(isReadOnly: boolean): void {
-    this.closeIterators();
-    if (isReadOnly !== this.#isReadOnly) this.#exec(`PRAGMA query_only = ${Number(isReadOnly)}`);
+    if (isReadOnly !== this.#isReadOnly) this.raw.exec(`PRAGMA query_only = ${Number(isReadOnly)}`);
     this.#isReadOnly = isReadOnly;
   }
 
-  async transaction(index: number, apply: () => MaybePromise<void>): Promise<void> {
+  /** Lifts `query_only` for one call. */
+  allowingWrites<Result>(call: () => Result): Result {
+    if (this.#isReadOnly !== true) return call();
     this.setReadOnly(false);
-    const restoreSettings = this.#isMigrating ? saveSettings(this.db) : undefined;
-    const suspendsKeys = this.#isMigrating && hasForeignKeys(this.db);
-    if (suspendsKeys) this.#exec("PRAGMA foreign_keys = OFF");
     try {
-      this.#begin(index);
-      this.#index = index;
-      const applying = apply();
-      if (applying !== undefined) await applying;
-      if (this.#failure !== undefined) throw this.#failure;
-      this.closeIterators();
-      this.#rejoin(index);
-      if (this.#hasBegun && !this.#isMigrating) this.#undoUncommitted();
-      if (suspendsKeys) checkForeignKeys(this.db);
-      if (this.kind !== "rehearsal") this.#run("COMMIT");
+      return call();
     } finally {
-      this.#index = undefined;
-      this.#failure = undefined;
-      this.#hasBegun = false;
-      this.#wantsKeysOff = false;
-      this.kind = "command";
-      this.reset();
-      restoreSettings?.();
-      if (suspendsKeys) this.#exec("PRAGMA foreign_keys = ON");
+      this.setReadOnly(true);
     }
-    if (this.#hasSeenVacuum) this.vacuumIfDue();
   }
 
-  /** VACUUM may change rowids, so all members do it before the same command, also after a crash. */
-  vacuumIfDue(): void {
-    if (hasTable(this.db, VACUUM_TABLE)) this.#exec(`VACUUM; DROP TABLE ${VACUUM_TABLE}`);
+  beginQuery(): void {
+    this.closeIterators();
+    this.setReadOnly(true);
+    this.scope = new QueryScope(this);
+  }
+
+  endQuery(): void {
+    const { scope } = this;
+    this.scope = undefined;
+    this.reset();
+    if (scope instanceof QueryScope) scope.end();
+  }
+
+  /** Runs a statement of the store, which stays prepared. */
+  run(sql: string, ...parameters: number[]): void {
+    const statement = this.#statementOf(sql);
+    if (statement.run === undefined) this.raw.exec(sql.replace("?", parameters.join()));
+    else statement.run(...parameters);
+  }
+
+  /** Like {@link run}, for a pragma that gives a number. */
+  readPragma(name: string): number {
+    return Number(Reflect.get(Object(this.#statementOf(`PRAGMA ${name}`).get()), name));
   }
 
   /** Ends the iterators and the transaction that are still open. */
   reset(): void {
     this.closeIterators();
-    if (this.#isInTransaction()) this.#exec("ROLLBACK");
+    if (this.isInTransaction) this.raw.exec("ROLLBACK");
   }
 
   closeIterators(): void {
@@ -138,105 +172,84 @@ export class Connection<Database extends SqliteDatabase> {
     this.db.close();
   }
 
-  get #isMigrating(): boolean {
-    return this.kind === "migration" || this.kind === "rehearsal";
+  get #isWriting(): boolean {
+    return this.scope !== undefined && !(this.scope instanceof QueryScope);
   }
 
-  /** The index comes first, so every command finds `last_insert_rowid()` and `changes()` at 1. */
-  #begin(index: number): void {
-    this.#run("BEGIN IMMEDIATE");
-    this.#run(STORE_INDEX, index);
-  }
-
-  #run(sql: string, ...parameters: number[]): void {
-    const statement = this.#prepared.get(sql) ?? this.#prepare(sql);
-    this.#prepared.set(sql, statement);
-    if (statement.run === undefined) this.#exec(sql.replace("?", parameters.join()));
-    else statement.run(...parameters);
-  }
-
-  /** A statement with the conflict resolution ROLLBACK ends the transaction, and the command may go on. */
-  #rejoin(index: number): void {
-    if (this.#isInTransaction()) return;
-    if (this.#isMigrating) throw new Error("a statement has rolled the migration back");
-    this.closeIterators();
-    this.#begin(index);
-  }
-
-  #isInTransaction(): boolean {
-    const reported = this.db.inTransaction ?? this.db.isTransaction;
-    if (reported !== undefined) return reported;
-    try {
-      this.#exec("BEGIN; ROLLBACK");
-      return false;
-    } catch {
-      return true;
+  #statementOf(sql: string): Statement {
+    let statement = this.#prepared.get(sql);
+    if (statement === undefined) {
+      statement = this.raw.prepare(sql);
+      this.#prepared.set(sql, statement);
     }
+    return statement;
   }
 
-  /** A command that has ended between BEGIN and COMMIT keeps nothing of that part. */
-  #undoUncommitted(): void {
-    try {
-      this.#exec(ROLLBACK);
-    } catch (error) {
-      if (!String(error).includes("no such savepoint")) throw error;
-    }
+  #wrap(method: string, wrapper: (text: string, call: (text: string) => unknown) => unknown): void {
+    const original: unknown = Reflect.get(this.db, method);
+    if (typeof original !== "function") return;
+    Reflect.set(this.db, method, (first: unknown, ...rest: unknown[]) => {
+      const call = (text: unknown) => original.call(this.db, text, ...rest);
+      return typeof first === "string" ? wrapper(first, call) : call(first);
+    });
+  }
+
+  #admit(text: string): Sql {
+    const nested = this.isVerbatim ? text : nest(text);
+    if (nested === text) return this.#describe(text);
+    this.hasSeenVacuum ||= nested.includes(VACUUM_TABLE);
+    return this.#describe(nested, nested.includes(BEGIN));
+  }
+
+  #describe(text: string, begins = false): Sql {
+    this.hasSeenRollback ||= ROLLS_BACK.test(text);
+    return { text, isStructural: STRUCTURAL.test(text), begins };
+  }
+
+  /** Outside of a transaction, each statement of a script is judged by itself. */
+  #runScript(script: string, exec: (text: string) => unknown): unknown {
+    const parts = script.includes(";") ? splitScript(script).filter((part) => outline(part) !== "") : [];
+    let result: unknown;
+    for (const text of parts.length > 1 ? parts : [script])
+      result = this.#guard({ text, isStructural: STRUCTURAL.test(text), begins: false }, () => exec(text));
+    return result;
   }
 
   /** Runs a call of the application. */
-  #guard<Result>(call: () => Result): Result {
-    if (this.#index === undefined) return call();
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      this.#rejoin(this.#index);
-      return call();
-    } catch (error) {
-      if (isFatalIfCaught({ prepare: this.#prepare }, error)) this.#failure = error;
-      throw error;
+  #guard<Result>(sql: Sql, call: () => Result): Result {
+    if (sql.isStructural) {
+      this.structuralCalls++;
+      if (/query_only/i.test(sql.text)) this.#isReadOnly = undefined;
+      // It only reads this database, and `query_only` refuses it all the same.
+      if (!this.#isWriting && /^VACUUM( [^ ]+)? INTO\b/i.test(outline(sql.text))) return this.allowingWrites(call);
     }
+    return this.scope === undefined ? call() : this.scope.run(sql, call);
   }
 
-  #admit(sql: string): string {
-    if (/query_only/i.test(sql)) this.#isReadOnly = undefined;
-    if (this.kind === "verbatim") return sql;
-    this.#wantsKeysOff ||= this.#index !== undefined && KEYS_OFF.test(sql);
-    if (this.#wantsKeysOff) checkDrops(this.db, sql);
-    const nested = nest(sql);
-    this.#hasSeenVacuum ||= nested !== sql && nested.includes(VACUUM_TABLE);
-    return nested;
-  }
-
-  #admitScript(sql: string): string {
-    const nested = this.#admit(sql);
-    if (nested === sql || this.#index === undefined) return sql;
-    this.#hasBegun ||= nested.includes(BEGIN);
-    return nested.replaceAll(ROLLBACK, `${ROLLBACK}; ${COMMIT}`);
-  }
-
-  #track(statement: Statement & { [WRAPPED]?: true }): void {
+  #track(statement: Statement & { [WRAPPED]?: true }, sql: Sql): void {
     statement[WRAPPED] = true;
-    const { all, get, iterate, run } = statement;
-    statement.get = (...parameters) => this.#guard(() => get.apply(statement, parameters));
-    if (all) statement.all = (...parameters) => this.#guard(() => all.apply(statement, parameters));
-    if (run) statement.run = (...parameters) => this.#guard(() => run.apply(statement, parameters));
-    if (iterate) statement.iterate = (...parameters) => this.#trackIterator(iterate.apply(statement, parameters));
+    const { all, get, iterate, run, values } = statement;
+    statement.get = (...parameters) => this.#guard(sql, () => get.apply(statement, parameters));
+    if (all) statement.all = (...parameters) => this.#guard(sql, () => all.apply(statement, parameters));
+    if (run) statement.run = (...parameters) => this.#guard(sql, () => run.apply(statement, parameters));
+    if (values) statement.values = (...parameters) => this.#guard(sql, () => values.apply(statement, parameters));
+    if (iterate) statement.iterate = (...parameters) => this.#trackIterator(iterate.apply(statement, parameters), sql);
   }
 
-  #trackIterator(iterator: IterableIterator<unknown>): IterableIterator<unknown> {
+  #trackIterator(iterator: IterableIterator<unknown>, sql: Sql): IterableIterator<unknown> {
     const next = iterator.next.bind(iterator);
-    if (this.#index !== undefined) Reflect.set(iterator, "next", () => this.#guard(next));
+    if (this.#isWriting) Reflect.set(iterator, "next", () => this.#guard(sql, next));
     this.#iterators.push(iterator);
     return iterator;
   }
 
-  /** Does for a prepared statement what {@link #admitScript} does for a script. */
-  #trackSavepoint(statement: Statement, sql: string): Statement {
+  /** Drivers bind no parameters to these, and a ROLLBACK must also end its savepoint. */
+  #trackSavepoint(statement: Statement, text: string): Statement {
     for (const name of ["run", "get", "all"] as const) {
       const call = statement[name];
       statement[name] = () => {
         const result = call?.();
-        this.#hasBegun ||= sql.startsWith(BEGIN);
-        if (sql.startsWith(ROLLBACK)) this.#exec(COMMIT);
+        if (text.startsWith(ROLLBACK)) this.raw.exec(COMMIT);
         return result;
       };
     }

@@ -2,10 +2,11 @@
 
 import { type FileHandle, open, stat } from "node:fs/promises";
 import type { StoreView } from "../durable-store.js";
-import { Connection, INDEX_TABLE } from "./connection.js";
-import { hasTable, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
+import { Connection } from "./connection.js";
+import { hasTable, INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
 import { captureImage, readImage } from "./image.js";
 import { checkIntegrity } from "./integrity.js";
+import { Transactions, vacuumIfDue } from "./transactions.js";
 
 /** A larger database is checked only with each snapshot, so that a restart stays quick. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
@@ -13,6 +14,7 @@ const MAX_CHECKED_AT_OPEN = 256 << 20;
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA journal_size_limit = ${16 << 20}`;
 
 export class DatabaseFile<Database extends SqliteDatabase> {
+  readonly transactions: Transactions;
   /** The snapshots and digests that share the reader's transaction. */
   #pins = 0;
   #isClosed = false;
@@ -26,7 +28,9 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     readonly writer: Connection<Database>,
     private readonly reader: Connection<Database> | undefined,
     private readonly handle: FileHandle,
-  ) {}
+  ) {
+    this.transactions = new Transactions(writer);
+  }
 
   static async open<Database extends SqliteDatabase>(
     path: string,
@@ -44,7 +48,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
       reader?.setReadOnly(true);
       writer.db.exec(SETUP);
       if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
-      writer.vacuumIfDue();
+      vacuumIfDue(writer.raw);
       return new DatabaseFile(path, writer, reader, await open(path, "r"));
     } catch (error) {
       reader?.close();
@@ -63,7 +67,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     writer.setReadOnly(false);
     this.#pin();
     try {
-      const image = captureImage(writer.db);
+      const image = captureImage(writer.raw);
       if (reader !== undefined) resume();
       await checkIntegrity((reader ?? writer).db);
       yield* readImage(this.handle, `${this.path}-wal`, image);

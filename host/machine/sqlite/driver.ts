@@ -1,5 +1,8 @@
 /** The interface of a SQLite driver, and small queries on it. */
 
+/** The table whose one row has the index of the last entry. */
+export const INDEX_TABLE = "metalraft_applied";
+
 /** The part of a connection of `better-sqlite3`, `node:sqlite` or `bun:sqlite` that is used. */
 export interface SqliteDatabase {
   exec(sql: string): unknown;
@@ -10,12 +13,14 @@ export interface SqliteDatabase {
 }
 
 export type Queryable = Pick<SqliteDatabase, "prepare">;
+export type Executable = Pick<SqliteDatabase, "exec" | "prepare">;
 
 /** A statement, with the methods that are used if the driver has them. */
 export interface Statement<Row = unknown> {
   get(): unknown;
   run?(...parameters: unknown[]): unknown;
   all?(...parameters: unknown[]): unknown;
+  values?(...parameters: unknown[]): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
 }
 
@@ -30,4 +35,8 @@ export function selectNumber(db: Queryable, sql: string): number {
 
 export function hasTable(db: Queryable, name: string): boolean {
   return selectNumber(db, `SELECT count(*) FROM sqlite_master WHERE name = '${name}'`) > 0;
+}
+
+export function storedIndexOf(db: Queryable): number {
+  return selectNumber(db, `SELECT coalesce(max(entry), 0) FROM ${INDEX_TABLE}`);
 }

@@ -6,7 +6,7 @@
  */
 
 import { type FileHandle, open } from "node:fs/promises";
-import { type SqliteDatabase, selectNumber } from "./driver.js";
+import { type Queryable, selectNumber } from "./driver.js";
 
 /** A multiple of every page size. */
 const PIECE_BYTES = 1 << 20;
@@ -21,7 +21,7 @@ export interface Image {
 }
 
 /** The image stays valid as long as a read transaction that began before this call. */
-export function captureImage(db: SqliteDatabase): Image {
+export function captureImage(db: Queryable): Image {
   const row = db.prepare("PRAGMA wal_checkpoint(PASSIVE)").get() as Record<"busy" | "log" | "checkpointed", unknown>;
   if (Number(row.busy) !== 0) throw new Error("another program is checkpointing the database");
   const pageBytes = selectNumber(db, "PRAGMA page_size");

@@ -16,9 +16,8 @@ import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
-import { INDEX_TABLE } from "./connection.js";
 import { DatabaseFile } from "./database-file.js";
-import { type SqliteDatabase, selectNumber } from "./driver.js";
+import { type SqliteDatabase, storedIndexOf } from "./driver.js";
 import { isFatal } from "./failures.js";
 
 export type { SqliteDatabase };
@@ -32,13 +31,14 @@ export type SqliteStore<Database> = Pick<
 >;
 
 /**
- * The functions of {@link defineDurableMachine} for a SQLite database. Each command has a transaction of its own. Commands continue while a
+ * The functions of {@link defineDurableMachine} for a SQLite database. An error of SQL concerns its command alone. Commands continue while a
  * snapshot or a digest reads the database.
  * @param connect opens a file. It is called for two connections, and again after a snapshot has replaced the file
  * @example
  * const jobs = defineDurableMachine({
  *   name: "jobs",
  *   ...sqliteStore((file) => new Database(file)),
+ *   atomic: true,
  *   initial: (db) => db.exec("CREATE TABLE jobs (body TEXT)"),
  *   commands: { push: (db, body: string) => db.prepare("INSERT INTO jobs VALUES (?)").run(body).changes },
  * });
@@ -69,8 +69,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       return openFile(path, environment, false);
     },
 
-    appliedIndex: (db) => selectNumber(db, `SELECT coalesce(max(entry), 0) FROM ${INDEX_TABLE}`),
-    transaction: (db, index, apply) => fileOf(db).writer.transaction(index, apply),
+    appliedIndex: storedIndexOf,
+    transaction: (db, index, apply) => fileOf(db).transactions.run(index, apply),
     snapshot: (db, resume) => fileOf(db).snapshot(resume),
     isFatal: (error, db) => isFatal(db, error),
 
@@ -96,10 +96,12 @@ export function sqliteStore<Database extends SqliteDatabase>(
 
     [ISOLATION]: {
       announce(db, kind) {
-        fileOf(db).writer.kind = kind;
+        fileOf(db).transactions.kind = kind;
       },
-      beginQuery: (db) => fileOf(db).writer.setReadOnly(true),
-      endQuery: (db) => fileOf(db).writer.reset(),
+      batch: (db, apply) => fileOf(db).transactions.batch(apply),
+      undoCommand: (db) => fileOf(db).transactions.undoCommand(),
+      beginQuery: (db) => fileOf(db).writer.beginQuery(),
+      endQuery: (db) => fileOf(db).writer.endQuery(),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
       markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),

@@ -2,8 +2,7 @@
 
 import { copyData } from "../../machine/codec.js";
 import type { Machine } from "../../machine/machine.js";
-import { INDEX_TABLE } from "../../machine/sqlite/connection.js";
-import { type SqliteDatabase, selectNumber, selectValue } from "../../machine/sqlite/driver.js";
+import { INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "../../machine/sqlite/driver.js";
 import type { Replay } from "./replay.js";
 
 const SHOWN_ROWS = 10;

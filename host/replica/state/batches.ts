@@ -37,11 +37,16 @@ export class Batches {
    */
   async apply(entries: readonly QueuedEntry[]): Promise<number> {
     const { durability } = this.store;
-    const sharesTransaction = durability !== undefined && durability.isolation === undefined;
-    const count = await (sharesTransaction ? this.#applyTogether(entries, durability) : this.#applyEach(entries));
+    const count = await this.#applyIn(durability, entries);
     if (this.interpreter.responses?.needsSync === true) await this.interpreter.responses.sync();
     this.interpreter.notify();
     return count;
+  }
+
+  #applyIn(durability: Durability | undefined, entries: readonly QueuedEntry[]): Promise<number> {
+    if (durability === undefined) return this.#applyEach(entries);
+    if (durability.isolation === undefined) return this.#applyTogether(entries, durability);
+    return entries.length === 1 ? this.#applyEach(entries) : durability.isolation.batch(() => this.#applyEach(entries));
   }
 
   async #applyEach(entries: readonly QueuedEntry[]): Promise<number> {

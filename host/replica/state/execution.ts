@@ -5,7 +5,7 @@ import { asyncError } from "../../machine/plain.js";
 import { isSqliteError } from "../../machine/store-errors.js";
 import type { Entry } from "./entry.js";
 import { detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
-import { ChangedOutcomeError, checksumOf, type OutcomeJournal, REFUSED_COMMIT } from "./outcome-journal.js";
+import { ChangedOutcomeError, checksumOf, type OutcomeJournal, REFUSED_COMMIT, UNDONE } from "./outcome-journal.js";
 
 export interface Execution {
   /** The outcome as a session stores it. */
@@ -39,26 +39,43 @@ export function execute(name: string, run: () => unknown, durability: Durability
   }
 }
 
+export interface IsolatedCommand {
+  readonly entry: Entry;
+  readonly index: number;
+  readonly kind: TransactionKind;
+  /** Whether its changes are undone if it throws. */
+  readonly isAtomic: boolean;
+}
+
 /**
- * Like {@link execute}, in a transaction of its own that stores the index.
+ * Like {@link execute}, in a transaction of its own that stores the index. Until the end of the batch, the store may call `run` again.
  * @throws {ChangedOutcomeError} before the store keeps the changes
  */
 export async function executeIsolated(
-  { entry, index, kind }: { readonly entry: Entry; readonly index: number; readonly kind: TransactionKind },
+  { entry, index, isAtomic, kind }: IsolatedCommand,
   run: () => unknown,
   durability: Durability,
   journal: OutcomeJournal,
   beforeCommit?: (execution: Execution) => void,
 ): Promise<Execution> {
   let execution: Execution | undefined;
-  const keep = (executed: Execution) => {
+  let isUndone = false;
+  const undo = (error: unknown) => {
+    isUndone = true;
+    durability.isolation?.undoCommand();
+    throw error;
+  };
+  const keep = (ran: Execution) => {
+    // Members that differ only in `atomic` have the same error and other rows. The checksum shows it.
+    const executed = isUndone ? { ...ran, checksum: ran.checksum ^ UNDONE } : ran;
     const recorded = journal.find(entry, index) ?? executed.checksum;
     if (recorded !== executed.checksum && recorded !== REFUSED_COMMIT) throw new ChangedOutcomeError(entry.name, index);
     execution = executed;
     beforeCommit?.(executed);
   };
   const apply = () => {
-    const executing = execute(entry.name, run, durability);
+    isUndone = false;
+    const executing = execute(entry.name, isAtomic ? () => catching(run, undo) : run, durability);
     return isPromise(executing) ? executing.then(keep) : keep(executing);
   };
   try {
@@ -73,6 +90,15 @@ export async function executeIsolated(
   return execution;
 }
 
+function catching(run: () => unknown, onError: (error: unknown) => never): unknown {
+  try {
+    const result = run();
+    return isPromise(result) ? Promise.resolve(result).catch(onError) : result;
+  } catch (error) {
+    return onError(error);
+  }
+}
+
 /** Runs a transaction of a durable store, and checks that the store has kept to its contract. */
 export async function transact(
   durability: Durability,
@@ -80,6 +106,7 @@ export async function transact(
   apply: () => MaybePromise<void>,
   kind?: TransactionKind,
 ): Promise<void> {
+  if (durability.isolation !== undefined) return void (await durability.transaction(index, apply, kind));
   let calls = 0;
   let isComplete = false;
   const complete = () => {

@@ -374,9 +374,13 @@ export class Interpreter {
       this.#notifications.push(() => this.#options.onActivated?.(before, index));
       if (changesState) this.#replaced(index);
     };
-    const activate = () => this.versions.activate(activation, changesState && !keepsStore);
     const migrates = changesState && this.versions.migratesTo(activation.version);
     const revert = this.versions.savepoint();
+    // The store may call it again.
+    const activate = () => {
+      revert();
+      return this.versions.activate(activation, changesState && !keepsStore);
+    };
     const fail = (error: unknown) => {
       // An activation that this program cannot begin is no failure of its migration.
       if (!migrates || this.versions.version === before.version) throw error;
@@ -478,10 +482,13 @@ export class Interpreter {
     }
     const input = decodeData(entry.body);
     const now = this.#time;
+    let runs = 0;
     const run = () => {
+      // A store may run the command again, and the first run may have changed its input.
+      const own = runs++ === 0 ? input : decodeData(entry.body);
       const begun = this.handlers?.now() ?? 0;
       try {
-        return handler.call(machine.commands, state, input, contextOf(entry, index, now));
+        return handler.call(machine.commands, state, own, contextOf(entry, index, now));
       } finally {
         this.handlers?.took("command", name, this.handlers.now() - begun);
       }
@@ -501,8 +508,9 @@ export class Interpreter {
   ): MaybePromise<void> {
     if (durability.isolation !== undefined) {
       this.#isolatedIndex = index;
-      const kind = this.#transactionKind("command");
-      return executeIsolated({ entry, index, kind }, run, durability, this.journal, beforeCommit).then((execution) =>
+      const isAtomic = this.versions.machine.isAtomic === true;
+      const command = { entry, index, kind: this.#transactionKind("command"), isAtomic };
+      return executeIsolated(command, run, durability, this.journal, beforeCommit).then((execution) =>
         this.#complete(entry, index, keep, execution),
       );
     }

@@ -30,6 +30,8 @@ const ENGINE_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError];
 const ENGINE_ERROR = 1;
 /** The checksum of a command whose transaction the store did not commit. */
 export const REFUSED_COMMIT = 2;
+/** The bit that is flipped in the checksum of an error whose command was undone. */
+export const UNDONE = 4;
 
 /** A replay has given a command another outcome than it had. */
 export class ChangedOutcomeError extends Error {

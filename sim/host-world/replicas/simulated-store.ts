@@ -46,7 +46,12 @@ export class SimulatedStore implements StateStore {
           ),
         ),
       isFatal: (error) => durability.isFatal(error),
-      isolation: isolation && { ...isolation, read: (query) => this.#call(() => isolation.read(query)) },
+      isolation: isolation && {
+        ...isolation,
+        // The checks of `simulate` follow each command's commit.
+        batch: (apply) => apply(),
+        read: (query) => this.#call(() => isolation.read(query)),
+      },
     };
   }
 

@@ -103,7 +103,10 @@ class Model {
     const context = "index" in executed ? { index: executed.index, now: executed.now, random: () => 0 } : undefined;
     return settle(
       () => handler?.(this.#store.state, seal(call, input), context),
-      () => undefined,
+      (outcome) => {
+        if ("error" in outcome && context !== undefined && this.#observed.machine.isAtomic === true)
+          this.#store.undoCommand();
+      },
     );
   }
 

@@ -137,7 +137,10 @@ export class SoloMember {
   }
 
   #keep(call: SoloCall, outcome: Outcome, effect: Effect): void {
-    if ("error" in outcome && call.kind === "command" && this.store.isFatal(outcome.error)) throw outcome.error;
+    if ("error" in outcome && call.kind === "command") {
+      if (this.store.isFatal(outcome.error)) throw outcome.error;
+      if (this.code.isAtomic === true) this.store.undoCommand();
+    }
     try {
       effect.outcome =
         "error" in outcome

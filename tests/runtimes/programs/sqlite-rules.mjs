@@ -107,6 +107,122 @@ test("a query cannot write, and leaves nothing open", async () => {
   assert.equal(await queries.count("orders"), 3);
 });
 
+test("a query and a kept connection can VACUUM INTO, and still cannot write", async () => {
+  let kept;
+  const directory = newDirectory();
+  const copy = (db, name) => void db.prepare("VACUUM INTO ?").run(`${directory}/${name}`);
+  const { queries } = await start(
+    define({ ...sqliteStore((file) => (kept = new Database(file))), queries: { copy, exec } }),
+  );
+  await queries.copy("prepared");
+  await assert.rejects(queries.exec(`vacuum main into '${directory}/script'; DELETE FROM orders`), /readonly/);
+  copy(kept, "kept");
+  for (const name of ["prepared", "script", "kept"])
+    assert.equal(value(new Database(`${directory}/${name}`), "SELECT count(*) FROM orders"), 2);
+});
+
+test("a query writes only to its own temporary tables, which end with it", async () => {
+  const script = (db, statements) => {
+    for (const sql of statements) db.prepare(sql).run();
+    return value(db, "SELECT group_concat(id) FROM ids");
+  };
+  const store = sqliteStore((file) => {
+    const db = new Database(file);
+    db.exec("CREATE TEMP TABLE earlier (id)");
+    return db;
+  });
+  const { commands, queries } = await start(define({ ...store, queries: { exec, script } }));
+  const create = "CREATE TEMP TABLE ids (id INTEGER PRIMARY KEY AUTOINCREMENT)";
+  const own = [
+    create,
+    "BEGIN",
+    'WITH two AS (SELECT 2) /* INSERT INTO users */ INSERT INTO temp."IDS" SELECT * FROM two',
+    "COMMIT",
+    "CREATE INDEX by_id ON ids (id)",
+    "CREATE TABLE temp.[two words] (id REFERENCES ids)",
+    "REPLACE INTO `two words` VALUES (2)",
+    "CREATE VIRTUAL TABLE temp.found USING fts5(body)",
+    "CREATE TEMP VIEW users AS SELECT 1",
+    "INSERT INTO ids VALUES (NULL)",
+  ];
+  assert.deepEqual([await queries.script(own), await queries.script(own)], ["2,3", "2,3"]);
+  for (const sql of [
+    "DELETE FROM orders WHERE user NOT IN ids",
+    "WITH x AS (SELECT 'DELETE FROM ids') DELETE FROM orders",
+    "CREATE TEMP TABLE orders (user); DELETE FROM main.orders",
+    "CREATE TEMP TABLE orders (user); CREATE INDEX main.by_user ON orders (user)",
+    "CREATE TEMP TRIGGER t AFTER INSERT ON ids BEGIN DELETE FROM orders; END",
+    "INSERT INTO earlier VALUES (1)",
+    "PRAGMA query_only = OFF; DELETE FROM orders",
+  ])
+    await assert.rejects(queries.exec(`${create}; ${sql}`), /readonly.*Use a command/, sql);
+  const temporary = "SELECT group_concat(name) FROM sqlite_temp_master WHERE name <> 'sqlite_sequence'";
+  assert.equal(await commands.value(temporary), "earlier");
+});
+
+test("no pragma outlasts a query", async () => {
+  const likes = (db) => value(db, "SELECT 'a' LIKE 'A'");
+  const cached = (db) => {
+    db.cached ??= db.prepare("PRAGMA case_sensitive_like = ON");
+    db.cached.run();
+    db.pragma?.("recursive_triggers = ON");
+    return likes(db);
+  };
+  const { commands, queries } = await start(define({ commands: { likes, value }, queries: { cached, exec } }));
+  assert.deepEqual([await queries.cached(), await queries.cached(), await commands.likes()], [0, 0, 1]);
+  await assert.rejects(queries.exec("PRAGMA Foreign_Keys = 0; ATTACH ':memory:' AS scratch; typo"), /typo/);
+  const reads = ["PRAGMA foreign_keys", "PRAGMA recursive_triggers", "SELECT max(seq) > 1 FROM pragma_database_list"];
+  assert.deepEqual(await Promise.all(reads.map((sql) => commands.value(sql))), [1, 0, 0]);
+});
+
+test("atomic undoes a command that throws, and no other", async () => {
+  const later = async (db, sql) => exec(db, await sql);
+  const unsendable = (db) => exec(db, "INSERT INTO orders VALUES (1)") ?? exec;
+  const machine = define({ atomic: true, commands: { exec, later, unsendable } });
+  const data = newDirectory();
+  const replica = await start(machine, data);
+  const { commands } = replica;
+  await Promise.all([
+    commands.exec("INSERT INTO orders VALUES (1)"),
+    assert.rejects(commands.exec("BEGIN; DELETE FROM orders; COMMIT; DROP TABLE orders; VACUUM; typo"), /typo/),
+    assert.rejects(commands.unsendable(), /has taken effect/),
+    assert.rejects(commands.later("DELETE FROM orders; typo"), /typo/),
+  ]);
+  const { lastIndex } = replica.node.status;
+  await replica.stop();
+  const file = new Database(fileIn(data));
+  const stored = [value(file, "SELECT count(*) FROM orders"), value(file, "SELECT entry FROM metalraft_applied")];
+  assert.deepEqual(stored, [4, lastIndex]);
+});
+
+test("atomic without a new version counts as an edit", async () => {
+  const data = newDirectory();
+  const replica = await start(shop, data);
+  await assert.rejects(replica.commands.exec("DELETE FROM orders; typo"));
+  await replica.stop();
+  rmSync(`${data}/machine`, { recursive: true });
+  await assert.rejects(
+    start(define({ atomic: true }), data).then(({ queries }) => queries.count("orders")),
+    /another outcome/,
+  );
+});
+
+test("a migration that drops no table can rely on ON DELETE CASCADE", async () => {
+  for (const [script, version, orders] of [
+    ["DELETE FROM users", 2, 0],
+    ["DELETE FROM users; CREATE UNIQUE INDEX one_each ON orders (user)", 2, 0],
+    ["REPLACE INTO users VALUES (1, 'renamed')", 2, 2],
+    ["DELETE FROM users; CREATE UNIQUE INDEX one_each ON orders (user); DROP TABLE users", 1, 2],
+    ["DELETE FROM users; DROP TABLE texts", 1, 2],
+  ]) {
+    const data = newDirectory();
+    await (await start(shop, data)).stop();
+    const replica = await start(define({ version: 2, previous: shop, migrate: (db) => db.exec(script) }), data);
+    assert.deepEqual([replica.version, await replica.queries.count("orders")], [version, orders], script);
+  }
+  assert.match(notices.findLast(({ kind }) => kind === "migration-failed").message, /dependent rows yourself/);
+});
+
 test("the documented rebuild of a table keeps all rows, and checks the foreign keys", async () => {
   const rebuild = (condition) => (db) =>
     db.exec(`PRAGMA foreign_keys = OFF; BEGIN TRANSACTION; CREATE TABLE next (id INTEGER PRIMARY KEY, name NOT NULL);

@@ -1,0 +1,58 @@
+/**
+ * The transaction of a migration or a rehearsal. SQLite's procedure for rebuilding a table needs foreign keys off, and ON DELETE CASCADE
+ * needs them on. The setting cannot change inside a transaction. So the first attempt has them off. If it leaves rows that an action of
+ * their key would have dealt with, and has dropped no table, a second attempt has them on.
+ */
+
+import type { MaybePromise } from "../machine.js";
+import type { Connection } from "./connection.js";
+import type { SqliteDatabase } from "./driver.js";
+import { findViolation, hasForeignKeys } from "./foreign-keys.js";
+import { SavedSettings } from "./pragmas.js";
+import { TransactionScope } from "./transaction-scope.js";
+
+const HINT =
+  "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
+  "dependent rows yourself";
+
+export async function migrate(
+  connection: Connection<SqliteDatabase>,
+  index: number,
+  apply: () => MaybePromise<void>,
+  kind: "migration" | "rehearsal",
+): Promise<void> {
+  const { raw } = connection;
+  const hasKeys = hasForeignKeys(raw);
+  const settings = new SavedSettings(raw);
+  settings.save();
+  const rollBack = () => {
+    connection.reset();
+    settings.restore();
+  };
+  const attempt = async (scope: TransactionScope) => {
+    connection.run("BEGIN IMMEDIATE");
+    await scope.execute(apply);
+    const violation = hasKeys ? findViolation(raw) : undefined;
+    if (violation === undefined) return;
+    throw new Error(violation.hasAction && needsKeysOff(scope) ? `${violation.message}. ${HINT}` : violation.message);
+  };
+  try {
+    raw.exec("PRAGMA foreign_keys = OFF");
+    const first = new TransactionScope(connection, index, kind);
+    await attempt(first).catch(async (error: unknown) => {
+      if (!hasKeys || needsKeysOff(first) || first.failure !== undefined || !findViolation(raw)?.hasAction) throw error;
+      rollBack();
+      const second = new TransactionScope(connection, index, kind);
+      await attempt(second);
+      // The first attempt has failed before this DROP TABLE, which has now deleted rows of other tables.
+      if (needsKeysOff(second)) throw error;
+    });
+    if (kind === "migration") connection.run("COMMIT");
+  } finally {
+    rollBack();
+  }
+}
+
+function needsKeysOff({ dropsTable, wantsKeysOff }: TransactionScope): boolean {
+  return dropsTable || wantsKeysOff;
+}

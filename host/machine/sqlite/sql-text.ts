@@ -1,0 +1,54 @@
+/** Reads the text of SQL as far as the store needs: its statements, and their outermost words. */
+
+export const COMMENT = /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)/g;
+const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
+/** A semicolon, or a part in which a semicolon ends nothing. */
+const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
+const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
+const TRIGGER = /^CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
+
+/** Joined with semicolons, the parts are the script again. A trigger with its body is one part. */
+export function splitScript(sql: string): string[] {
+  const statements: string[] = [];
+  let [start, partStart, isInTrigger] = [0, 0, false];
+  for (const { 0: token, index } of sql.matchAll(SEPARATOR)) {
+    if (token !== ";") continue;
+    const words = sql.slice(partStart, index).replace(COMMENT, " ").trim();
+    partStart = index + 1;
+    isInTrigger = isInTrigger ? words.toUpperCase() !== "END" : TRIGGER.test(words);
+    if (isInTrigger) continue;
+    statements.push(sql.slice(start, index));
+    start = partStart;
+  }
+  return [...statements, sql.slice(start)];
+}
+
+/**
+ * The words and dots of a statement outside of parentheses, with one space between them. Quoted text gets double quotes, and its spaces
+ * become NUL, so that it stays one word.
+ * @example
+ * outline("INSERT INTO temp.[ids] (id) VALUES (1)"); // 'INSERT INTO temp . "ids" VALUES'
+ */
+export function outline(statement: string): string {
+  const words: string[] = [];
+  let depth = 0;
+  for (const [token] of statement.trimStart().matchAll(TOKEN)) {
+    if (token === "(" || token === ")") depth += token === "(" ? 1 : -1;
+    else if (depth > 0 || /^[-/]/.test(token)) continue;
+    else words.push(/^['"`[]/.test(token) ? `"${token.slice(1, -1).replaceAll(" ", "\0")}"` : token);
+  }
+  return words.join(" ");
+}
+
+/** The name that a word of an {@link outline} stands for. */
+export function nameOf(word: string): string {
+  return word.startsWith('"') ? word.slice(1, -1).replaceAll("\0", " ") : word;
+}
+
+export function quoteText(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
+}
+
+export function quoteName(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
+}

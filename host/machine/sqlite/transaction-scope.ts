@@ -1,0 +1,124 @@
+/** The rules for the code of one entry. It cannot leave the replica's transaction, or hide a failure of the disk. */
+
+import type { MaybePromise, TransactionKind } from "../machine.js";
+import type { Connection, Scope, Sql } from "./connection.js";
+import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
+import { isFatalIfCaught } from "./failures.js";
+import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./foreign-keys.js";
+import { ROLLBACK } from "./nesting.js";
+
+export const BATCH_LOST = "the database has lost the transaction of a batch";
+const SAVEPOINT = "SAVEPOINT metalraft_entry";
+const RELEASE = "RELEASE metalraft_entry";
+const UNDO = "ROLLBACK TO metalraft_entry";
+const STORE_INDEX = `REPLACE INTO ${INDEX_TABLE} VALUES (1, ?)`;
+
+export class TransactionScope implements Scope {
+  /** Whether the entry is to keep nothing but its index. */
+  isUndone = false;
+  /** Whether the application has tried to turn foreign keys off, and has dropped a table. */
+  wantsKeysOff = false;
+  dropsTable = false;
+  /** An error that the application has got, and may have caught, and that ends the entry all the same. */
+  failure: unknown;
+  #hasBegun = false;
+
+  /** @param hasLostEarlier asked when a statement has ended the transaction: whether earlier entries have gone with it */
+  constructor(
+    private readonly connection: Connection<SqliteDatabase>,
+    private readonly index: number,
+    private readonly kind: TransactionKind,
+    private readonly hasLostEarlier: () => boolean = () => false,
+  ) {}
+
+  /** Runs the entry in a savepoint of the open transaction. */
+  async execute(apply: () => MaybePromise<void>): Promise<void> {
+    const { connection } = this;
+    this.#enter();
+    connection.scope = this;
+    connection.isVerbatim = this.kind === "verbatim";
+    try {
+      const applying = apply();
+      if (applying !== undefined) await applying;
+    } finally {
+      connection.scope = undefined;
+      connection.isVerbatim = false;
+      connection.closeIterators();
+    }
+    if (this.failure !== undefined) throw this.failure;
+    this.#rejoin();
+    if (this.isUndone) this.#ifSavepoint(UNDO);
+    // A command that has ended between BEGIN and COMMIT keeps nothing of that part.
+    else if (this.#hasBegun && !this.#isMigration) this.#ifSavepoint(ROLLBACK);
+    // This also ends the savepoints that the application has left open.
+    const isReleased = this.#ifSavepoint(RELEASE);
+    if (isReleased && !this.isUndone) return;
+    // Without its savepoint, the transaction is one that the application has begun.
+    if (!isReleased && this.hasLostEarlier()) throw new Error(BATCH_LOST);
+    connection.setReadOnly(false);
+    connection.run(STORE_INDEX, this.index);
+  }
+
+  run<Result>(sql: Sql, call: () => Result): Result {
+    if (this.failure !== undefined) throw this.failure;
+    this.#hasBegun ||= sql.begins;
+    try {
+      this.#rejoin();
+      if (sql.isStructural && this.kind !== "verbatim") this.#admit(sql.text);
+      return call();
+    } catch (error) {
+      if (isFatalIfCaught(this.connection.raw, error)) this.failure = error;
+      throw error;
+    } finally {
+      // At once, because a driver's own `transaction()` would commit its part outside of ours.
+      if (!this.connection.isInTransaction) this.#checkLoss();
+    }
+  }
+
+  get #isMigration(): boolean {
+    return this.kind === "migration" || this.kind === "rehearsal";
+  }
+
+  #admit(text: string): void {
+    this.wantsKeysOff ||= KEYS_OFF.test(text);
+    this.dropsTable ||= DROPS_TABLE.test(text);
+    if (this.wantsKeysOff) checkDrops(this.connection.raw, text);
+  }
+
+  /** The index comes first, so every command finds `last_insert_rowid()` and `changes()` at 1. */
+  #enter(): void {
+    this.connection.run(SAVEPOINT);
+    this.connection.run(STORE_INDEX, this.index);
+  }
+
+  /** A statement with the conflict resolution ROLLBACK ends the transaction, and the command may go on. */
+  #rejoin(): void {
+    const { connection } = this;
+    if (connection.isInTransaction) return;
+    if (this.#isMigration) throw new Error("a statement has rolled the migration back");
+    this.#checkLoss();
+    if (this.failure !== undefined) throw this.failure;
+    connection.closeIterators();
+    connection.run("BEGIN IMMEDIATE");
+    this.#enter();
+  }
+
+  /** After a loss, the command sees a wrong state. A transaction that is never committed takes the writes that pass no wrapper. */
+  #checkLoss(): void {
+    this.connection.closeIterators();
+    if (!this.hasLostEarlier()) return;
+    this.failure = new Error(BATCH_LOST);
+    this.connection.run("BEGIN");
+  }
+
+  /** @returns false if the savepoint of the statement does not exist */
+  #ifSavepoint(sql: string): boolean {
+    try {
+      this.connection.run(sql);
+      return true;
+    } catch (error) {
+      if (!String(error).includes("no such savepoint")) throw error;
+      return false;
+    }
+  }
+}

@@ -1,0 +1,184 @@
+/**
+ * The transactions of a connection. The entries of a batch share one, with a savepoint each, as long as no command can tell that from a
+ * transaction of its own. Members cut their batches differently, so no outcome may depend on them:
+ *
+ *   a commit has effects of its own   deferred constraints, virtual tables, attached databases: such a database never shares
+ *   an entry may have changed that    it has run a pragma, or changed the schema: it is committed at once, and the sharing ends
+ *   an entry fails, or rolls back     all uncommitted entries are rolled back, and run again with a transaction each
+ *
+ * No outcome has left the member before the batch has ended.
+ */
+
+import type { MaybePromise, TransactionKind } from "../machine.js";
+import type { Connection } from "./connection.js";
+import { type Executable, hasTable, type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
+import { migrate } from "./migration.js";
+import { VACUUM_TABLE } from "./nesting.js";
+import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
+
+/** A ROLLBACK clause would be handled correctly too, at the price of running commands twice. */
+const OBSTACLES = `SELECT (SELECT count(*) FROM pragma_database_list WHERE seq > 1) + count(*)
+  FROM (SELECT sql FROM sqlite_master UNION ALL SELECT sql FROM sqlite_temp_master)
+  WHERE instr(upper(sql), 'DEFERRED') OR instr(upper(sql), 'ROLLBACK') OR upper(sql) GLOB 'CREATE VIRTUAL *'`;
+
+interface Step {
+  readonly index: number;
+  readonly apply: () => MaybePromise<void>;
+}
+
+/** The result of the last look at the schema. It holds while both counters stand still. */
+interface Verdict {
+  readonly allowsSharing: boolean;
+  readonly structuralCalls: number;
+  readonly schemaVersion: number;
+}
+
+export class Transactions {
+  /** That of the next transaction. */
+  kind: TransactionKind = "command";
+  #isSharing = false;
+  /** Entries that have run, and are not committed. While there are any, a transaction must be open. */
+  #uncommitted: Step[] = [];
+  #verdict: Verdict | undefined;
+  #scope: TransactionScope | undefined;
+
+  constructor(private readonly connection: Connection<SqliteDatabase>) {}
+
+  /** The commands that `apply` runs may share a transaction. All of them are committed when this resolves. */
+  async batch<Result>(apply: () => Promise<Result>): Promise<Result> {
+    this.#isSharing = this.#canShare();
+    try {
+      const result = await apply();
+      this.#commit();
+      return result;
+    } catch (error) {
+      // The replica may go on after the entry that has failed.
+      if (this.connection.isInTransaction) this.#commit();
+      throw error;
+    } finally {
+      this.#isSharing = false;
+      this.#uncommitted = [];
+      this.connection.reset();
+    }
+  }
+
+  /** May call `apply` again after it has rolled back the changes of an earlier call. */
+  run(index: number, apply: () => MaybePromise<void>): Promise<void> {
+    const { kind } = this;
+    this.kind = "command";
+    return this.#isSharing && kind === "command"
+      ? this.#share({ index, apply })
+      : this.#runAlone({ index, apply }, kind);
+  }
+
+  /** The running command will keep none of its changes. */
+  undoCommand(): void {
+    if (this.#scope !== undefined) this.#scope.isUndone = true;
+  }
+
+  async #share(step: Step): Promise<void> {
+    const { connection } = this;
+    try {
+      this.#prepareWrite();
+      if (this.#uncommitted.length === 0) connection.run("BEGIN IMMEDIATE");
+      else this.#expectTransaction();
+      this.#scope = new TransactionScope(connection, step.index, "command", () => this.#endEarly());
+      await this.#scope.execute(step.apply);
+      if (this.#isSharing && this.#isVerdictCurrent() && !connection.hasSeenRollback) {
+        this.#uncommitted.push(step);
+        return;
+      }
+      this.#isSharing = false;
+      connection.run("COMMIT");
+      this.#uncommitted = [];
+    } catch (error) {
+      connection.reset();
+      if (!this.#endEarly()) throw error;
+      return this.#repeat(step);
+    }
+    if (connection.hasSeenVacuum) vacuumIfDue(connection.raw);
+  }
+
+  /** If an earlier entry fails now, it stays uncommitted, and so the batch fails too. */
+  async #repeat(last: Step): Promise<void> {
+    for (const step of this.#uncommitted) await this.#runAndCommit(step, "command");
+    this.#uncommitted = [];
+    await this.#runAlone(last, "command");
+  }
+
+  async #runAlone(step: Step, kind: TransactionKind): Promise<void> {
+    const { connection } = this;
+    this.#isSharing = false;
+    this.#commit();
+    this.#prepareWrite();
+    if (kind === "migration" || kind === "rehearsal") await migrate(connection, step.index, step.apply, kind);
+    else await this.#runAndCommit(step, kind);
+    if (connection.hasSeenVacuum) vacuumIfDue(connection.raw);
+  }
+
+  async #runAndCommit({ apply, index }: Step, kind: TransactionKind): Promise<void> {
+    const { connection } = this;
+    try {
+      connection.run("BEGIN IMMEDIATE");
+      this.#scope = new TransactionScope(connection, index, kind);
+      await this.#scope.execute(apply);
+      connection.run("COMMIT");
+    } finally {
+      connection.reset();
+    }
+  }
+
+  #prepareWrite(): void {
+    this.connection.closeIterators();
+    this.connection.setReadOnly(false);
+  }
+
+  #commit(): void {
+    if (this.#uncommitted.length === 0) return;
+    this.#expectTransaction();
+    this.connection.run("COMMIT");
+    this.#uncommitted = [];
+  }
+
+  #expectTransaction(): void {
+    if (!this.connection.isInTransaction) throw new Error(BATCH_LOST);
+  }
+
+  /**
+   * The shared transaction has ended early, and so does the sharing.
+   * @returns whether entries were lost. A COMMIT that has passed no wrapper loses none
+   */
+  #endEarly(): boolean {
+    this.#isSharing = false;
+    const last = this.#uncommitted.at(-1);
+    if (last !== undefined && storedIndexOf(this.connection.raw) >= last.index) this.#uncommitted = [];
+    return this.#uncommitted.length > 0;
+  }
+
+  #canShare(): boolean {
+    const { connection } = this;
+    if (!connection.isTrackedFromStart || connection.hasSeenRollback) return false;
+    connection.closeIterators();
+    if (!this.#isVerdictCurrent()) {
+      this.#verdict = {
+        allowsSharing: selectNumber(connection.raw, OBSTACLES) === 0,
+        structuralCalls: connection.structuralCalls,
+        schemaVersion: connection.readPragma("schema_version"),
+      };
+    }
+    return this.#verdict?.allowsSharing === true;
+  }
+
+  #isVerdictCurrent(): boolean {
+    const { connection } = this;
+    return (
+      this.#verdict?.structuralCalls === connection.structuralCalls &&
+      this.#verdict.schemaVersion === connection.readPragma("schema_version")
+    );
+  }
+}
+
+/** VACUUM may change rowids, so all members do it before the same command, also after a crash. */
+export function vacuumIfDue(db: Executable): void {
+  if (hasTable(db, VACUUM_TABLE)) db.exec(`VACUUM; DROP TABLE ${VACUUM_TABLE}`);
+}
