@@ -50,6 +50,7 @@ export type ReplicaNoticeKind =
   | "activated"
   | "upgrade-waits"
   | "migration-failed"
+  | "leader-stuck"
   | "commands-withdrawn"
   | "programs-differ"
   | "state-needed"

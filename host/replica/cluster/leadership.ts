@@ -1,6 +1,8 @@
 /** This replica's terms as the leader, and the work that runs during them. */
 
+import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
+import { RaftError } from "../../node/errors.js";
 import type { ProgramContext } from "../context.js";
 
 /**
@@ -99,8 +101,9 @@ export class Leadership {
 
   /** Catches up, and then keeps the log in step with the members' programs. */
   async #lead(leaderTerm: LeaderTerm): Promise<void> {
-    const { heartbeat, node, queue, runtime } = this.#context;
+    const { heartbeat, id, node, notice, queue, runtime } = this.#context;
     const { signal } = leaderTerm.controller;
+    let reported: string | undefined;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
         await node.read("index");
@@ -109,8 +112,14 @@ export class Leadership {
         leaderTerm.isReady = true;
         this.#wake();
         await this.#upgrades.pursue(signal);
-      } catch {
+      } catch (error) {
         // The leader is not ready yet, or is no leader any more.
+        const isExpected = error instanceof RaftError || signal.aborted || !node.status.running;
+        if (!isExpected && reasonOf(error) !== reported) {
+          reported = reasonOf(error);
+          const message = `member ${id} leads, but cannot found the cluster or activate a version, and tries again: ${reported}`;
+          notice({ kind: "leader-stuck", message });
+        }
       }
       await sleep(runtime, ms, signal);
     }

@@ -1,6 +1,14 @@
-/** Each member tries a migration on its own state, with its own program, before the leader activates the version. */
+/**
+ * Each member tries a migration on its own state, with its own program, before the leader activates the version.
+ *
+ *   untried    the next request runs the migration
+ *   passed     on the state as of one index. When the state changes, it is untried again
+ *   failed     requests fail at once until a time, because commands may repair the data
+ *   given up   the migration has passed, and then failed at its activation. This program rehearses no more
+ */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import type { Undo } from "../../machine/machine.js";
 import { ask, serve } from "../../member/context.js";
@@ -9,7 +17,7 @@ import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
 
-/** Commands may repair the data, so a failed migration is tried again: after this many election timeouts, or this many times its duration. */
+/** A failed migration is tried again after this many election timeouts, or this many times its duration. */
 const RETRY_TIMEOUTS = 5;
 const IDLE_PER_COST = 100;
 /** Election timeouts for which a rehearsal stays {@link Rehearsals.isFresh}. */
@@ -24,17 +32,32 @@ interface Request {
 
 type Verdict = "passed" | "failed" | "behind";
 
+interface Passed {
+  readonly name: "passed";
+  readonly version: number;
+  /** See `Interpreter.changedAt`. */
+  readonly changedAt: number;
+  /** Brings back the state that the rehearsal had. */
+  readonly undo: Undo | undefined;
+  readonly freshUntil: number;
+}
+
+type State =
+  | { readonly name: "untried" }
+  | Passed
+  | { readonly name: "failed"; readonly until: number }
+  | { readonly name: "given up" };
+
 export class Rehearsals {
   readonly #context: ProgramContext;
-  /** The last rehearsal that passed, and the state that it had. */
-  #passed: { readonly version: number; readonly changedAt: number; readonly undo: Undo | undefined } | undefined;
-  #freshUntil = 0;
-  #retryAt = Number.NEGATIVE_INFINITY;
+  #state: State = { name: "untried" };
   #lastProblem = "";
   /** The ms that the last rehearsal took. */
   #cost = 0;
   /** Peers get this many times the cost and an election timeout. It doubles while that is too little. */
   #allowance = 1;
+  /** As the leader, this member has waited for peers in vain, and lets commands run until then. Its own pass stays valid. */
+  #pausedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(context: ProgramContext) {
     this.#context = context;
@@ -42,7 +65,8 @@ export class Rehearsals {
   }
 
   get isBackingOff(): boolean {
-    return this.#context.runtime.now() < this.#retryAt;
+    const [state, now] = [this.#state, this.#context.runtime.now()];
+    return state.name === "given up" || (state.name === "failed" && now < state.until) || now < this.#pausedUntil;
   }
 
   /**
@@ -50,28 +74,26 @@ export class Rehearsals {
    * has tried to activate, because they would make another rehearsal necessary.
    */
   get isFresh(): boolean {
-    const { interpreter, runtime } = this.#context;
-    return this.#passed?.changedAt === interpreter.changedAt && runtime.now() < this.#freshUntil;
+    const passed = this.#validPass();
+    return passed !== undefined && this.#context.runtime.now() < passed.freshUntil;
   }
 
   expire(): void {
-    this.#freshUntil = 0;
+    if (this.#state.name === "passed") this.#enter({ ...this.#state, freshUntil: Number.NEGATIVE_INFINITY });
   }
 
   /** Frees the copy of a state that has changed since. */
   forgetStale(): void {
-    if (this.#passed?.changedAt !== this.#context.interpreter.changedAt) this.#passed = undefined;
+    if (this.#state.name === "passed" && this.#validPass() === undefined) this.#enter({ name: "untried" });
   }
 
   /**
-   * After a failure at the activation: brings back the state that the rehearsal had. This program then rehearses no more.
+   * After a failure at the activation: brings back the state that the rehearsal had.
    * @returns false if this process has not rehearsed on that state
    */
   async restoreState(): Promise<boolean> {
-    this.forgetStale();
-    const undo = this.#passed?.undo;
-    this.#passed = undefined;
-    this.#retryAt = Number.POSITIVE_INFINITY;
+    const undo = this.#validPass()?.undo;
+    this.#enter({ name: "given up" });
     await undo?.();
     return undo !== undefined;
   }
@@ -95,9 +117,22 @@ export class Rehearsals {
     if (verdicts.includes("behind") && !signal.aborted) {
       this.#allowance = Math.min(2 * this.#allowance, MAX_ALLOWANCE);
       // Commands get at least as much time as they have waited.
-      this.#retryAt = Math.max(this.#retryAt, 2 * runtime.now() - begun);
+      this.#pausedUntil = Math.max(this.#pausedUntil, 2 * runtime.now() - begun);
     }
     return verdicts.every((verdict) => verdict === "passed");
+  }
+
+  #enter(next: State): void {
+    invariant(
+      this.#state.name !== "given up" || next.name === "given up",
+      "a program that has given up rehearses no more",
+    );
+    this.#state = next;
+  }
+
+  #validPass(): Passed | undefined {
+    const state = this.#state;
+    return state.name === "passed" && state.changedAt === this.#context.interpreter.changedAt ? state : undefined;
   }
 
   async #rehearse({ index, version }: Request): Promise<Verdict> {
@@ -115,17 +150,18 @@ export class Rehearsals {
   async #migrate(version: number): Promise<Verdict> {
     const { electionTimeout, id, interpreter, notice, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
-    if (this.#passed?.version === version && this.#passed.changedAt === changedAt) return "passed";
+    if (this.#validPass()?.version === version) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
     const result = await versions.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
     if (typeof result !== "string") {
-      this.#passed = { version, changedAt, undo: result };
-      this.#freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
+      const freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
+      this.#enter({ name: "passed", version, changedAt, undo: result, freshUntil });
       return "passed";
     }
-    this.#retryAt = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
+    const until = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
+    this.#enter({ name: "failed", until });
     const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
     if (result !== this.#lastProblem) notice({ kind: "migration-failed", message });
     this.#lastProblem = result;

@@ -1,10 +1,19 @@
 /**
  * The leader keeps the log in step with the members' programs. It founds the cluster, raises the cluster version, activates a version or a command
  * when all members have it, and withdraws a command when a member no longer has it.
+ *
+ *   state        the leader                              takes commands                  next
+ *   idle         waits for news of the members           yes                             rehearsing, activating
+ *   rehearsing   has all members try the migration       no                              idle, activating
+ *   activating   waits until its entry is applied        unless it follows a rehearsal   idle
+ *
+ * Each term begins idle.
  */
 
+import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
+import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
@@ -19,12 +28,19 @@ export interface UpgradesOptions {
   propose(entry: Uint8Array): Promise<void>;
 }
 
+type State =
+  | { readonly name: "idle" }
+  | { readonly name: "rehearsing" }
+  | { readonly name: "activating"; readonly isRehearsed: boolean };
+
+const IDLE: State = { name: "idle" };
+
 export class Upgrades {
   readonly #context: ProgramContext;
   readonly #options: UpgradesOptions;
   readonly #release: MachineVersion;
-  /** The signal of the term that waits for a rehearsal. */
-  #rehearsing: AbortSignal | undefined;
+  /** The state, with the signal of the term that has set it. The work of an earlier term may still be ending. */
+  #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
   #lastWait = "";
 
   constructor(context: ProgramContext, options: UpgradesOptions) {
@@ -35,7 +51,9 @@ export class Upgrades {
 
   /** A migration must meet exactly the state that it was rehearsed on. */
   get holdsCommands(): boolean {
-    return this.#rehearsing?.aborted === false || this.#options.rehearsals.isFresh;
+    const state = this.#state;
+    const isHolding = state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
+    return isHolding || this.#options.rehearsals.isFresh;
   }
 
   /** The work of a leader that has caught up, before it counts as ready. */
@@ -80,6 +98,24 @@ export class Upgrades {
     }
   }
 
+  get #state(): State {
+    return this.#latest?.term.aborted === false ? this.#latest.state : IDLE;
+  }
+
+  /** Does some work in a state, and is idle afterwards. */
+  async #within(state: State, term: AbortSignal, work: () => Promise<void>): Promise<void> {
+    term.throwIfAborted();
+    const { name } = this.#state;
+    invariant(name !== "activating", "only one activation is in flight");
+    invariant(name !== "rehearsing" || state.name === "activating", "only one rehearsal is in flight");
+    this.#latest = { state, term };
+    try {
+      await work();
+    } finally {
+      if (this.#latest?.term === term) this.#latest = undefined;
+    }
+  }
+
   /** A founding needs only a majority, so the members that are up decide. */
   async #found(signal: AbortSignal): Promise<void> {
     const { heartbeat, runtime } = this.#context;
@@ -89,7 +125,7 @@ export class Upgrades {
     const statuses = monitor.statuses();
     const known = statuses.flatMap(([, status]) => status ?? []);
     const common = commonClusterVersion(known);
-    if (2 * known.length <= statuses.length) throw new Error("too few members have told their release");
+    if (2 * known.length <= statuses.length) throw new NotReadyError();
     const isVersioned = common >= ClusterVersion.V0_3;
     if (isVersioned) await this.#propose(EntryKind.CLUSTER_VERSION, common, signal);
     const firstState = isVersioned ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
@@ -121,16 +157,15 @@ export class Upgrades {
     const { version } = this.#release;
     if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
       return this.#activate(this.#release, signal);
-    this.#rehearsing = signal;
-    try {
-      const index = node.status.lastIndex;
-      const hasPassed = await this.#options.rehearsals.passEverywhere({ version, index }, signal);
-      if (hasPassed && node.status.lastIndex === index) await this.#activate(this.#release, signal);
-      // The leader has appended an entry of its own. A lone member's start waits for this attempt, and not for the next.
-      else if (hasPassed && peers().length === 0) await this.#upgrade(signal);
-    } finally {
-      if (this.#rehearsing === signal) this.#rehearsing = undefined;
-    }
+    const index = node.status.lastIndex;
+    let isOutdated = false;
+    await this.#within({ name: "rehearsing" }, signal, async () => {
+      if (!(await this.#options.rehearsals.passEverywhere({ version, index }, signal))) return;
+      isOutdated = node.status.lastIndex !== index;
+      if (!isOutdated) await this.#activate(this.#release, signal);
+    });
+    // The leader has appended an entry of its own. A lone member's start waits for this attempt, and not for the next.
+    if (isOutdated && peers().length === 0) await this.#upgrade(signal);
   }
 
   #canRaise(): boolean {
@@ -163,7 +198,8 @@ export class Upgrades {
 
   #activate(release: MachineVersion, signal: AbortSignal, more: Partial<Activation> = {}): Promise<void> {
     const activation = this.#context.interpreter.versions.activationOf(release);
-    return this.#propose(EntryKind.ACTIVATE, { ...activation, ...more }, signal);
+    const state = { name: "activating", isRehearsed: this.#state.name === "rehearsing" } as const;
+    return this.#within(state, signal, () => this.#propose(EntryKind.ACTIVATE, { ...activation, ...more }, signal));
   }
 
   async #propose(kind: number, body: unknown, signal: AbortSignal): Promise<void> {
