@@ -6,8 +6,8 @@ import { decodeRequest, isRequest } from "../../kv/request.js";
 import { decodeData } from "../../machine/codec.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import type { ListedCommand } from "../../replica/inspection/inspection.js";
-import { inputOf } from "../../replica/state/deduplication.js";
-import { decodeEntry, isEntry } from "../../replica/state/entry.js";
+import { inputOf, keyFieldsOf } from "../../replica/state/deduplication.js";
+import { decodeEntry, EntryKind, isEntry } from "../../replica/state/entry.js";
 import { decodeEnvelope, isEnvelope } from "../../session/envelope.js";
 
 /** The commands that are listed by default. */
@@ -40,7 +40,8 @@ function decode({ record }: DirectoryReader, bytes: Uint8Array): Decoded {
 function replicaCommand(bytes: Uint8Array): Decoded {
   const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
   if (entry === undefined || entry.name === "") return undefined;
-  return { time: entry.time, name: entry.name, input: decodeData(inputOf(entry)) };
+  const command = { time: entry.time, name: entry.name, input: decodeData(inputOf(entry)) };
+  return entry.kind === EntryKind.KEYED_COMMAND ? { ...command, key: keyFieldsOf(entry).key } : command;
 }
 
 function storeCommand(bytes: Uint8Array): Decoded {

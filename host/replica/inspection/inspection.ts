@@ -22,6 +22,8 @@ export interface ListedCommand {
   readonly time?: number;
   readonly name: string;
   readonly input: unknown;
+  /** Its idempotency key. */
+  readonly key?: string;
   /** After a replay, one of these is set. */
   readonly result?: unknown;
   readonly error?: unknown;

@@ -153,6 +153,14 @@ describe("metalraft inspect of a replica", () => {
     });
   });
 
+  it("lists the key of a command, so that it can be sent again as it was", async () => {
+    const replica = await startReplica(counter, { data: path("data") });
+    await replica.commands.add(4000, { key: "order-7" }).finally(() => replica.stop());
+    const { commands } = JSON.parse((await inspect("--json")).stdout);
+    expect(commands.slice(-2)).toMatchObject([{ input: 300 }, { input: 4000, key: "order-7" }]);
+    expect(commands.at(-2)).not.toHaveProperty("key");
+  });
+
   it("refuses another machine, an index that it lacks, and a running member", async () => {
     expect((await inspect(...machine('name: "other"'))).stderr).toContain('holds machine "counter"');
     expect((await inspect("--until", "999")).stderr).toContain("the log ends at");
