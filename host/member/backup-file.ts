@@ -7,11 +7,11 @@ import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { SnapshotFile } from "../storage/snapshot/file.js";
-import { BLOCK_BYTES } from "../storage/snapshot/format.js";
+import { BLOCK_BYTES, BLOCK_STRIDE, blockChecksum, CHECKSUM_BYTES, encodeHeader } from "../storage/snapshot/format.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { FileWriter } from "../storage/snapshot/writer.js";
 import type { EntryPosition } from "../traits/machine.js";
-import { StorageError } from "../traits/storage.js";
+import { DamageError, StorageError } from "../traits/storage.js";
 import { type BackupOwner, decodeLabel } from "./backup-label.js";
 
 /** @returns why a backup cannot be written under this name; undefined if it can */
@@ -56,6 +56,30 @@ export async function writeBackup(
   }
 }
 
+/** The bytes of the file that {@link writeBackup} would write, for a download. */
+export async function* backupFilePieces(
+  info: SnapshotInfo,
+  contents: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  yield encodeHeader(info);
+  let [block, number, filled] = [Buffer.alloc(BLOCK_STRIDE), 0, 0];
+  for await (const piece of contents) {
+    for (let rest = piece; rest.length > 0; ) {
+      const size = Math.min(BLOCK_BYTES, info.bytes - number * BLOCK_BYTES);
+      if (size <= 0) throw new RangeError(`the backup is longer than its ${info.bytes} bytes`);
+      const part = rest.subarray(0, size - filled);
+      block.set(part, CHECKSUM_BYTES + filled);
+      filled += part.length;
+      rest = rest.subarray(part.length);
+      if (filled < size) continue;
+      const whole = block.subarray(0, CHECKSUM_BYTES + size);
+      whole.writeUInt32LE(blockChecksum(info, number, whole.subarray(CHECKSUM_BYTES)));
+      yield whole;
+      [block, number, filled] = [Buffer.alloc(BLOCK_STRIDE), number + 1, 0];
+    }
+  }
+}
+
 /**
  * Opens a backup. The caller checks the rest of it before use, and closes it.
  * @param owner undefined for the key-value server
@@ -66,7 +90,7 @@ export function openBackup(
   owner: BackupOwner | undefined,
   fileSystem: FileSystem = new NodeFileSystem(),
 ): SnapshotFile {
-  const backup = SnapshotFile.open(new CheckedFileSystem(fileSystem), file);
+  const backup = openFile(new CheckedFileSystem(fileSystem), file);
   try {
     const start = new Uint8Array(BLOCK_BYTES);
     const found = decodeLabel(start.subarray(0, backup.read(0, start)), file);
@@ -76,6 +100,25 @@ export function openBackup(
   } catch (error) {
     backup.close();
     throw error;
+  }
+}
+
+function openFile(fileSystem: FileSystem, file: string): SnapshotFile {
+  try {
+    return SnapshotFile.open(fileSystem, file);
+  } catch (error) {
+    if (!(error instanceof DamageError) || decodeLabel(startOf(fileSystem, file), file) === undefined) throw error;
+    const reason = `${file} is the stream that GET /v1/backup sends to metalraft backup, without the header and checksums of a backup`;
+    throw new StorageError(`${reason}: take a new one with metalraft backup FILE, or with replica.backup()`, file);
+  }
+}
+
+function startOf(fileSystem: FileSystem, name: string): Uint8Array {
+  const [file, start] = [fileSystem.open(name, "read"), new Uint8Array(BLOCK_BYTES)];
+  try {
+    return start.subarray(0, file.read(start, 0));
+  } finally {
+    file.close();
   }
 }
 

@@ -8,7 +8,6 @@ import { checkReadiness } from "../../member/readiness.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
-import type { EntryPosition } from "../../traits/machine.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
@@ -32,8 +31,8 @@ export interface OperationsOptions {
   readonly signal: AbortSignal;
 }
 
-/** Stores or sends the contents of a backup. */
-export type BackupSink<Result> = (position: EntryPosition, pieces: AsyncIterable<Uint8Array>) => Promise<Result>;
+/** Stores or sends the contents of a backup. `info.bytes` is their length. */
+export type BackupSink<Result> = (info: SnapshotInfo, pieces: AsyncIterable<Uint8Array>) => Promise<Result>;
 
 export class Operations {
   readonly machine: Machine;
@@ -78,7 +77,9 @@ export class Operations {
     const { node, snapshots } = this.#options;
     await this.#awaitCurrent(options);
     const info = await node.snapshot();
-    return snapshots.pin(info.index, () => sink(info, this.#pieces(info, options.signal)));
+    const label = encodeLabel(backupOwnerOf(this.machine));
+    const labelled = { ...info, bytes: label.length + info.bytes };
+    return snapshots.pin(info.index, () => sink(labelled, this.#pieces(label, info, options.signal)));
   }
 
   async backupToFile(file: string, options: CallOptions): Promise<SnapshotInfo> {
@@ -89,9 +90,13 @@ export class Operations {
     return this.backup((position, pieces) => writeBackup(file, position, pieces), options);
   }
 
-  async *#pieces({ bytes, index }: SnapshotInfo, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array> {
+  async *#pieces(
+    label: Uint8Array,
+    { bytes, index }: SnapshotInfo,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Uint8Array> {
     const { snapshots } = this.#options;
-    yield encodeLabel(backupOwnerOf(this.machine));
+    yield label;
     for (let at = 0; at < bytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
       await snapshots.prefetch(index, at, piece.length);

@@ -1,10 +1,13 @@
 /** The server's administration routes at a replica. Its members have no HTTP addresses, so peer requests reach them. */
 
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
+import { TIMEOUT_HEADER } from "../../client/headers.js";
 import { HttpError } from "../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../http/response.js";
+import { backupFilePieces } from "../../member/backup-file.js";
 import { CorruptError, NotLeaderError, RaftError } from "../../node/errors.js";
 import { NotAppliedError } from "../../replica/calls/limits.js";
+import type { BackupSink } from "../../replica/operations/operations.js";
 import type { MemberView } from "../../replica/operations/remote-admin.js";
 import { clusterOf } from "../../replica/parts.js";
 import type { RunningReplica } from "../../replica/replica.js";
@@ -110,10 +113,12 @@ async function status(
 async function backup({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {
   expectParameters(context.target.query, []);
   const timeout = context.deadline - SYSTEM_RUNTIME.now();
+  // `metalraft backup` makes the file itself. It names a time limit, or at least no user agent, unlike curl and fetch.
+  const wantsFile = context.header(TIMEOUT_HEADER) === undefined && context.header("user-agent") !== undefined;
+  const send: BackupSink<BufferedResponse> = (info, pieces) =>
+    sendBackup(context, info, wantsFile ? backupFilePieces(info, pieces) : pieces);
   try {
-    return await refusing(() =>
-      operations.backup((position, pieces) => sendBackup(context, position, pieces), { timeout }),
-    );
+    return await refusing(() => operations.backup(send, { timeout }));
   } catch (error) {
     if (error instanceof NotAppliedError)
       throw new ClusterError("no leader", "no leader has confirmed that this member is up to date");
