@@ -1,17 +1,20 @@
 /** A call's request in flight: its deadline, its input, and the way to send its response. */
 
 import { concat } from "../base/bytes.js";
+import { reasonOf } from "../base/fs-errors.js";
+import type { Transfer } from "../base/memory-budget.js";
 import { DEFINITE_HEADER } from "../client/headers.js";
-import { CBOR_SEQUENCE_TYPE } from "../client/replica/protocol.js";
-import { type ClientResources, sendPieces } from "../http/backpressure.js";
+import { CBOR_SEQUENCE_TYPE, type Failure } from "../client/replica/protocol.js";
+import { type ClientResources, FREE_RESPONSE_BYTES, sendPieces } from "../http/backpressure.js";
 import { HttpError } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
 import { RequestBody } from "../http/request-body.js";
 import { sendResponse } from "../http/response.js";
 import { toWebRequest } from "../http/web-messages.js";
-import type { Body } from "./call-target.js";
-import { failureOf } from "./failures.js";
+import type { Body, Recipient } from "./call-target.js";
+import { failureOf, isCallerError } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, type Format, requestFormat, responseFormat } from "./formats.js";
+import type { Notify } from "./notices.js";
 import { OWN_ORIGIN } from "./origins.js";
 import { type CallRoute, timeoutOf } from "./requests.js";
 
@@ -24,9 +27,10 @@ const CBOR_NULL = Uint8Array.of(0xf6);
 export interface ContextResources extends ClientResources {
   /** Whether the port is closing, so that a response also ends its connection. */
   isClosing(): boolean;
+  readonly notice: Notify;
 }
 
-export class CallContext {
+export class CallContext implements Recipient {
   readonly format: Format;
   /** Set once the request's origin is checked. */
   origin = OWN_ORIGIN;
@@ -38,6 +42,7 @@ export class CallContext {
   /** The start of the time limit. The wait for the request's body does not count. */
   #started: number;
   #webRequest: Request | undefined;
+  #transfer: Transfer | undefined;
 
   constructor(
     readonly route: CallRoute,
@@ -48,6 +53,19 @@ export class CallContext {
     this.format = responseFormat(request);
     this.#started = resources.runtime.now();
     this.#body = new RequestBody(request, resources, (room) => room);
+  }
+
+  readonly isGone = (): boolean => this.response.closed;
+
+  transfer(): Transfer {
+    this.#transfer ??= this.response.transfer?.() ?? this.resources.budget.transfer();
+    return this.#transfer;
+  }
+
+  /** Ends the charges that the response does not end itself. A result may have been charged after it closed. */
+  release(): void {
+    this.releaseInput();
+    if (this.response.closed) this.#transfer?.release();
   }
 
   /** @returns the ms that are left of the request's time limit */
@@ -101,12 +119,24 @@ export class CallContext {
     const { request, response, status } = this;
     const headers = { "content-type": this.format.type, ...this.origin.headers, ...more };
     this.releaseInput();
+    // A result has this room already. The body of a batch takes over that of its parts.
+    if (body.length > FREE_RESPONSE_BYTES) this.transfer().resize(body.length);
     if (response.headersSent || body.length > PIECE_BYTES) return this.#sendInPieces(headers, bytesOf(body));
     return sendResponse(request, response, { status, headers, body }, this.resources.isClosing(), this.#body.isUnread);
   }
 
+  /** An error's failure for the client. Only the operator learns what is wrong with a caller, because the application made it. */
+  report(error: unknown): Failure {
+    if (isCallerError(error))
+      this.resources.notice({
+        kind: "authorize-failed",
+        message: `authorize has named a bad caller: ${reasonOf(error)}`,
+      });
+    return failureOf(error);
+  }
+
   sendError(error: unknown): Promise<void> {
-    const failure = failureOf(error);
+    const failure = this.report(error);
     const definite = failure.definite === undefined ? undefined : { [DEFINITE_HEADER]: String(failure.definite) };
     this.status = failure.status;
     const isOwn = failure.thrown === undefined && error instanceof HttpError;

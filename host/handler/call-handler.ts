@@ -9,7 +9,7 @@ import { Http1Response, mountedRequest } from "../http/node-messages.js";
 import { errorResponse, sendResponse } from "../http/response.js";
 import { fromWebRequest, WebResponse } from "../http/web-messages.js";
 import { expectKnownFields } from "../machine/machine.js";
-import type { Replica } from "../replica/api.js";
+import type { ReplicaMembers } from "../replica/api.js";
 import { CallProtocol } from "./call-protocol.js";
 import type { CallTarget } from "./call-target.js";
 import { type CallHandlerOptions, checkHandlerOptions } from "./options.js";
@@ -38,7 +38,10 @@ export interface CallHandler {
  * const handler = callHandler(replica, { calls: ["write", "mine"], authorize: (request) => userOf(request.headers.get("cookie")) });
  * createServer(handler.node).listen(8080);
  */
-export function callHandler(replica: Pick<Replica, "id" | "node">, options: CallHandlerOptions): CallHandler {
+export function callHandler<C, Q, Caller>(
+  replica: ReplicaMembers<C, Q, Caller>,
+  options: CallHandlerOptions<NoInfer<Caller>>,
+): CallHandler {
   expectReplica("callHandler", replica);
   expectObject("the options object of callHandler", options);
   expectKnownFields("the options object of callHandler", options, OPTIONS);

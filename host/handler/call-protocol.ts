@@ -6,13 +6,14 @@
  */
 
 import { kindOf } from "../base/checks.js";
+import type { Transfer } from "../base/memory-budget.js";
 import { isTransient } from "../client/replica/errors.js";
 import { type BatchCommand, EVENT_STREAM_TYPE, MAX_BATCH_BYTES, MAX_REQUEST_MS } from "../client/replica/protocol.js";
 import { HttpError, type HttpErrorName, methodNotAllowed, RETRY_AFTER_SECONDS } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
 import { Authorizer } from "./authorizer.js";
 import { CallContext, type ContextResources } from "./call-context.js";
-import type { Body, CallTarget, Consistency } from "./call-target.js";
+import type { Body, CallTarget, Consistency, Recipient } from "./call-target.js";
 import { failureOf } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, JSON_FORMAT } from "./formats.js";
 import { LiveQueries, type LiveQueriesOptions, StreamLimitError, type Subscribe } from "./live-queries.js";
@@ -46,7 +47,6 @@ export interface CallProtocolOptions extends CallHandlerOptions, Pick<LiveQuerie
 }
 
 export class CallProtocol {
-  readonly #names: Readonly<Record<RequestedCall["kind"], ReadonlySet<string>>>;
   readonly #authorizer: Authorizer | undefined;
   readonly #live: LiveQueries;
   readonly #resources: ContextResources;
@@ -56,15 +56,12 @@ export class CallProtocol {
     private readonly target: CallTarget,
     private readonly options: CallProtocolOptions,
   ) {
-    const { authorize, calls, pinConnection } = options;
+    const { authorize, pinConnection } = options;
     const { budget, runtime } = target;
-    const served = (names: readonly string[]) =>
-      new Set(names.filter((name) => calls === true || calls.includes(name)));
     const notice = rateLimited(target);
-    this.#names = { command: served(target.commandNames), query: served(target.queryNames) };
     this.#authorizer = authorize && new Authorizer(authorize, runtime, notice);
     this.#live = new LiveQueries({ target, notice, pinConnection, renews: authorize !== undefined });
-    this.#resources = { budget, runtime, isClosing: () => this.#isClosed };
+    this.#resources = { budget, runtime, notice, isClosing: () => this.#isClosed };
   }
 
   /** @returns the status, when the response has ended */
@@ -78,7 +75,7 @@ export class CallProtocol {
       if (error instanceof HttpError) this.options.onRefused?.(error.error);
       await context.sendError(error);
     } finally {
-      context.releaseInput();
+      context.release();
     }
     return context.status;
   }
@@ -123,7 +120,8 @@ export class CallProtocol {
     if (key !== undefined) this.#expectSessions();
     const input = await context.readInput(this.target.maxInputBytes);
     const encode = (result: unknown) => context.format.encode({ result });
-    await context.send(await this.target.command(name, input, { caller, encode, key, timeout: context.timeLeft() }));
+    const options = { caller, encode, key, recipient: context, timeout: context.timeLeft() };
+    await context.send(await this.target.command(name, input, options));
   }
 
   async #query(context: CallContext): Promise<void> {
@@ -141,7 +139,7 @@ export class CallProtocol {
       await new Promise<void>((resolve) => target.runtime.nextTurn(resolve));
       limits = { consistency: "local", timeout: MAX_REQUEST_MS };
     }
-    await context.send(await target.query(name, input, { caller, encode, ...limits }));
+    await context.send(await target.query(name, input, { caller, encode, recipient: context, ...limits }));
   }
 
   async #watch(context: CallContext): Promise<void> {
@@ -180,31 +178,42 @@ export class CallProtocol {
   }
 
   async #batch(context: CallContext): Promise<void> {
-    const { format } = context;
+    const [{ format }, { budget }] = [context, this.target];
     this.#expectSessions();
     const { commands, lowest, session } = parseBatch(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
     // The commands keep their order, however long each one's authorization takes.
     const callers = await Promise.allSettled(commands.map(async ([, name]) => this.#admit(context, "command", name)));
     const [encode, timeout] = [(result: unknown) => format.encode({ result }), context.timeLeft()];
+    const transfers: Transfer[] = [];
+    const recipient: Recipient = {
+      isGone: context.isGone,
+      transfer() {
+        const transfer = budget.transfer();
+        transfers.push(transfer);
+        return transfer;
+      },
+    };
     const submit = async ([sequence, name, bytes, key]: BatchCommand, at: number): Promise<Body> => {
       try {
         const admitted = callers[at] as PromiseSettledResult<unknown>;
         if (admitted.status === "rejected") throw admitted.reason;
         const ticket = { session, sequence, lowest };
-        const options = { caller: admitted.value, encode, key: key ?? undefined, ticket, timeout };
+        const options = { caller: admitted.value, encode, key: key ?? undefined, recipient, ticket, timeout };
         return await this.target.command(name, decodeInput(CBOR_FORMAT, bytes), options);
       } catch (error) {
-        return format.encode(failureOf(error));
+        return format.encode(context.report(error));
       }
     };
-    await context.send(format.join(await Promise.all(commands.map(submit))));
+    const replies = await Promise.all(commands.map(submit));
+    for (const transfer of transfers) transfer.release();
+    await context.send(format.join(replies.splice(0)));
   }
 
   /** The id is random, so that it matches no session of another caller, nor one from before a restore. */
   async #openSession(context: CallContext): Promise<void> {
     const { randomBytes = (length) => crypto.getRandomValues(new Uint8Array(length)) } = this.options;
     this.#expectSessions();
-    await this.#authorizer?.checkSession(context, this.#names.command);
+    await this.#authorizer?.checkSession(context, this.#served("command"));
     const session = 1 + Number(new DataView(new Uint8Array(randomBytes(8)).buffer).getBigUint64(0, true) >> 12n);
     await this.target.openSession?.(session, { timeout: context.timeLeft() });
     await context.send(context.format.encode({ result: session }));
@@ -215,11 +224,21 @@ export class CallProtocol {
    * @throws {HttpError} that does not tell a name which is not served from one which does not exist
    */
   #admit(context: CallContext, kind: RequestedCall["kind"], name: string): Promise<unknown> | undefined {
-    const served = this.#names[kind];
-    if (served.has(name)) return this.#authorizer?.callerOf(context, { kind, name });
+    const { calls } = this.options;
+    if (this.#namesOf(kind).includes(name) && (calls === true || calls.includes(name)))
+      return this.#authorizer?.callerOf(context, { kind, name });
     // With `authorize`, the request may be a stranger's.
-    const hint = this.#authorizer === undefined ? `: there are ${[...served].join(", ") || "none"}` : "";
+    const hint = this.#authorizer === undefined ? `: there are ${this.#served(kind).join(", ") || "none"}` : "";
     throw new HttpError(404, "not found", `${kindOf(name)} names no ${kind} that is served here${hint}`, true);
+  }
+
+  #served(kind: RequestedCall["kind"]): readonly string[] {
+    const { calls } = this.options;
+    return this.#namesOf(kind).filter((name) => calls === true || calls.includes(name));
+  }
+
+  #namesOf(kind: RequestedCall["kind"]): readonly string[] {
+    return kind === "command" ? this.target.commandNames : this.target.queryNames;
   }
 
   #expectSessions(): void {

@@ -1,6 +1,6 @@
 /** The member whose calls the protocol serves. The protocol depends on nothing else of it. */
 
-import type { MemoryBudget } from "../base/memory-budget.js";
+import type { MemoryBudget, Transfer } from "../base/memory-budget.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { KnownNotice } from "../replica/events.js";
@@ -19,9 +19,19 @@ export interface TargetOptions {
 export interface ResultOptions extends TargetOptions {
   /** Turns the result into the body of the response. The call resolves with that body. */
   readonly encode: (result: unknown) => Body;
+  readonly recipient: Recipient;
+}
+
+/** The response that waits for a result. */
+export interface Recipient {
+  /** Whether the client has left. */
+  readonly isGone: () => boolean;
+  /** The charge for a large result. The protocol releases it when the result is sent. */
+  transfer(): Transfer;
 }
 
 export interface CallTarget {
+  /** The names are read at each call, so they may change. */
   readonly commandNames: readonly string[];
   readonly queryNames: readonly string[];
   readonly maxInputBytes: number;

@@ -5,7 +5,6 @@ import { encodeData } from "../machine/codec.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { CallContext } from "./call-context.js";
 import type { Body } from "./call-target.js";
-import { failureOf } from "./failures.js";
 import { bytesOf, type Format } from "./formats.js";
 
 /** An event is usually no longer than this multiple of its result in CBOR. */
@@ -53,7 +52,7 @@ export class EventStream {
   }
 
   sendFailure(error: unknown, id?: number): Promise<void> {
-    const bytes = encodeData(failureOf(error));
+    const bytes = encodeData(this.context.report(error));
     const event = () => `event: ${FAILURE_EVENT}\ndata: ${this.context.format.eventData(bytes)}\n\n`;
     return this.#send(EVENT_GROWTH * bytes.length, id, event);
   }

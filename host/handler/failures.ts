@@ -1,5 +1,6 @@
 /** The status and the body for each way in which a call fails. */
 
+import { reasonOf } from "../base/fs-errors.js";
 import type { Failure } from "../client/replica/protocol.js";
 import { HttpError } from "../http/http-error.js";
 import { InputError } from "../machine/inputs.js";
@@ -20,11 +21,13 @@ const DEFINITE = [
 ] as const;
 
 export function failureOf(error: unknown): Failure {
-  const message = error instanceof Error ? String(error.message) : "the handler threw a value that is no Error";
+  const message = error instanceof Error ? reasonOf(error) : "the handler threw a value that is no Error";
   const handlerFailure = (): Failure => ({ status: 409, error: "handler threw", message, thrown: fieldsOf(error) });
   if (isHandlerError(error)) return handlerFailure();
   if (error instanceof HttpError)
     return { status: error.status, error: error.error, message, definite: error.definite };
+  if (isCallerError(error))
+    return { status: 403, error: "no permission", message: "the machine does not accept this caller", definite: true };
   if (error instanceof InputError)
     return { status: 400, error: "bad input", message, definite: true, issues: error.issues };
   if (error instanceof DataError && error.path.startsWith("input"))
@@ -33,6 +36,12 @@ export function failureOf(error: unknown): Failure {
   if (!error.definite) return { status: 504, error: "outcome unknown", message, definite: false };
   const [, status, name] = DEFINITE.find(([kind]) => error instanceof kind) ?? [undefined, 503, "not applied"];
   return { status, error: name, message, definite: true };
+}
+
+/** Whether the machine's schema has refused the caller, or the caller is not plain data. */
+export function isCallerError(error: unknown): boolean {
+  if (isHandlerError(error)) return false;
+  return (error instanceof InputError || error instanceof DataError) && error.path.startsWith("caller");
 }
 
 /** The error as a repeat of its command would get it. */

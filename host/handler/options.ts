@@ -17,7 +17,7 @@ export type Authorize<Caller = unknown> = (
   call: RequestedCall,
 ) => Verdict<Caller> | PromiseLike<Verdict<Caller>>;
 
-type Verdict<Caller> = Caller | boolean | null | undefined;
+type Verdict<Caller> = Caller | boolean | "" | null | undefined;
 
 export interface CallHandlerOptions<Caller = unknown> {
   /** The commands and queries to serve: true for all, or their names. */

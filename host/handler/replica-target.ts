@@ -4,9 +4,10 @@ import { kindOf } from "../base/checks.js";
 import { clientBytesFor, MemoryBudget } from "../base/memory-budget.js";
 import { heapLimitBytes, processMemoryBytes } from "../base/system.js";
 import { TICKET } from "../replica/calls/commands.js";
+import { DELIVERY, Delivery } from "../replica/calls/delivery.js";
 import { Events } from "../replica/events.js";
 import { RunningReplica } from "../replica/replica.js";
-import type { CallTarget } from "./call-target.js";
+import type { Body, CallTarget } from "./call-target.js";
 
 /** The share of the heap that clients may hold. A result also exists as a value and as a text while it is encoded. */
 const HEAP_SHARE = 1 / 4;
@@ -24,8 +25,10 @@ export function expectReplica(subject: string, replica: unknown): asserts replic
 export function replicaTarget(replica: RunningReplica): CallTarget {
   const { calls, commands, queries } = replica;
   const { events = new Events(), runtime } = replica.operations.parts;
-  const budget = budgets.get(replica) ?? newBudget();
+  const budget = budgets.get(replica) ?? newClientBudget();
   budgets.set(replica, budget);
+  const hasCallers = replica.operations.machine.caller !== undefined;
+  const withCaller = <Options>(options: Options, caller: unknown) => (hasCallers ? { ...options, caller } : options);
   return {
     commandNames: Object.keys(commands),
     queryNames: Object.keys(queries),
@@ -35,19 +38,23 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
     },
     runtime,
     budget,
-    command: (name, input, { encode, key, ticket, timeout }) =>
-      named(commands, name)(input, { key, timeout, ...(ticket && { [TICKET]: ticket }) }).then(encode),
-    query: (name, input, { consistency, encode, timeout }) =>
-      named(queries, name)(input, { consistency, timeout }).then(encode),
-    watch: (name, input, { consistency, signal, timeout }) =>
-      calls.watches.results(name, input, { consistency, signal, timeout }),
+    command(name, input, { caller, encode, key, recipient, ticket, timeout }) {
+      const options = { key, timeout, [TICKET]: ticket, [DELIVERY]: new Delivery(recipient, encode, recipient.isGone) };
+      return named(commands, name)(input, withCaller(options, caller)) as Promise<Body>;
+    },
+    query(name, input, { caller, consistency, encode, recipient, timeout }) {
+      const options = { consistency, timeout, [DELIVERY]: new Delivery(recipient, encode, recipient.isGone) };
+      return named(queries, name)(input, withCaller(options, caller)) as Promise<Body>;
+    },
+    watch: (name, input, { caller, consistency, signal, timeout }) =>
+      calls.watches.results(name, input, withCaller({ consistency, signal, timeout }, caller), budget),
     confirm: (name, options) => calls.confirm(name, options),
     openSession: (session, options) => calls.openSession(session, options),
     notice: (notice) => events.notice(notice),
   };
 }
 
-function newBudget(): MemoryBudget {
+export function newClientBudget(): MemoryBudget {
   return new MemoryBudget(Math.min(clientBytesFor(processMemoryBytes()), Math.floor(heapLimitBytes() * HEAP_SHARE)));
 }
 

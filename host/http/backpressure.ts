@@ -173,7 +173,7 @@ export abstract class Outbox {
       else if (!this.closed) this.destroy();
       return undefined;
     };
-    const isGranted = bytes <= FREE_RESPONSE_BYTES || this.closed || acquire(this.#open(), bytes, this.resources);
+    const isGranted = bytes <= FREE_RESPONSE_BYTES || this.closed || acquire(this.transfer(), bytes, this.resources);
     return typeof isGranted === "boolean" ? hold(isGranted) : isGranted.then(hold);
   }
 
@@ -191,7 +191,8 @@ export abstract class Outbox {
     });
   }
 
-  #open(): Transfer {
+  /** See {@link HttpResponse.transfer}. */
+  transfer(): Transfer {
     if (this.#transfer !== undefined) return this.#transfer;
     const transfer = this.resources.budget.transfer();
     this.#transfer = transfer;
@@ -207,7 +208,7 @@ export abstract class Outbox {
     const backlog = Math.max(this.#retained, this.sink.writableLength + more);
     const bytes = backlog > FREE_RESPONSE_BYTES ? backlog : 0;
     if (bytes === this.#charged || this.closed) return true;
-    if (!this.#open().resize(bytes)) {
+    if (!this.transfer().resize(bytes)) {
       this.destroy();
       return false;
     }
@@ -237,7 +238,7 @@ export abstract class Outbox {
     this.#hasProgressed = false;
     this.#chargedMs += SLOW_CLIENT_MS;
     const makesWay = this.#stalledMs > 0 || this.#chargedMs >= TURN_MS;
-    if (makesWay && this.#open().linger(this.#charged)) this.#lasting = this.#charged;
+    if (makesWay && this.transfer().linger(this.#charged)) this.#lasting = this.#charged;
     const isUnwanted =
       this.#charged > this.#lasting || (this.#stalledMs > STALLED_READER_MS && this.#charged > SMALL_BYTES);
     if (this.#stalledMs > 0 && isUnwanted) this.destroy();

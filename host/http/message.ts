@@ -2,6 +2,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
+import type { Transfer } from "../base/memory-budget.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 
 export interface HttpRequest {
@@ -47,6 +48,8 @@ export interface HttpResponse {
    * @returns a promise if the writer has to wait for room. If there is none, the response is broken off
    */
   retain(bytes: number): Promise<void> | undefined;
+  /** The response's own charge, for a result that is charged before it is made. It is released when the response closes. */
+  transfer?(): Transfer;
   end(chunk?: Uint8Array | string): void;
   /** Breaks it off, so that the client does not take a part for the whole. */
   destroy(): void;

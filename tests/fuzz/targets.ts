@@ -1,5 +1,6 @@
 /** The parsers of this project that read bytes from disks, other nodes or clients, by their names for `npm run fuzz`. */
 
+import { batches } from "./call-targets.js";
 import { codec } from "./codec-target.js";
 import { backupImages, backups, groupHeads, groupLog, log } from "./file-targets.js";
 import type { Target } from "./fuzzer.js";
@@ -15,6 +16,7 @@ export const TARGETS: Readonly<Record<string, Target>> = {
   "backup-images": backupImages,
   commands,
   codec,
+  batches,
   "tcp-frames": tcpFrames,
   "peer-messages": peerMessages,
   grpc,

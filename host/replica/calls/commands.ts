@@ -20,7 +20,7 @@ import type { CheckedCall } from "./validation.js";
 export const TICKET = Symbol("ticket");
 
 export interface RemoteOptions extends CommandOptions, DeliveryOption {
-  readonly [TICKET]?: Ticket;
+  readonly [TICKET]?: Ticket | undefined;
 }
 
 export class CommandEncoder {

@@ -9,6 +9,15 @@ import { UdpTransport } from "../../transport/udp/udp.js";
 import { DURATION_BUCKETS, Metrics } from "../observe/metrics.js";
 
 const ERRORS = ["rejected", "failed", "unknown"] as const;
+const CALL_GAUGES = [
+  ["overdueTimers", "metalraft_timers_overdue", "On the leader: timers that should have run a second ago."],
+  ["keyBytes", "metalraft_idempotency_key_bytes", "Memory of the idempotency keys, as keys.maxBytes counts it."],
+  ["liveQueries", "metalraft_live_queries", "Live queries that this member serves."],
+] as const;
+const TIMER_COUNTERS = [
+  ["timerRuns", "metalraft_timer_runs_total", "Due commands that this member has run as the leader."],
+  ["timerErrors", "metalraft_timer_errors_total", "Errors of due commands and of their functions."],
+] as const;
 
 /** @param signal ends the observation */
 export function observeReplica(replica: RunningReplica, signal: AbortSignal): Metrics {
@@ -23,6 +32,7 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
     directory: disk?.directory,
   });
   const observeCall = machineMetrics(replica, metrics);
+  registerCallStats(replica, metrics);
   const observeSync = (ms: number) => metrics.observeSync(ms);
   operations.calls.listeners.add(observeCall);
   disk?.syncListeners.add(observeSync);
@@ -33,6 +43,33 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
     offLeader();
   });
   return metrics;
+}
+
+function registerCallStats({ calls, operations }: RunningReplica, { registry }: Metrics): void {
+  const registers = [registry];
+  for (const [field, name, help] of CALL_GAUGES) {
+    new Gauge({
+      name,
+      help,
+      registers,
+      collect() {
+        this.set(calls.stats()[field]);
+      },
+    });
+  }
+  for (const [field, name, help] of TIMER_COUNTERS) {
+    new Counter({
+      name,
+      help,
+      labelNames: ["name"],
+      registers,
+      collect() {
+        this.reset();
+        for (const timer of Object.keys(operations.machine.due ?? {})) this.inc({ name: timer }, 0);
+        for (const [timer, count] of calls.stats()[field]) this.inc({ name: timer }, count);
+      },
+    });
+  }
 }
 
 function machineMetrics(replica: RunningReplica, { registry }: Metrics): (call: CompletedCall) => void {

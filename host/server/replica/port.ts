@@ -149,9 +149,11 @@ function operatorHandler({ metrics, onError, options, policy, serving, target }:
     budget: target.calls.budget,
     runtime: SYSTEM_RUNTIME,
     timeout: DEFAULT_REQUEST_TIMEOUT_MS,
-    check({ request }) {
+    check({ request }, route) {
       policy.expectKnownHost(request);
-      if (isForeignPage(request)) throw forbidden("a page of another site may not use this replica");
+      // A link on another site may lead to a member's page.
+      if (route?.name !== "page" && isForeignPage(request))
+        throw forbidden("a page of another site may not use this replica");
     },
     authorize: async ({ caller, request }) => policy.expectAdministrator(caller, request),
     isClosing: () => serving.aborted,

@@ -116,6 +116,23 @@ describe("access to calls", () => {
     expect(() => policy.expectAdministrator(holder("root"), { headers: {} })).not.toThrow();
   });
 
+  it("takes each token of a list", async () => {
+    const { post } = await serve({ token: ["old", "new"] });
+    const statusWith = async (token: string) =>
+      (await post("queries/count", "", { authorization: `Bearer ${token}` })).status;
+    expect(await Promise.all(["old", "new", "old,new"].map(statusWith))).toEqual([200, 200, 401]);
+    await expect(serve({ token: [] })).rejects.toThrow("empty list");
+    await expect(serve({ token: ["a", undefined as never] })).rejects.toThrow("printable ASCII");
+    await expect(serve({ token: ["a", "b"], adminToken: "b" })).rejects.toThrow("two secrets");
+  });
+
+  it("by authorize gives no right to administer, and adds to a token", async () => {
+    const open = await serve({ authorize: () => true });
+    expect((await fetch(`${open.url}/v1/status`)).status).toBe(403);
+    const both = await serve({ authorize: () => true, token: "secret" });
+    expect([(await open.post("queries/count")).status, (await both.post("queries/count")).status]).toEqual([200, 401]);
+  });
+
   it("is for pages of allowed origins only", async () => {
     const origin = "https://shop.example.org";
     const { post, url } = await serve({ allowedOrigins: [origin] });

@@ -1,8 +1,10 @@
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
+import { connect } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type ReplicaOptions, startReplica } from "../../../../host/index.js";
+import { defineMachine, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { type ServeReplicaOptions, serveReplica } from "../../../../host/server/index.js";
 import { ignorePauses, until } from "../../../support/clocks.js";
 import { longTest } from "../../../support/extent.js";
@@ -32,7 +34,7 @@ async function serve(replica: Awaited<ReturnType<typeof start>>, options: Partia
     expect(code, stderr).toBe(0);
     return JSON.parse(stdout);
   };
-  return { get, cli, json, metrics: async () => (await fetch(`${served.url}/metrics`)).text() };
+  return { url: served.url, get, cli, json, metrics: async () => (await fetch(`${served.url}/metrics`)).text() };
 }
 
 /** The leader first. */
@@ -109,6 +111,67 @@ describe("serveReplica", () => {
       expect(await get(path, { origin: "http://other.example" })).toBe(403);
       expect(await get(path, { host: "proxy.example", origin: "http://proxy.example" })).toBe(200);
     }
+  });
+
+  it("with calls, lets no request that a proxy has forwarded administer without credentials", async () => {
+    const replica = await start();
+    const { get, url } = await serve(replica, { calls: true, allowedHosts: ["shop.example"] });
+    const guarded = await serve(replica, { calls: true, allowedHosts: ["shop.example"], adminToken: "secret" });
+    expect(await get("/v1/status")).toBe(200);
+    const signs = [{ "x-forwarded-for": "::2" }, { forwarded: "for=a" }, { via: "1.1 a" }, { host: "shop.example" }];
+    for (const sign of signs) {
+      expect([await get("/v1/backup", sign), await get("/livez", sign)]).toEqual([403, 200]);
+      expect(await guarded.get("/v1/status", { ...sign, authorization: "Bearer secret" })).toBe(200);
+    }
+    const socket = connect(Number(new URL(url).port), "127.0.0.1");
+    socket.write("GET /v1/backup HTTP/1.0\r\n\r\n");
+    expect(await text(socket)).toMatch(/^HTTP\/1.1 403.*through a proxy/s);
+  });
+
+  it("counts timers, the memory of keys and live queries", async () => {
+    const machine = defineMachine({
+      name: "alarm",
+      initial: () => ({ hasRung: false }),
+      commands: { ring: (state) => (state.hasRung = true) },
+      queries: { hasRung: (state) => state.hasRung },
+      due: { ring: (state) => (state.hasRung ? undefined : 1) },
+    });
+    const replica = await startReplica(machine);
+    onTestFinished(() => replica.stop());
+    const { metrics } = await serve(replica as never);
+    const live = replica.watch.hasRung();
+    while ((await live.next()).value !== true);
+    await replica.commands.ring(undefined, { key: "k" });
+    expect((await metrics()).match(/^metalraft_(timer|idem|live).*/gm)).toEqual([
+      "metalraft_timers_overdue 0",
+      expect.stringMatching(/^metalraft_idempotency_key_bytes 5\d\d$/),
+      "metalraft_live_queries 1",
+      'metalraft_timer_runs_total{name="ring"} 1',
+      'metalraft_timer_errors_total{name="ring"} 0',
+    ]);
+  });
+
+  it("has only probes and metrics with admin: false", async () => {
+    const { get } = await serve(await start(), { admin: false });
+    const paths = ["/livez", "/metrics", "/v1/status", "/v1/members", "/v1/backup"];
+    expect(await Promise.all(paths.map((path) => get(path)))).toEqual([200, 200, 404, 404, 404]);
+  });
+
+  it("gives a download the file of a backup, and the restore names a saved stream of metalraft backup", async () => {
+    const directory = temporaryDirectory();
+    const [file, written] = [join(directory, "downloaded"), join(directory, "written")];
+    const replica = await start({ data: join(directory, "old") });
+    const { url } = await serve(replica);
+    const download = async (headers = {}) =>
+      writeFileSync(file, Buffer.from(await (await fetch(`${url}/v1/backup`, { headers })).arrayBuffer()));
+    await replica.commands.add("x".repeat(300_000));
+    await download({ "metalraft-timeout": "60000" });
+    await expect(start({ data: join(directory, "a"), restore: file })).rejects.toThrow(
+      /v1.backup.*metalraft backup FILE/,
+    );
+    await download();
+    await (await start({ data: join(directory, "b"), restore: file })).backup(written);
+    expect(readFileSync(written).includes("x".repeat(60_000))).toBe(true);
   });
 
   it("opens only probes and metrics beyond loopback", async () => {

@@ -1,0 +1,30 @@
+/** `callHandler` in the servers that applications use. */
+
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { EXAMPLE_TIMEOUT } from "../support/processes/example.js";
+import { projectWithPrograms, run } from "./programs.js";
+
+const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
+const PACKAGES = ["zod", "express", "fastify", "hono", "@hono"];
+
+it.each(["express", "express.json", "express.raw", "fastify", "hono", "bun"])(
+  "%s serves each kind of call below a prefix, beside its own routes",
+  { timeout: EXAMPLE_TIMEOUT },
+  async (framework) => {
+    const project = projectWithPrograms(Object.fromEntries(PACKAGES.map((name) => [name, join(MODULES, name)])));
+    const runtime = framework === "bun" ? join(MODULES, ".bin/bun") : process.execPath;
+    expect(JSON.parse(await run(project, runtime, ["frameworks.mjs", framework]))).toEqual({
+      before: [],
+      json: { result: 1 },
+      first: ["bob: größer"],
+      cbor: 2,
+      second: ["bob: größer", "ada: b"],
+      large: 1 << 20,
+      stranger: 403,
+      foreign: 403,
+      own: "own",
+    });
+  },
+);
