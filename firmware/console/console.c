@@ -7,10 +7,14 @@
 #include "configuration.h"
 #include "kv_machine.h"
 #include "peers.h"
+#include "wasm_machine.h"
 #include "wasm_text.h"
 
-/* The longest result of a query that is shown. */
-#define QUERY_RESULT_BYTES 256u
+/* The longest result of an untyped query, and the longest call of a typed one. */
+#define QUERY_BYTES 256u
+/* The longest list of items or calls. A port's serial buffer holds a line of this length. */
+#define LIST_BYTES (MR_CONSOLE_LINE - 1)
+#define ARRAY_END_BYTES (sizeof ", ... 4096 more]")
 
 /* A response that is being written. It is too long once `used` has reached the size of `text`. */
 typedef struct response {
@@ -47,9 +51,31 @@ static void append_bytes(void *line, const uint8_t *bytes, uint32_t length) {
   }
 }
 
-static void append_output(response *line, const char *signature, const uint8_t *result, uint32_t length) {
-  if (signature == NULL) append_bytes(line, result, length);
-  else mr_wasm_print_result(signature, result, length, append_bytes, line);
+static mr_wasm_printer printer_of(response *line) { return (mr_wasm_printer){append_bytes, line}; }
+
+/* Appends the items that fit the line, and the number of the others. */
+static void append_array(response *line, const metalraft_machine *machine, const char *signature, mr_wasm_span items) {
+  const mr_wasm_printer out = printer_of(line);
+  unsigned shown = 0, hidden = 0;
+  append(line, "[");
+  while (items.length > 0) {
+    const size_t start = line->used;
+    if (shown > 0) append(line, ", ");
+    mr_wasm_print_value(machine, signature, &items, hidden == 0 ? &out : NULL);
+    const int fits = hidden == 0 && line->used + ARRAY_END_BYTES <= LIST_BYTES;
+    if (!fits) line->used = start;
+    shown += (unsigned)fits;
+    hidden += (unsigned)!fits;
+  }
+  if (hidden > 0) append(line, "%s... %u more", shown > 0 ? ", " : "", hidden);
+  append(line, "]");
+}
+
+static void append_output(response *line, const metalraft_machine *machine, const char *signature, mr_wasm_span result) {
+  const mr_wasm_printer out = printer_of(line);
+  if (signature == NULL) append_bytes(line, result.bytes, result.length);
+  else if (mr_wasm_returns_array(signature)) append_array(line, machine, signature, result);
+  else mr_wasm_print_value(machine, signature, &result, &out);
 }
 
 static void respond(mr_console *console, const char *tag, const char *start, const char *text) {
@@ -72,16 +98,19 @@ static int is_typed(const metalraft_machine *machine) { return machine->extensio
 
 #define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, join ADDRESS"
 
-/* Says how the call that a text names is typed, or else which calls there are. */
+/* Says which argument of a call is wrong, or else which calls there are. */
 static void append_usage(response *line, const metalraft_machine *machine, const char *text) {
   const char *signature = mr_wasm_signature(machine, text);
+  const mr_wasm_printer out = printer_of(line);
   if (signature == NULL) {
     append(line, "refused: there are ");
-    mr_wasm_print_names(machine, append_bytes, line);
-    append(line, "local QUERY, status, members, %s", CLUSTER_COMMANDS);
+    mr_wasm_print_names(machine, &out);
+    append(line, "local QUERY, help, status, members, %s", CLUSTER_COMMANDS);
   } else {
     append(line, "refused: the arguments do not fit the %s ", mr_wasm_is_query(signature) ? "query" : "command");
-    mr_wasm_print_usage(signature, append_bytes, line);
+    mr_wasm_print_usage(machine, signature, 0, &out);
+    append(line, ": ");
+    mr_wasm_print_misfit(machine, text, &out);
   }
 }
 
@@ -123,7 +152,7 @@ static void command_done(void *context, const mr_completion *completion) {
     append(&line, "refused: %s", mr_node_code_text(console->node, completion->code));
   } else {
     append(&line, "ok %llu%s", (unsigned long long)completion->index, completion->length == 0 ? "" : " ");
-    append_output(&line, request->signature, completion->result, completion->length);
+    append_output(&line, console->node->options.machine, request->signature, (mr_wasm_span){completion->result, completion->length});
   }
   console->print(console->context, line.text);
 }
@@ -173,24 +202,25 @@ static void append_value(response *line, const mr_kv *kv, const char *key) {
 
 __attribute__((noinline)) static void append_result(response *line, mr_node *node, const char *query) {
   const size_t start = line->used;
-  uint8_t bytes[QUERY_RESULT_BYTES];
-  metalraft_buffer result = {bytes, sizeof bytes, 0};
+  uint8_t bytes[QUERY_BYTES];
+  metalraft_buffer buffer = {bytes, sizeof bytes, 0};
   const metalraft_machine *machine = node->options.machine;
   const char *signature = mr_wasm_signature(machine, query);
   if (signature != NULL && !mr_wasm_is_query(signature)) {
     append(line, "refused: that is a command, and no query");
     return;
   }
-  /* A .wasm machine copies its input before it writes a result, so the two share a buffer. */
-  if (is_typed(machine) && !mr_wasm_encode(machine, query, &result)) {
+  if (is_typed(machine) && !mr_wasm_encode(machine, query, &buffer)) {
     append_usage(line, machine, query);
     return;
   }
-  const int32_t code = signature != NULL ? mr_node_query(node, bytes, result.length, &result)
-                                         : mr_node_query(node, (const uint8_t *)query, (uint32_t)strlen(query), &result);
+  mr_wasm_span result = {bytes, buffer.length};
+  const int32_t code = signature != NULL ? mr_wasm_query(machine, result, &result)
+                                         : mr_node_query(node, (const uint8_t *)query, (uint32_t)strlen(query), &buffer);
+  if (signature == NULL) result.length = buffer.length;
   if (code == 0) {
     append(line, "value ");
-    append_output(line, signature, bytes, result.length);
+    append_output(line, machine, signature, result);
   }
   if (code == 0 && line->used < sizeof line->text) return;
   line->used = start;
@@ -338,6 +368,23 @@ __attribute__((noinline)) static void show_usage(mr_console *console, const char
   console->print(console->context, line.text);
 }
 
+/* `help NAME` shows one call. `help` lists all, with their parameters if the line has room for them. */
+__attribute__((noinline)) static void show_help(mr_console *console, const char *tag, const char *name) {
+  const metalraft_machine *machine = console->node->options.machine;
+  const char *signature = mr_wasm_signature(machine, name);
+  response line;
+  const mr_wasm_printer out = printer_of(&line);
+  for (int is_long = 1; is_long >= 0; is_long--) {
+    begin(&line, tag);
+    if (signature != NULL) mr_wasm_print_usage(machine, signature, is_long, &out);
+    else mr_wasm_print_calls(machine, is_long, &out);
+    if (signature == NULL) append(&line, "; also help CALL, local QUERY, status, members, %s", CLUSTER_COMMANDS);
+    if (line.used <= LIST_BYTES) break;
+  }
+  line.text[LIST_BYTES] = '\0';
+  console->print(console->context, line.text);
+}
+
 static void call_line(mr_console *console, const char *tag, const char *text) {
   const char *signature = mr_wasm_signature(console->node->options.machine, text);
   if (signature != NULL && mr_wasm_is_query(signature)) read_key(console, tag, text);
@@ -357,7 +404,9 @@ static int is_call(const mr_console *console, const char *text) {
 }
 
 static void machine_line(mr_console *console, const char *tag, const char *verb, const char *rest) {
-  if (is_typed(console->node->options.machine) && !is_word(verb, "query")) call_line(console, tag, is_word(verb, "propose") ? rest : "");
+  const int has_calls = is_typed(console->node->options.machine);
+  if (has_calls && is_word(verb, "help")) show_help(console, tag, rest);
+  else if (has_calls && !is_word(verb, "query")) call_line(console, tag, is_word(verb, "propose") ? rest : "");
   else if (is_word(verb, "propose")) propose(console, tag, rest, (uint32_t)strlen(rest), NULL);
   else if (is_word(verb, "query")) read_key(console, tag, rest);
   else refuse(console, tag, "there are status, members, propose TEXT, query TEXT, local TEXT, " CLUSTER_COMMANDS);

@@ -19,6 +19,7 @@
  * With a typed .wasm machine:
  *
  *   NAME ARGUMENTS        a command or a query, with the responses below. It may follow propose, query or local
+ *   help [NAME]           the calls and their parameters
  *   cluster LINE          a line of the first list, whose word is also a call of the machine
  *
  * With any other machine:

@@ -110,6 +110,17 @@ export function badge(uid: u64): Badge {
   return badges[slot];
 }
 
+/**
+ * The last swipes, the latest first.
+ * @query
+ * @maxBytes 320
+ */
+export function recent(): StaticArray<Swipe> {
+  const latest = new StaticArray<Swipe>(min<u32>(swipeCount, swipes.length));
+  for (let i = 0; i < latest.length; i++) latest[i] = swipes[(swipeCount - 1 - i) % swipes.length];
+  return latest;
+}
+
 /** @query */
 export function count(): u32 {
   return swipeCount;

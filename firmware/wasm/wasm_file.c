@@ -82,6 +82,34 @@ static void set_identity(mr_wasm_file *file, const uint8_t sha256[MR_SHA256_BYTE
   for (unsigned i = 0; i < 4; i++) version->lineage = version->lineage << 8 | sha256[i];
 }
 
+/* Whether each row has the key of its text. */
+static int is_intact(mr_wasm_span table) {
+  uint8_t sha256[MR_SHA256_BYTES];
+  uint32_t key;
+  for (const char *text; (text = mr_wasm_next_row(&table, &key)) != NULL;) {
+    digest((mr_wasm_span){(const uint8_t *)text, (uint32_t)strlen(text)}, sha256);
+    if (key != (mr_get_u32(sha256) >> 2 | 1u << 30)) return 0;
+  }
+  return table.length == 0;
+}
+
+void mr_wasm_identity(mr_wasm_span file, uint8_t sha256[MR_SHA256_BYTES]) {
+  mr_wasm_span rest = file;
+  mr_sha256 hash;
+  mr_sha256_begin(&hash);
+  for (take(&rest, MODULE_HEAD_BYTES); rest.length > 0;) {
+    const uint8_t *start = take(&rest, 1).bytes;
+    mr_wasm_span content = take_sized(&rest);
+    if (*start != 0 || !is_named(take_sized(&content), "enums")) continue;
+    if (!is_intact(content)) break;
+    mr_sha256_update(&hash, file.bytes, (uint32_t)(start - file.bytes));
+    file = rest;
+    break;
+  }
+  mr_sha256_update(&hash, file.bytes, file.length);
+  mr_sha256_finish(&hash, sha256);
+}
+
 /* Returns whether it is a machine. */
 static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *previous) {
   mr_wasm_span checksum = {NULL, 0};
@@ -95,6 +123,7 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
       continue;
     }
     const mr_wasm_span name = take_sized(&content);
+    if (is_named(name, "enums")) file->enums = content;
     if (is_named(name, "calls")) file->calls = content;
     if (is_named(name, "texts")) file->texts = content;
     if (is_named(name, "copies")) file->copies = content;
@@ -120,7 +149,7 @@ uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t
   mr_wasm_span previous = {NULL, 0};
   uint8_t sha256[MR_SHA256_BYTES];
   if (bytes == NULL || !read_sections(&files[0], whole, &previous)) return 0;
-  digest(whole, sha256);
+  mr_wasm_identity(whole, sha256);
   set_identity(&files[0], sha256);
   files[0].version.bytes = bytes;
   files[0].version.length = length;

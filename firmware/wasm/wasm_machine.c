@@ -15,6 +15,7 @@
 #include "bytes.h"
 
 enum {
+  AT_ARRAY = 0,
   AT_CODE = 4,
   AT_INDEX = 8,
   AT_INPUT_LENGTH = 16,
@@ -23,6 +24,7 @@ enum {
   INPUT_BYTES = 1024,
   AT_OUTPUT = AT_INPUT + INPUT_BYTES,
   OUTPUT_BYTES = 256,
+  ARRAY_BYTES = 4096,
   /* In the state of a typed machine. */
   STATE_TIME = 0,
   STATE_DUE = 8,
@@ -196,12 +198,15 @@ static int32_t call(mr_wasm_machine *wasm, void *function, int32_t code, uint64_
   return code_left(wasm) != 0 ? code_left(wasm) : TRAPPED;
 }
 
+static mr_wasm_span output_at(const mr_wasm_machine *wasm, uint32_t address) {
+  return (mr_wasm_span){wasm->instance.memory + address, mr_get_u32(wasm->instance.memory + AT_OUTPUT_LENGTH)};
+}
+
 /* The outcome of a call that has returned. */
-static int32_t take_result(const mr_wasm_machine *wasm, metalraft_buffer *result) {
-  const uint32_t length = mr_get_u32(wasm->instance.memory + AT_OUTPUT_LENGTH);
-  if (length > result->capacity) return RESULT_TOO_LONG;
-  if (length > 0) memcpy(result->bytes, wasm->instance.memory + AT_OUTPUT, length);
-  result->length = length;
+static int32_t take_result(const mr_wasm_machine *wasm, mr_wasm_span output, metalraft_buffer *result) {
+  if (output.length > result->capacity) return RESULT_TOO_LONG;
+  if (output.length > 0) memcpy(result->bytes, output.bytes, output.length);
+  result->length = output.length;
   return is_typed(wasm->running) ? code_left(wasm) : 0;
 }
 
@@ -258,7 +263,7 @@ static int32_t apply(void *context, uint64_t index, const uint8_t *command, uint
   }
   if (code == 0) save(wasm);
   else undo(wasm);
-  return code == 0 ? take_result(wasm, result) : code;
+  return code == 0 ? take_result(wasm, output_at(wasm, AT_OUTPUT), result) : code;
 }
 
 /* Whether a typed call comes too early: a previous machine of interface 1 would take it for one of its own. */
@@ -273,12 +278,24 @@ static int32_t admit(void *context, const uint8_t *command, uint32_t length) {
   return length > INPUT_BYTES - METALRAFT_ENVELOPE_BYTES ? MALFORMED : 0;
 }
 
-static int32_t query(void *context, const uint8_t *input, uint32_t length, metalraft_buffer *result) {
-  mr_wasm_machine *wasm = context;
-  if (is_early(wasm, input, length)) return UNKNOWN_CALL;
-  const int32_t code = call(wasm, wasm->query, 0, 0, (mr_wasm_span){input, length}, OUTPUT_BYTES);
+int32_t mr_wasm_query(const metalraft_machine *machine, mr_wasm_span input, mr_wasm_span *output) {
+  mr_wasm_machine *wasm = machine->context;
+  if (is_early(wasm, input.bytes, input.length)) return UNKNOWN_CALL;
+  const int32_t code = call(wasm, wasm->query, 0, 0, input, ARRAY_BYTES);
   undo(wasm);
-  return code == 0 ? take_result(wasm, result) : code;
+  if (code != 0) return code;
+  const uint32_t array = is_typed(wasm->running) ? mr_get_u32(wasm->instance.memory + AT_ARRAY) : 0;
+  const uint32_t end = wasm->running->memory_bytes;
+  if (array > end) return TRAPPED;
+  *output = output_at(wasm, array == 0 ? AT_OUTPUT : array);
+  return output->length > (array == 0 ? OUTPUT_BYTES : end - array) ? TRAPPED : 0;
+}
+
+static int32_t query(void *context, const uint8_t *input, uint32_t length, metalraft_buffer *result) {
+  const mr_wasm_machine *wasm = context;
+  mr_wasm_span output;
+  const int32_t code = mr_wasm_query(&wasm->machine, (mr_wasm_span){input, length}, &output);
+  return code == 0 ? take_result(wasm, output, result) : code;
 }
 
 static void snapshot(void *context, metalraft_writer *writer) {

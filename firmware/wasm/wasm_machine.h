@@ -43,4 +43,7 @@ const mr_wasm_machine *mr_wasm_machine_of(const metalraft_machine *machine);
 /* A failed assertion travels as the key of its text. An application gets 1 for it, as for any trap. Other codes stay. */
 int32_t mr_wasm_public_code(const metalraft_machine *machine, int32_t code);
 
+/* Runs a query of a .wasm machine without a copy of its result, which holds until the machine's next call. */
+int32_t mr_wasm_query(const metalraft_machine *machine, mr_wasm_span input, mr_wasm_span *output);
+
 #endif

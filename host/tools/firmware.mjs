@@ -48,7 +48,7 @@ const DIRECTORY = "build/firmware";
 /** The sources of the machines that the engine wasm2c has compiled in. */
 const COMPILED_MACHINES = [
   ...["thermostat", "irrigation"].map((name) => `firmware/examples/${name}.ts`),
-  ...["probe", "kinds", "irrigation-2", "tally-1", "tally-2", "tally-3", "tally-large"].map(
+  ...["probe", "kinds", "lists", "irrigation-2", "tally-1", "tally-2", "tally-3", "tally-large"].map(
     (name) => `firmware/wasm/test/${name}.ts`,
   ),
 ];

@@ -1,4 +1,4 @@
-/** Checks and encodes the arguments of a typed call, and decodes its result. Fields are little-endian and packed; a text follows its u8 length. */
+/** Checks and encodes the arguments of a typed call, and decodes its result. Fields are little-endian and packed; a text follows its u8 length, and an array is its items. */
 
 import { kindOf } from "../base/checks.js";
 import { validateInput } from "../machine/inputs.js";
@@ -18,9 +18,20 @@ import {
 } from "./schema.js";
 
 const SELECTOR_BYTES = 4;
+/** JSON has 64-bit integers as texts. */
+const DECIMAL = /^-?\d{1,20}$/;
 
-/** The values that a type takes, if this is none of them. */
-function checkValue(type: Field["type"], value: unknown): string | undefined {
+/** The number that a text stands for in a field. Any other value stays as it is. */
+function numberOf({ enum: named, type }: Field, value: unknown): unknown {
+  if (typeof value !== "string") return value;
+  if (type === "i64" || type === "u64") return DECIMAL.test(value) ? BigInt(value) : value;
+  return named && Object.hasOwn(named.members, value) ? named.members[value] : value;
+}
+
+/** The values that a field takes, if this is none of them. */
+export function checkValue(field: Field, given: unknown): string | undefined {
+  const { type } = field;
+  const value = numberOf(field, given);
   if (!isScalar(type)) {
     const fits =
       typeof value === "string" && Buffer.byteLength(value) <= maxBytesOf(type) && !/[\0\p{Cs}]/u.test(value);
@@ -36,14 +47,15 @@ function checkValue(type: Field["type"], value: unknown): string | undefined {
   const [min, max] = rangeOf(type);
   const isWhole = typeof value === "bigint" || (typeof value === "number" && Number.isSafeInteger(value));
   if (isWhole && value >= min && value <= max) return undefined;
-  return `a whole number from ${min} to ${max}${SCALAR_BYTES[type] === 8 ? ", as a bigint beyond 2^53" : ""}`;
+  if (field.enum) return `one of ${Object.keys(field.enum.members).join(", ")}`;
+  return `a whole number from ${min} to ${max}${SCALAR_BYTES[type] === 8 ? ", as a bigint or a text beyond 2^53" : ""}`;
 }
 
-/** @param expected a type, or an object with what each field has to be */
+/** @param expected the check of a field, or an object with what each field has to be */
 function issuesOf(expected: unknown, value: unknown, path: readonly string[]): SchemaIssue[] {
   const issue = (wanted: string) => [{ path, message: `expected ${wanted}, got ${kindOf(value)}` }];
-  if (typeof expected === "string") {
-    const wanted = checkValue(expected as Field["type"], value);
+  if (typeof expected === "function") {
+    const wanted: string | undefined = expected(value);
     return wanted === undefined ? [] : issue(wanted);
   }
   const names = Object.keys(expected as object);
@@ -88,7 +100,7 @@ export class CallCodec implements InputSchema {
   readonly #selector: number;
 
   constructor(readonly call: Call) {
-    const expected = objectOf(call.parameters, ({ type }) => type);
+    const expected = objectOf(call.parameters, (field) => (value: unknown) => checkValue(field, value));
     const validate = (value: unknown) => {
       const issues = issuesOf(expected, value ?? {}, []);
       return issues.length > 0 ? { issues } : { value };
@@ -105,7 +117,7 @@ export class CallCodec implements InputSchema {
     let at = bytes.writeUInt32LE(this.#selector);
     for (const field of parameters) {
       const value = field.name.split(".").reduce((object, key) => Reflect.get(object as object, key), input);
-      at = write(bytes, at, field.type, value);
+      at = write(bytes, at, field.type, numberOf(field, value));
     }
     return bytes.subarray(0, at);
   }
@@ -113,11 +125,17 @@ export class CallCodec implements InputSchema {
   decode(result: Uint8Array): unknown {
     const bytes = Buffer.from(result);
     let end = 0;
-    const values = objectOf(this.call.results, ({ type }) => {
-      const at = end;
-      end += isScalar(type) ? SCALAR_BYTES[type] : 1 + bytes.readUInt8(at);
-      return isScalar(type) ? read(bytes, at, type) : bytes.toString("utf8", at + 1, end);
-    });
-    return isRecord(this.call.results) ? values : values[""];
+    const next = () => {
+      const values = objectOf(this.call.results, ({ type }) => {
+        const at = end;
+        end += isScalar(type) ? SCALAR_BYTES[type] : 1 + bytes.readUInt8(at);
+        return isScalar(type) ? read(bytes, at, type) : bytes.toString("utf8", at + 1, end);
+      });
+      return isRecord(this.call.results) ? values : values[""];
+    };
+    if (!this.call.isArray) return next();
+    const items: unknown[] = [];
+    while (end < bytes.length) items.push(next());
+    return items;
   }
 }

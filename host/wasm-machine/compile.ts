@@ -1,13 +1,15 @@
 /** From a machine's source to its file. docs/adr/R31-machines-on-boards.md has the reasons. */
 
+import { changedCalls, changedEnums } from "./changes.js";
 import { Compiler } from "./compiler/assemblyscript.js";
-import { type Exports, readExports } from "./compiler/exports.js";
+import { type Exports, readExports, type ValueField } from "./compiler/exports.js";
 import { GLOBAL_BYTES, type Layout } from "./compiler/memory.js";
 import { isPreviousVariable, mergeCopies, planMigration } from "./compiler/migration.js";
 import { type BuiltModule, buildFormat1, buildFormat2 } from "./compiler/module.js";
 import { type Copy, format1, type MachineFile, readMachineFile, writeMachineFile } from "./file.js";
 import { At, MachineFileError, WrapperAt } from "./layout.js";
 import { WasmProgram } from "./program.js";
+import type { Call, Field } from "./schema.js";
 import { verifyMachine } from "./verify.js";
 
 export interface BuiltMachine {
@@ -18,6 +20,18 @@ export interface BuiltMachine {
 
 function fileOfFormat1({ layout, module }: BuiltModule): MachineFile {
   return { ...readMachineFile(writeMachineFile(format1(module, layout.image.length))), variables: layout.variables };
+}
+
+function callsOf({ handlers }: Exports, { enums }: BuiltModule): Call[] {
+  const named = ({ enumId = "", name, type }: ValueField): Field => {
+    const found = type === "i32" ? enums.get(enumId) : undefined;
+    return found ? { name, type, enum: found } : { name, type };
+  };
+  return handlers.map(({ call, parameters, result }) => ({
+    ...call,
+    parameters: parameters.flatMap(({ fields }) => fields.map(named)),
+    results: result.fields.map(named),
+  }));
 }
 
 function assemble(
@@ -32,7 +46,8 @@ function assemble(
     module,
     memoryBytes: layout.image.length,
     stateBytes: layout.stateBytes,
-    calls: exports.handlers.map(({ call }) => call),
+    calls: callsOf(exports, built),
+    enums: [...built.enums.values()],
     timers: exports.timers.map(({ command }) => command),
     texts,
     variables: layout.variables.filter((variable) => !isPreviousVariable(variable)),
@@ -73,6 +88,8 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
   );
   if (exports.migration !== undefined && exports.migration === previous.migration)
     warnings.push("migrate() is that of the previous upgrade, and runs again: remove it, unless that is meant");
+  if (wasTyped) warnings.push(...changedEnums(previous, [...built.enums.values()]));
+  warnings.push(...changedCalls(previous.calls, callsOf(exports, built)));
   // The time and the sessions.
   if (wasTyped) copies.push({ from: 0, to: 0, bytes: WrapperAt.TIMERS });
   return { bytes: assemble(built, exports, previous, copies), warnings };

@@ -4,12 +4,13 @@ import { createHash } from "node:crypto";
 import { Section } from "../core/wasm-reader.js";
 import { Reader, readSections, sized } from "./binary.js";
 import { At, MAX_FILE_BYTES, MachineFileError } from "./layout.js";
-import { type Call, formatCall, keyOf, parseCall, type Variable } from "./schema.js";
+import { type Call, type Enum, formatCall, formatEnum, keyOf, parseCall, parseEnums, type Variable } from "./schema.js";
 
 const FORMAT = 2;
 const PREFIX = "metalraft.";
 /** The last section. Its content is the u32 format and the u32 bytes of memory. */
 const TRAILER = "machine";
+const MODULE_HEAD_BYTES = 8;
 const SHA256_BYTES = 32;
 const COPY_BYTES = 6;
 const BUILD = "make it with metalraft machine build";
@@ -43,6 +44,8 @@ export interface MachineContent extends Schema {
   readonly stateBytes: number;
   /** None in a machine of interface 1. */
   readonly calls: readonly Call[];
+  /** None in a machine of interface 1, in one of release 0.3.0, and in a previous machine. */
+  readonly enums: readonly Enum[];
   /** The texts of its assertions. */
   readonly texts: readonly string[];
   readonly copies: readonly Copy[];
@@ -51,7 +54,7 @@ export interface MachineContent extends Schema {
 }
 
 export interface MachineFile extends MachineContent {
-  /** The machine's identity: the SHA-256 of the file as it was built, in hexadecimal. */
+  /** The machine's identity: see {@link identityOf}. */
   readonly sha256: string;
   /** The file as it was built. A previous machine is not whole, and has none. */
   readonly bytes?: Uint8Array;
@@ -92,19 +95,30 @@ function readTable(bytes: Buffer): string[] {
 /** The content of a file of format 1, which has only a module. */
 export function format1(module: Uint8Array, memoryBytes: number): MachineContent {
   const stateBytes = memoryBytes - At.STATE;
-  return { format: 1, module, memoryBytes, stateBytes, version: 1, calls: [], texts: [], timers: [], copies: [] };
+  return {
+    format: 1,
+    module,
+    memoryBytes,
+    stateBytes,
+    version: 1,
+    calls: [],
+    enums: [],
+    texts: [],
+    timers: [],
+    copies: [],
+  };
 }
 
 const digestOf = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest();
 
 /** The previous machine keeps its identity without all of its bytes, so only the checksum shows damage to it. */
 function embed(file: MachineFile): Buffer {
-  const runnable = writeMachineFile({ ...file, previous: undefined, copies: [], variables: undefined });
+  const runnable = writeMachineFile({ ...file, previous: undefined, copies: [], enums: [], variables: undefined });
   return Buffer.concat([Buffer.from(file.sha256, "hex"), runnable]);
 }
 
 export function writeMachineFile(content: MachineContent): Uint8Array {
-  const { calls, copies, format, memoryBytes, module, previous, stateBytes, texts } = content;
+  const { calls, copies, enums, format, memoryBytes, module, previous, stateBytes, texts } = content;
   const { migration, origin, timers, variables, version } = content;
   const section = (name: string, ...parts: Uint8Array[]) => [
     Section.CUSTOM,
@@ -117,6 +131,7 @@ export function writeMachineFile(content: MachineContent): Uint8Array {
     ...module,
     ...section("state", integers(4, [stateBytes])),
     ...section("calls", writeTable(calls.map(formatCall))),
+    ...(enums.length > 0 ? section("enums", writeTable(enums.map((each) => formatEnum(each, calls)))) : []),
     ...section("texts", writeTable(texts)),
     ...section("copies", ...copies.map(({ bytes, from, to }) => integers(2, [from, to, bytes]))),
     ...section("schema", Buffer.from(JSON.stringify({ version, origin, migration, timers, variables }))),
@@ -186,11 +201,36 @@ function read(bytes: Buffer, sha256: string): MachineFile {
     module,
     memoryBytes,
     stateBytes,
-    calls,
+    ...parseEnums(readTable(section("enums")), calls),
     texts,
     copies,
     previous,
   };
+}
+
+/**
+ * The SHA-256 of a file without the names of its enums, in hexadecimal. They change no outcome, and a source keeps the identity that
+ * it had before files held them. Bytes that are no machine have their plain SHA-256.
+ */
+export function identityOf(bytes: Uint8Array): string {
+  const hash = createHash("sha256");
+  let at = 0;
+  try {
+    let start = MODULE_HEAD_BYTES;
+    for (const { bytes: content, end, id } of readSections(bytes)) {
+      const reader = new Reader(content);
+      if (id === Section.CUSTOM && Buffer.from(reader.sized()).toString() === `${PREFIX}enums`) {
+        readTable(Buffer.from(content.subarray(reader.at)));
+        hash.update(bytes.subarray(0, start));
+        at = end;
+        break;
+      }
+      start = end;
+    }
+  } catch {
+    // A damaged section counts.
+  }
+  return hash.update(bytes.subarray(at)).digest("hex");
 }
 
 /**
@@ -199,5 +239,5 @@ function read(bytes: Buffer, sha256: string): MachineFile {
  */
 export function readMachineFile(bytes: Uint8Array): MachineFile {
   const copy = Buffer.from(bytes);
-  return { ...read(copy, digestOf(copy).toString("hex")), bytes: copy };
+  return { ...read(copy, identityOf(copy)), bytes: copy };
 }

@@ -1,13 +1,15 @@
 /**
  * The memory of a `.wasm` machine (docs/reference/wasm-interface.md). firmware/wasm/ has the same numbers, for boards and for the machine's side.
  *
- *   0   4          8           16                 20                  32        1056       1312
- *   |   | i32 code | u64 index | u32 input length | u32 output length | input   | output   | state | heap |
+ *   0           4          8           16                 20                  32      1056     1312
+ *   | u32 array | i32 code | u64 index | u32 input length | u32 output length | input   | output   | state | heap |
  *
  * The host clears all but the state, writes index and input, and calls an export, which takes and returns nothing.
+ * A typed query that returns an array writes its output into the heap, and leaves its address in `array`.
  */
 
 export const At = {
+  ARRAY: 0,
   CODE: 4,
   INDEX: 8,
   INPUT_LENGTH: 16,
@@ -24,6 +26,7 @@ export const TIMER_BYTES = 24;
 
 export const MAX_INPUT_BYTES = At.OUTPUT - At.INPUT;
 export const MAX_QUERY_RESULT_BYTES = At.STATE - At.OUTPUT;
+export const MAX_ARRAY_RESULT_BYTES = 4096;
 /** METALRAFT_RESULT_BYTES of the firmware. */
 export const MAX_COMMAND_RESULT_BYTES = 64;
 /** The state and the members have to fit a board's snapshot of 16 KiB. */

@@ -3,6 +3,7 @@
 import type { MachineFile } from "./file.js";
 import {
   At,
+  MAX_ARRAY_RESULT_BYTES,
   MAX_COMMAND_RESULT_BYTES,
   MAX_INPUT_BYTES,
   MAX_QUERY_RESULT_BYTES,
@@ -182,9 +183,11 @@ export class WasmProgram {
       return left > 0 ? { code: left, payload: NO_BYTES, trap: this.errorOf(left) } : failure(this.#unexplained(error));
     }
     const length = memory.readUInt32LE(At.OUTPUT_LENGTH);
-    if (length > maxResultBytes)
-      return failure(new MachineTrapError(CallCode.TRAPPED, `its result is longer than ${maxResultBytes} bytes`));
-    const payload = new Uint8Array(memory.subarray(At.OUTPUT, At.OUTPUT + length));
+    const array = this.isTyped && run === this.#exports.query ? memory.readUInt32LE(At.ARRAY) : 0;
+    const [start, limit] = array === 0 ? [At.OUTPUT, maxResultBytes] : [array, MAX_ARRAY_RESULT_BYTES];
+    if (length > limit || start + length > memory.length)
+      return failure(new MachineTrapError(CallCode.TRAPPED, `its result is longer than ${limit} bytes`));
+    const payload = new Uint8Array(memory.subarray(start, start + length));
     return { code: this.isTyped ? Math.max(0, memory.readInt32LE(At.CODE)) : CallCode.OK, payload };
   }
 

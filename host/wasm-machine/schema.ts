@@ -3,6 +3,7 @@
  *
  *   command water zone:u8 amount:f64 -> :f64
  *   query find filter.name:text32 -> zone:u8 isOpen:bool
+ *   query openZones -> [] :u8
  */
 
 import { createHash } from "node:crypto";
@@ -26,10 +27,17 @@ export type Scalar = keyof typeof SCALAR_BYTES;
 /** A text of at most so many bytes of UTF-8. */
 export type Text = `text${number}`;
 
+export interface Enum {
+  readonly name: string;
+  readonly members: Readonly<Record<string, number>>;
+}
+
 export interface Field {
   /** `record.field` in a parameter that is a record; empty for a result that is no record. */
   readonly name: string;
   readonly type: Scalar | Text;
+  /** Names for the values of an i32. They are no part of the call's line, so a new member does not change the call. */
+  readonly enum?: Enum;
 }
 
 export interface Call {
@@ -37,6 +45,8 @@ export interface Call {
   readonly name: string;
   readonly parameters: readonly Field[];
   readonly results: readonly Field[];
+  /** Whether the result is an array. `results` then describes one item. */
+  readonly isArray?: true;
 }
 
 /** The type of a variable. `data` is the length of a `memory.data`; `opaque` names a type that no upgrade can copy. */
@@ -64,6 +74,11 @@ export const maxBytesOf = (type: Text) => Number(type.slice("text".length));
 /** Whether a call's results are the fields of a record. */
 export const isRecord = (results: readonly Field[]) => results.some(({ name }) => name !== "");
 
+/** The name of a value in a field's enum. */
+export function memberOf(field: Pick<Field, "enum">, value: unknown): string | undefined {
+  return Object.entries(field.enum?.members ?? {}).find(([, number]) => number === value)?.[0];
+}
+
 /** The longest encoding of some fields. */
 export function encodedBytes(fields: readonly Field[]): number {
   return fields.reduce((sum, { type }) => sum + (isScalar(type) ? SCALAR_BYTES[type] : 1 + maxBytesOf(type)), 0);
@@ -82,20 +97,58 @@ export function keyOf(text: string): number {
 
 export const selectorOf = (call: Call) => keyOf(formatCall(call));
 
-export function formatCall({ kind, name, parameters, results }: Call): string {
+export function formatCall({ isArray, kind, name, parameters, results }: Call): string {
   const words = (fields: readonly Field[]) => fields.map((field) => `${field.name}:${field.type}`);
-  return [kind, name, ...words(parameters), "->", ...words(results)].join(" ");
+  return [kind, name, ...words(parameters), isArray ? "-> []" : "->", ...words(results)].join(" ");
 }
 
 /** @returns undefined if the line is malformed */
 export function parseCall(line: string): Call | undefined {
   const list = String.raw`((?: [\w.]*:(?:${Object.keys(SCALAR_BYTES).join("|")}|text\d{1,3}))*)`;
-  const [, kind, name, parameters = "", results = ""] =
-    new RegExp(`^(command|query) (\\w+)${list} ->${list}$`).exec(line) ?? [];
+  const [, kind, name, parameters = "", brackets, results = ""] =
+    new RegExp(`^(command|query) (\\w+)${list} ->( \\[\\])?${list}$`).exec(line) ?? [];
   const fields = (words: string) =>
     [...words.matchAll(/ (.*?):(\w+)/g)].map(([, field, type]) => ({ name: field, type }) as Field);
-  if (name === undefined) return undefined;
-  return { kind: kind as Call["kind"], name, parameters: fields(parameters), results: fields(results) };
+  if (name === undefined || (brackets && results === "")) return undefined;
+  const call = { kind: kind as Call["kind"], name, parameters: fields(parameters), results: fields(results) };
+  return brackets ? { ...call, isArray: true } : call;
+}
+
+/** A field as people read it, such as `zone:u8` or `role:Role`. */
+export const describeField = (field: Field) => `${field.name}:${field.enum?.name ?? field.type}`;
+
+/** An enum as one line, with each of its uses: a call, and a position among its parameters and results. `Role Guest=0 Staff=1 enrol#2` */
+export function formatEnum({ members, name }: Enum, calls: readonly Call[]): string {
+  const uses = calls.flatMap((call) =>
+    [...call.parameters, ...call.results].flatMap((field, at) =>
+      field.enum?.name === name ? `${call.name}#${at}` : [],
+    ),
+  );
+  return [name, ...Object.entries(members).map((member) => member.join("=")), ...uses].join(" ");
+}
+
+/** Reads lines of {@link formatEnum}, and gives the calls' fields their enums. */
+export function parseEnums(lines: readonly string[], calls: readonly Call[]): { enums: Enum[]; calls: Call[] } {
+  const byUse = new Map<string, Enum>();
+  const enums = lines.map((line) => {
+    const members = [...line.matchAll(/ (\S+)=(-?\d+)/g)].map(([, member, value]) => [member, Number(value)]);
+    const parsed: Enum = { name: line.split(" ")[0] ?? "", members: Object.fromEntries(members) };
+    for (const use of line.match(/\w+#\d+/g) ?? []) byUse.set(use, parsed);
+    return parsed;
+  });
+  const named = (call: Call, fields: readonly Field[], first: number) =>
+    fields.map((field, at) => {
+      const found = byUse.get(`${call.name}#${first + at}`);
+      return found ? { ...field, enum: found } : field;
+    });
+  return {
+    enums,
+    calls: calls.map((call) => ({
+      ...call,
+      parameters: named(call, call.parameters, 0),
+      results: named(call, call.results, call.parameters.length),
+    })),
+  };
 }
 
 /** Makes an object with a value for each field, and an inner object for each record. */

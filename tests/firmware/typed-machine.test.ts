@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../host/boards/board-member.js";
-import { formatResult, parseArguments } from "../../host/cli/boards/call-line.js";
+import { formatResult, helpOf, parseArguments } from "../../host/cli/boards/call-line.js";
 import { EmulatedBoard, whyNoBoards } from "../../host/cli/boards/emulated-board.js";
 import { NODE_ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
 import { CallCodec } from "../../host/wasm-machine/call-codec.js";
@@ -21,14 +21,22 @@ import { agree, built, digestOf, until } from "./consoles.js";
 const CALLS = [
   'push -128 18446744073709551615 -9223372036854775808 17.30 true "é ☃"',
   'push 127 0 9223372036854775807 -1e-9 0 ""',
+  "push -0x80 0xFFFFffffFFFFffff -0X10 1 1 hex",
   ...["sample 0", "sample 1", "rename 🌱", "extend s", "rename x"],
   ...["0.1", "-17.30", "1e21", "123456789.125", "5e-7", "1e300"].flatMap((value) => [`echo ${value}`, `bits ${value}`]),
   ...["0 0", "-0 0", "-1 0", "2.5 3", "1e-300 1e20", "-7.5 0.1"].map((operands) => `divide ${operands}`),
+];
+const LISTS = [
+  ...["raise Low", "levels 1", "raise 0x10", "raise 7", "raise Normal", "levels 2", "levels 0"],
+  ...['record 2 Bar -7 "é!"', "all", "squares 5", "swapped", "swapped"],
 ];
 const MISFITS = [
   "sample",
   "sample 65536",
   "sample -1",
+  "sample 0x",
+  "sample 0x10000",
+  "sample 1f",
   "sample 1.5",
   "sample 1 2",
   "echo 1e999",
@@ -78,9 +86,10 @@ describe.each(
     expect(stackUsed).toBeLessThan(stack * 0.9);
   }
 
-  it.skipIf(isMissing)("has the results and the states of V8", async () => {
-    const board = await (await flasher())("kinds");
-    const machine = await loadMachine<TypedMachine>(built("machines/kinds.wasm"));
+  /** Runs a machine on a board, on a learner in Node, and alone on V8. */
+  async function besideV8(name: string) {
+    const board = await (await flasher())(name);
+    const machine = await loadMachine<TypedMachine>(built(`machines/${name}.wasm`));
     const listen = `127.0.0.1:${(await freePorts(1))[0]}`;
     const member = await startBoardMember(machine, { id: 2, listen, data: temporaryDirectory() });
     onTestFinished(() => member.stop());
@@ -90,17 +99,38 @@ describe.each(
       const call = machine.program.file.calls.find(({ name }) => name === line.split(" ")[0]) as Call;
       return formatResult(call, own.call(call.name, parseArguments(call, line.slice(call.name.length))));
     };
-    for (const line of MISFITS) {
-      expect(await board.ask(line), line).toMatch(/^refused: the arguments do not fit/);
-      expect(() => onV8(line), line).toThrow(TypeError);
-    }
-    expect(await board.ask("local sample 101")).toBe("refused: nobody remembers that");
-    expect(await board.ask("propose overflow")).toMatch("refused: an array of the state is fixed");
-    expect(await board.ask("help")).toMatch("refused: there are push, rename,");
-    for (const line of CALLS) {
+    const expectMisfit = async (line: string) => {
+      const response = await board.ask(line);
+      expect(response, line).toMatch(/^refused: the arguments do not fit .*: \S+ (must be|is missing|are too many)/);
+      expect(() => onV8(line), line).toThrow(response.slice("refused: ".length));
+    };
+    const expectSame = async (line: string) => {
       expect((await board.ask(line)).replace(/^(ok \d+|value) ?/, ""), line).toBe(onV8(line));
       await agree(async () => [member.digest, await digestOf(board)]);
-    }
+    };
+    return { board, expectMisfit, expectSame, help: helpOf(machine.program.file.calls) };
+  }
+
+  it.skipIf(isMissing)("has the results and the states of V8", async () => {
+    const { board, expectMisfit, expectSame } = await besideV8("kinds");
+    for (const line of MISFITS) await expectMisfit(line);
+    expect(await board.ask("local sample 101")).toBe("refused: nobody remembers that");
+    expect(await board.ask("propose overflow")).toMatch("refused: an array of the state is fixed");
+    expect(await board.ask("what")).toMatch("refused: there are push, rename,");
+    for (const line of CALLS) await expectSame(line);
+    await expectStackLeft(board);
+  });
+
+  it.skipIf(isMissing)("shows enums and arrays as Node does", async () => {
+    const { board, expectMisfit, expectSame, help } = await besideV8("lists");
+    for (const line of ["raise Lo", "raise Lower", "raise raise#0", "record 0 Bar"]) await expectMisfit(line);
+    for (const line of LISTS) await expectSame(line);
+    expect(await board.ask("help")).toMatch(`${help}; also help CALL`);
+    expect(await board.ask("help raise")).toBe("raise level:Level(Low, Normal, High)");
+    const [, shown = "", more] =
+      /^value \[(0, 1, 4, .*), \.{3} (\d+) more]$/.exec(await board.ask("squares 1024")) ?? [];
+    expect(shown.split(", ").length + Number(more)).toBe(1024);
+    expect(await board.ask("squares 1025")).toMatch("refused: the array is too long");
     await expectStackLeft(board);
   });
 
@@ -120,38 +150,39 @@ describe.each(
   });
 });
 
-it.skipIf(!existsSync(built("machines/kinds.wasm")))(
-  "the C header encodes a call as Node does, and decodes its result",
-  async () => {
-    const { calls } = (await loadMachine(built("machines/kinds.wasm"))).program.file;
+describe.skipIf(!existsSync(built("machines/lists.wasm")))("the C header", () => {
+  /** Runs a program of firmware/wasm/test/ with a machine's header. */
+  async function runWithHeader(name: string, source: string) {
+    const { calls } = (await loadMachine(built(`machines/${name}.wasm`))).program.file;
     const directory = temporaryDirectory();
-    writeFileSync(join(directory, "kinds.wasm.h"), headerOf("kinds", calls));
-    const includes = [directory, "firmware/include", "firmware/ports/esp-idf/components/metalraft/include"].map(
-      (path) => `-I${path}`,
-    );
+    writeFileSync(join(directory, `${name}.wasm.h`), headerOf(name, calls));
+    const includes = [directory, "firmware/include", "firmware/ports/esp-idf/components/metalraft/include"];
+    const flags = [
+      ..."-std=c99 -O2 -Wall -Wextra -Werror -pedantic".split(" "),
+      ...includes.map((path) => `-I${path}`),
+    ];
     const program = join(directory, "test");
-    execFileSync("cc", [
-      "-std=c99",
-      "-O2",
-      "-Wall",
-      "-Wextra",
-      "-Werror",
-      "-pedantic",
-      ...includes,
-      "firmware/wasm/test/header_test.c",
-      "-o",
-      program,
-    ]);
+    execFileSync("cc", [...flags, `firmware/wasm/test/${source}`, "-o", program]);
+    return { calls, lines: execFileSync(program, { encoding: "utf8" }).trimEnd().split("\n") };
+  }
+
+  it("encodes a call as Node does, and decodes its result", async () => {
+    const { calls, lines } = await runWithHeader("kinds", "header_test.c");
     const sample = { small: -3, wide: 2n ** 64n - 1n, signed: -9n, ratio: 0.25, isOn: true, label: "lawn" };
-    expect(execFileSync(program, { encoding: "utf8" }).split("\n")).toEqual([
+    expect(lines).toEqual([
       Buffer.from(new CallCodec(calls[0] as Call).encode({ sample })).toString("hex"),
       "-3 18446744073709551615 -9 0.25 1 lawn",
       "a text is NULL, or longer than its bound",
       "refused",
-      "",
     ]);
-  },
-);
+  });
+
+  it("unpacks an array in the caller's buffer, unless that is too short", async () => {
+    const records = "bar -7 hi;litre 5 ;bar 6 !;";
+    const { lines } = await runWithHeader("lists", "array_header_test.c");
+    expect(lines).toEqual([records, records, "the result is longer than the buffer for it", "6"]);
+  });
+});
 
 it.skipIf(!boardIsBuilt)("a damaged previous machine does not run under the name of the intact one", async () => {
   const directory = temporaryDirectory();

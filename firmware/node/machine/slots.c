@@ -4,6 +4,7 @@
 
 #include "bytes.h"
 #include "crc32c.h"
+#include "wasm_file.h"
 
 #define MAGIC UINT32_C(0x3153524d)
 /* The unit of a program. */
@@ -23,10 +24,7 @@ const uint8_t *mr_slot_file(const mr_slots *slots, uint32_t slot) { return slots
 
 int mr_slot_has(const mr_slots *slots, uint32_t slot, uint32_t length, const uint8_t sha256[MR_SHA256_BYTES]) {
   uint8_t found[MR_SHA256_BYTES];
-  mr_sha256 hash;
-  mr_sha256_begin(&hash);
-  mr_sha256_update(&hash, mr_slot_file(slots, slot), length);
-  mr_sha256_finish(&hash, found);
+  mr_wasm_identity((mr_wasm_span){mr_slot_file(slots, slot), length}, found);
   return memcmp(found, sha256, sizeof found) == 0;
 }
 

@@ -7,6 +7,8 @@
 
 import { index, NEVER, now } from "./machine";
 
+/** The address of an output that is an array. */
+const ARRAY: usize = 0;
 const CODE: usize = 4;
 const INPUT_LENGTH: usize = 16;
 const OUTPUT_LENGTH: usize = 20;
@@ -103,6 +105,39 @@ export function putText(text: string): void {
   const bytes = String.UTF8.byteLength(text);
   store<u8>(put(1), bytes);
   String.UTF8.encodeUnsafe(changetype<usize>(text), text.length, put(bytes));
+}
+
+/** Takes room in the heap for an array, and returns its size. */
+export function beginItems(room: u32): u32 {
+  store<usize>(ARRAY, __alloc(room));
+  return room;
+}
+
+/** An array of numbers is its own encoding. It is copied, because the host undoes the state before it reads the result. */
+export function putNumbers(items: usize, bytes: u32, room: u32): void {
+  const to = putItem(bytes, room);
+  for (let at: u32 = 0; at < bytes; at += 8) store<u64>(to + at, load<u64>(items + at));
+}
+
+export function itemAt(items: usize, at: i32): usize {
+  const item = load<usize>(items + <usize>at * sizeof<usize>());
+  assert(item != 0, "an item of the result has no value");
+  return item;
+}
+
+/** Returns the address for the array's next bytes. */
+export function putItem(bytes: u32, room: u32): usize {
+  const length = load<u32>(OUTPUT_LENGTH);
+  assert(length + bytes <= room, "the array is too long for a result: 4096 bytes, or the query's @maxBytes");
+  store<u32>(OUTPUT_LENGTH, length + bytes);
+  return load<usize>(ARRAY) + length;
+}
+
+export function putItemText(text: string, maxBytes: u32, room: u32): void {
+  const bytes = <u32>String.UTF8.byteLength(text);
+  assert(bytes <= maxBytes, "a text of the result is longer than its field");
+  store<u8>(putItem(1, room), bytes);
+  String.UTF8.encodeUnsafe(changetype<usize>(text), text.length, putItem(bytes, room));
 }
 
 /** The session of the command's member, or else the one that has been idle longest. */

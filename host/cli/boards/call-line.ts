@@ -1,6 +1,15 @@
 /** A typed call as a line of a console, such as `water 1 2.5`. firmware/wasm/wasm_text.c is the same on boards. */
 
-import { type Call, type Field, isRecord, isScalar, objectOf } from "../../wasm-machine/schema.js";
+import { checkValue } from "../../wasm-machine/call-codec.js";
+import {
+  type Call,
+  describeField,
+  type Field,
+  isRecord,
+  isScalar,
+  memberOf,
+  objectOf,
+} from "../../wasm-machine/schema.js";
 
 const BOOLEANS = new Map([
   ["true", true],
@@ -9,30 +18,60 @@ const BOOLEANS = new Map([
   ["0", false],
 ]);
 
-/** A word that does not fit stays a text, which the call's schema refuses. */
+/** A word that is no value of the type stays a text. */
 function parseWord(type: Field["type"], word: string): unknown {
   if (!isScalar(type)) return word.replace(/^"(.*)"$/, "$1");
   if (type === "bool") return BOOLEANS.get(word) ?? word;
   if (type.startsWith("f")) return Number.isFinite(Number(word)) ? Number(word) : word;
-  return /^-?\d+$/.test(word) ? BigInt(word) : word;
+  const [, sign, digits] = /^(-?)(\d+|0x[\da-f]+)$/i.exec(word) ?? [];
+  return digits === undefined ? word : BigInt(digits) * (sign ? -1n : 1n);
 }
 
-/** @throws {TypeError} if there are more or fewer words than parameters */
-export function parseArguments({ kind, name, parameters }: Call, text: string): unknown {
+/** A call's name and its parameters. */
+export const usageOf = ({ name, parameters }: Call) => [name, ...parameters.map(describeField)].join(" ");
+
+/** The response to `help`. */
+export function helpOf(calls: readonly Call[]): string {
+  const list = (kind: Call["kind"]) =>
+    calls
+      .filter((call) => call.kind === kind)
+      .map(usageOf)
+      .join(", ");
+  return `commands: ${list("command")}; queries: ${list("query") || "none"}`;
+}
+
+/** @throws {TypeError} that names the first wrong argument */
+export function parseArguments(call: Call, text: string): unknown {
   const words: string[] = text.match(/"[^"]*"|\S+/g) ?? [];
-  if (words.length === parameters.length)
-    return objectOf(parameters, ({ type }) => parseWord(type, words.shift() ?? ""));
-  const usage = [kind, name, ...parameters.map((field) => `${field.name}:${field.type}`)];
-  throw new TypeError(`the arguments do not fit the ${usage.join(" ")}`);
+  const misfit = (flaw: string) => new TypeError(`the arguments do not fit the ${call.kind} ${usageOf(call)}: ${flaw}`);
+  const input = objectOf(call.parameters, (field) => {
+    const word = words.shift();
+    if (word === undefined) throw misfit(`${field.name} is missing`);
+    const value = parseWord(field.type, word);
+    const wanted = checkValue(field, value);
+    if (wanted !== undefined)
+      throw misfit(`${field.name} must be ${wanted.replace(/, (as a bigint|without NUL).*/, "")}`);
+    return value;
+  });
+  if (words.length > 0) throw misfit("there are too many");
+  return input;
 }
 
-function formatValue(type: Field["type"], value: unknown): string {
+function formatValue(field: Field, value: unknown): string {
+  const { type } = field;
   if (!isScalar(type)) return `"${value}"`;
-  return String(type.startsWith("f") ? Number(Number(value).toPrecision(type === "f32" ? 7 : 15)) : value);
+  if (type.startsWith("f")) return String(Number(Number(value).toPrecision(type === "f32" ? 7 : 15)));
+  return memberOf(field, value) ?? String(value);
 }
 
-export function formatResult({ results }: Call, result: unknown): string {
-  const format = ({ name, type }: Field) =>
-    isRecord(results) ? `${name}=${formatValue(type, Reflect.get(result as object, name))}` : formatValue(type, result);
-  return results.map(format).join(" ");
+export function formatResult({ isArray, results }: Call, result: unknown): string {
+  const format = (item: unknown) =>
+    results
+      .map((field) =>
+        isRecord(results)
+          ? `${field.name}=${formatValue(field, Reflect.get(item as object, field.name))}`
+          : formatValue(field, item),
+      )
+      .join(" ");
+  return isArray ? `[${(result as unknown[]).map(format).join(", ")}]` : format(result);
 }

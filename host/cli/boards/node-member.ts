@@ -10,7 +10,7 @@ import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
 import { UsageError } from "../process/output.js";
-import { formatResult, parseArguments } from "./call-line.js";
+import { formatResult, helpOf, parseArguments } from "./call-line.js";
 import { type BoardsPlan, memberDirectory } from "./plan.js";
 
 /** ms that the server may take to stop. */
@@ -83,6 +83,7 @@ export async function startMachineMember(
 async function callLine(member: BoardMember<TypedMachine>, calls: readonly Call[], line: string): Promise<string> {
   const [, verb = "propose", name = "", text = ""] = /^(?:(propose|query|local) +)?(\S*)(.*)$/.exec(line) ?? [];
   const call = calls.find((each) => each.name === name && (verb === "propose" || each.kind === "query"));
+  if (call === undefined && name === "help") return `${helpOf(calls)}; also local QUERY, status`;
   if (call === undefined) return `refused: there are ${calls.map((each) => each.name).join(", ")}, local QUERY, status`;
   const input = parseArguments(call, text);
   if (call.kind === "command") return `ok ${formatResult(call, await member.commands[name]?.(input))}`.trimEnd();

@@ -106,6 +106,25 @@ function translate(bytes, name, sha256, previous) {
   ].join("\n");
 }
 
+/**
+ * As `identityOf` of host/wasm-machine/file.ts, for an intact file.
+ * @param {Uint8Array<ArrayBuffer>} bytes
+ */
+function identityOf(bytes) {
+  const section = "metalraft.enums";
+  const [enums] = WebAssembly.Module.customSections(new WebAssembly.Module(bytes), section);
+  const hash = createHash("sha256");
+  if (enums === undefined) return hash.update(bytes).digest();
+  // | 0 | size in LEB128 | length of the name | name | content |
+  const body = Buffer.concat([Buffer.of(section.length), Buffer.from(section), Buffer.from(enums)]);
+  const at = Buffer.from(bytes).indexOf(body);
+  const start = at - 1 - Math.ceil(body.length.toString(2).length / 7);
+  return hash
+    .update(bytes.subarray(0, start))
+    .update(bytes.subarray(at + body.length))
+    .digest();
+}
+
 const [file, name, output, previousOutput] = process.argv.slice(2);
 if (file === undefined || name === undefined || output === undefined) {
   throw new Error("usage: firmware-wasm2c.mjs MODULE.wasm SYMBOL OUTPUT.c [PREVIOUS.c]");
@@ -114,7 +133,7 @@ const bytes = Uint8Array.from(readFileSync(file));
 // | SHA-256 | module |
 const [older] = WebAssembly.Module.customSections(new WebAssembly.Module(bytes), "metalraft.previous");
 const olderName = `${name}_previous`;
-writeFileSync(output, translate(bytes, name, createHash("sha256").update(bytes).digest(), older && olderName));
+writeFileSync(output, translate(bytes, name, identityOf(bytes), older && olderName));
 const olderSource = older ? translate(new Uint8Array(older, 32), olderName, new Uint8Array(older, 0, 32)) : "";
 if (previousOutput !== undefined) writeFileSync(previousOutput, olderSource);
 else if (older) throw new Error(`${file} has a previous machine: name a second output for it`);

@@ -1,8 +1,8 @@
 /** Generates the compiler's first file. For a typed machine it has the dispatch, around firmware/wasm/assembly/wrapper.ts. */
 
-import { type Call, type Field, isScalar, maxBytesOf, SCALAR_BYTES, selectorOf } from "../schema.js";
+import { type Call, encodedBytes, type Field, isScalar, maxBytesOf, SCALAR_BYTES, selectorOf } from "../schema.js";
 import type { Pass } from "./assemblyscript.js";
-import type { Exports, Handler, Value } from "./exports.js";
+import type { ArrayResult, Exports, Handler, Value, ValueField } from "./exports.js";
 
 /** The function that returns the end of the static data. */
 export const DATA_END_EXPORT = "dataEnd";
@@ -33,15 +33,36 @@ function takeValue({ fields, record }: Value, name: string, alias: string): stri
 
 const aliasOf = ({ name }: Call, position: number) => `__${name}_${position}`;
 
-function branch({ call, parameters, result }: Handler): string {
+const loadField = (field: ValueField, record: string) =>
+  `load<${typeOf(field)}>(changetype<usize>(${record}), ${field.offset})`;
+
+function putArray({ fields, record }: Value, { isInline, maxBytes }: ArrayResult): string[] {
+  const items = isInline ? "changetype<usize>(result)" : "result.dataStart";
+  const bytes = `<u32>result.length * ${encodedBytes(fields)}`;
+  const begin = `const room = wrapper.beginItems(min<u32>(${bytes}, ${maxBytes}));`;
+  if (!record) return [begin, `wrapper.putNumbers(${items}, ${bytes}, room);`];
+  const putItem = (field: ValueField) =>
+    isScalar(field.type)
+      ? `store<${field.type}>(wrapper.putItem(${SCALAR_BYTES[field.type]}, room), ${loadField(field, "item")});`
+      : `wrapper.putItemText(${loadField(field, "item")}, ${maxBytesOf(field.type)}, room);`;
+  return [
+    begin,
+    "for (let at = 0; at < result.length; at++) {",
+    `const item = wrapper.itemAt(${items}, at);`,
+    ...fields.map(putItem),
+    "}",
+  ];
+}
+
+function branch({ array, call, parameters, result }: Handler): string {
   const invocation = `user.${call.name}(${parameters.map((_, at) => `argument${at}`).join(", ")});`;
   const statements = [
     ...parameters.flatMap((value, at) => takeValue(value, `argument${at}`, aliasOf(call, at))),
     "wrapper.expectEnd();",
     result.fields.length === 0 ? invocation : `const result = ${invocation}`,
-    ...result.fields.map((field) =>
-      put(field, result.record ? `load<${typeOf(field)}>(changetype<usize>(result), ${field.offset})` : "result"),
-    ),
+    ...(array
+      ? putArray(result, array)
+      : result.fields.map((field) => put(field, result.record ? loadField(field, "result") : "result"))),
   ];
   return `if (selector == ${selectorOf(call)}) {\n${statements.join("\n")}\nreturn;\n}`;
 }

@@ -2,26 +2,58 @@
 
 import type { Class, File, FunctionPrototype, Node, Program, Type } from "assemblyscript";
 import { ENVELOPE_BYTES } from "../envelope.js";
-import { MAX_COMMAND_RESULT_BYTES, MAX_INPUT_BYTES, MAX_QUERY_RESULT_BYTES, MachineFileError } from "../layout.js";
-import { type Call, encodedBytes, type Field, isScalar, keyOf, type Text } from "../schema.js";
+import {
+  MAX_ARRAY_RESULT_BYTES,
+  MAX_COMMAND_RESULT_BYTES,
+  MAX_INPUT_BYTES,
+  MAX_QUERY_RESULT_BYTES,
+  MachineFileError,
+} from "../layout.js";
+import {
+  type Call,
+  encodedBytes,
+  type Field,
+  isScalar,
+  keyOf,
+  MAX_TEXT_BYTES,
+  maxBytesOf,
+  type Text,
+} from "../schema.js";
 import type { Compiler } from "./assemblyscript.js";
+import { enumIn } from "./enums.js";
 import { errorAt, previousNames, refuseDecoratorTags, tagOf } from "./syntax.js";
-import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
+import { boundedText, fieldsOf, isArray, isText, nameOf, type RecordField, scalarOf } from "./types.js";
 
 /** After the envelope and the selector. */
 const MAX_ARGUMENT_BYTES = MAX_INPUT_BYTES - ENVELOPE_BYTES - 4;
-const TYPES = "use integers, floats, bool, string, or a class with such fields";
+const TYPES =
+  "use integers, floats, bool, string, or a class with such fields. A query may also return an array of numbers or of such a class";
 
 /** A parameter or a result: one field, or those of a record. */
 export interface Value {
   readonly record?: Class | null;
-  readonly fields: readonly (Field & { readonly offset: number })[];
+  readonly fields: readonly ValueField[];
+}
+
+export interface ValueField extends Field {
+  readonly offset: number;
+  /** The compiler's name for its enum. */
+  readonly enumId: string | undefined;
+}
+
+/** A result that is an array of values. */
+export interface ArrayResult {
+  /** Whether it is a `StaticArray`, whose address is that of its items. */
+  readonly isInline: boolean;
+  /** The bound of its encoding. */
+  readonly maxBytes: number;
 }
 
 export interface Handler {
   readonly call: Call;
   readonly parameters: readonly Value[];
   readonly result: Value;
+  readonly array: ArrayResult | undefined;
 }
 
 export interface Exports {
@@ -55,41 +87,62 @@ function checkedName(name: string, at: Node): string {
   throw errorAt(at, `${name} is also a name in C and on consoles: use ASCII letters, digits and single underscores`);
 }
 
-/** @param name empty for a result */
-function readValue(compiler: Compiler, name: string, type: Type, at: Node, textAt: (at: Node) => Text): Value {
-  const field = (path: string, fieldType: Type, identifier: Node, offset: number) => {
-    const found = isText(fieldType) ? textAt(identifier) : scalarOf(fieldType);
-    if (found !== undefined) return { name: path, type: found, offset };
-    throw errorAt(identifier, `${path || "the result"} has the type ${nameOf(fieldType)}: ${TYPES}`);
+/** @param value its name is empty for a result */
+function readValue(compiler: Compiler, value: Omit<RecordField, "offset">, textAt: (at: Node) => Text): Value {
+  const field = (path: string, { enumId, identifier, offset, type }: RecordField): ValueField => {
+    const found = isText(type) ? textAt(identifier) : scalarOf(type);
+    if (found !== undefined) return { name: path, type: found, offset, enumId };
+    throw errorAt(identifier, `${path || "the result"} has the type ${nameOf(type)}: ${TYPES}`);
   };
+  const { identifier, name, type } = value;
   if (type.toString() === "void") return { fields: [] };
-  const prefix = checkedName(name, at) && `${name}.`;
-  const fields = fieldsOf(compiler, type)?.map((each) =>
-    field(prefix + checkedName(each.name, each.identifier), each.type, each.identifier, each.offset),
-  );
-  return fields?.length ? { record: type.getClass(), fields } : { fields: [field(name, type, at, 0)] };
+  const prefix = checkedName(name, identifier) && `${name}.`;
+  const fields = fieldsOf(compiler, type)?.map((each) => field(prefix + checkedName(each.name, each.identifier), each));
+  return fields?.length ? { record: type.getClass(), fields } : { fields: [field(name, { ...value, offset: 0 })] };
 }
+
+function readArray(type: Type, at: Node): ArrayResult {
+  const maxBytes = Number(tagOf(at, "maxBytes") ?? MAX_ARRAY_RESULT_BYTES);
+  if (maxBytes >= 1 && maxBytes <= MAX_ARRAY_RESULT_BYTES)
+    return { isInline: type.getClass()?.prototype.name === "StaticArray", maxBytes };
+  throw errorAt(at, `@maxBytes of an array takes a number from 1 to ${MAX_ARRAY_RESULT_BYTES}`);
+}
+
+/** A variable's bound counts units of UTF-16, and one of them takes up to three bytes. */
+const itemText = (at: Node): Text => `text${Math.min(3 * maxBytesOf(boundedText(at)), MAX_TEXT_BYTES)}`;
 
 function readHandler(compiler: Compiler, name: string, prototype: FunctionPrototype): Handler {
   const at = prototype.identifierNode;
   const { parameterTypes, returnType } = signatureOf(prototype);
   const kind = tagOf(at, "query") === undefined ? "command" : "query";
   const maxResultBytes = kind === "command" ? MAX_COMMAND_RESULT_BYTES : MAX_QUERY_RESULT_BYTES;
-  const parameters = prototype.functionTypeNode.parameters.map((parameter, position) =>
-    readValue(compiler, parameter.name.text, parameterTypes[position] as Type, parameter.name, boundedText),
+  const written = prototype.functionTypeNode;
+  const parameters = written.parameters.map(({ name: identifier, type }, position) => {
+    const enumId = enumIn(compiler, type, prototype);
+    const value = { name: identifier.text, type: parameterTypes[position] as Type, identifier, enumId };
+    return readValue(compiler, value, boundedText);
+  });
+  const returnsArray = kind === "query" && isArray(returnType) && !returnType.isNullableReference;
+  const item = returnsArray ? returnType.getClass()?.getArrayValueType() : undefined;
+  const array = item && readArray(returnType, at);
+  const result = readValue(
+    compiler,
+    { name: "", type: item ?? returnType, identifier: at, enumId: enumIn(compiler, written.returnType, prototype) },
+    array ? itemText : () => `text${maxResultBytes - 1}`,
   );
-  const result = readValue(compiler, "", returnType, at, () => `text${maxResultBytes - 1}`);
+  if (item && isText(item)) throw errorAt(at, `${name} returns an array of texts: put each text into a class`);
   const call: Call = {
     kind,
     name: checkedName(name, at),
     parameters: parameters.flatMap(({ fields }) => fields),
     results: result.fields,
+    ...(array && { isArray: true }),
   };
   if (encodedBytes(call.parameters) > MAX_ARGUMENT_BYTES)
     throw errorAt(at, `the arguments of ${name} may take more than ${MAX_ARGUMENT_BYTES} bytes: pass less`);
   if (encodedBytes(call.results.filter(({ type }) => isScalar(type))) > maxResultBytes)
     throw errorAt(at, `the result of ${name} takes more than a ${kind}'s ${maxResultBytes} bytes: return fewer fields`);
-  return { call, parameters, result };
+  return { call, parameters, result, array };
 }
 
 function readTimers(

@@ -18,6 +18,12 @@ const SLOT_BYTES = 10;
 /** The heap for a call's own objects and texts. Its arguments and `settle` get more. */
 const HEAP_BYTES = 2048;
 
+/** The longest arguments of a call, and the longest result that is an array. */
+export interface CallBytes {
+  readonly arguments: number;
+  readonly array: number;
+}
+
 export interface Layout extends Memory {
   readonly stateBytes: number;
   /** The address of the first global. */
@@ -42,27 +48,26 @@ function heapBytesOf(
   module: ParsedModule,
   names: readonly string[],
   { slots }: InitialState,
-  argumentBytes: number,
+  callBytes: CallBytes,
 ): number {
   const heap = names.indexOf(runtimeGlobal("heapStart"));
   const allocates = module.functions.some(({ code }) =>
     code.some(({ op, operand }) => op === Op.GLOBAL_GET && operand === heap),
   );
   const settling = slots.reduce((sum, { maxBytes }) => sum + 4 + HEAD_BYTES + Math.ceil(maxBytes / 8) * 8, 0);
-  // A text is decoded to UTF-16, and then copied once.
-  return allocates ? alignUp(HEAP_BYTES + 4 * argumentBytes + settling) : 0;
+  // A text is decoded to UTF-16, and then copied once. A query does not settle, but it makes its array, its items and their encoding.
+  return allocates ? alignUp(HEAP_BYTES + 4 * callBytes.arguments + Math.max(settling, 3 * callBytes.array)) : 0;
 }
 
 /**
  * @param names of the module's globals
- * @param argumentBytes the longest arguments of a call
  * @throws {MachineFileError} if the state is too large
  */
 export function layOut(
   module: ParsedModule,
   names: readonly string[],
   state: InitialState,
-  argumentBytes: number,
+  callBytes: CallBytes,
 ): Layout {
   const dataEnd = alignUp(state.end);
   const runtimeNames = (["heapStart", "heapBytes", "slots", "slotCount"] as const).map(runtimeGlobal);
@@ -73,7 +78,7 @@ export function layOut(
   const slotsStart = dataEnd + mutable.length * GLOBAL_BYTES;
   const stateEnd = alignUp(Math.max(slotsStart + state.slots.length * SLOT_BYTES, At.STATE + 1));
   expectStateFits(stateEnd);
-  const heapBytes = heapBytesOf(module, names, state, argumentBytes);
+  const heapBytes = heapBytesOf(module, names, state, callBytes);
   const values = new Map(state.globals)
     .set(runtimeGlobal("heapStart"), stateEnd)
     .set(runtimeGlobal("heapBytes"), heapBytes)

@@ -4,9 +4,10 @@ import type { Program } from "assemblyscript";
 import { Section } from "../../core/wasm-reader.js";
 import { isFloatOp, Op, parseModule } from "../binary.js";
 import { At, MachineFileError, TIMER_BYTES, WrapperAt } from "../layout.js";
-import { encodedBytes, keyOf, type Variable } from "../schema.js";
+import { type Enum, encodedBytes, keyOf, type Variable } from "../schema.js";
 import type { Compiled, Compiler, Pass } from "./assemblyscript.js";
 import { DATA_END_EXPORT, format1Entry, typedEntry, untypedEntry } from "./entry.js";
+import { readEnums } from "./enums.js";
 import type { Exports } from "./exports.js";
 import { instrument } from "./instrument.js";
 import { type Layout, layOut } from "./memory.js";
@@ -23,6 +24,8 @@ export interface BuiltModule {
   readonly layout: Layout;
   /** Of the assertions that are left in the code. */
   readonly texts: readonly string[];
+  /** By the compiler's names. Only a typed machine has them. */
+  readonly enums: ReadonlyMap<string, Enum>;
 }
 
 /** Builds a source of interface 1 to the same bytes as release 0.2.0. */
@@ -46,8 +49,13 @@ export async function buildFormat1(compiler: Compiler): Promise<BuiltModule> {
   // The optimized module alone decides on this format's globals.
   state.globals.clear();
   state.constants.clear();
-  const layout = layOut(module, globalNames, state, 0);
-  return { module: instrument(module, layout, { apply: ["apply"], query: ["query"] }), layout, texts: [] };
+  const layout = layOut(module, globalNames, state, { arguments: 0, array: 0 });
+  return {
+    module: instrument(module, layout, { apply: ["apply"], query: ["query"] }),
+    layout,
+    texts: [],
+    enums: new Map(),
+  };
 }
 
 /** Removes the code that has run at build time, and keeps the optimizer from assuming the values of globals. */
@@ -81,20 +89,19 @@ export async function buildFormat2(
   };
   const {
     bytes,
-    found: state,
+    found: { enums, state },
     globalNames,
   } = await compiler.compile(pass, (compiled) => {
-    const initial = new InitialState(compiler, compiled.program, runTopLevel(compiled, texts), isTyped);
+    const topLevel = runTopLevel(compiled, texts);
+    const initial = new InitialState(compiler, compiled.program, topLevel, isTyped);
     freeze(compiled, [...(initial.slots.length > 0 ? [] : ["settle"]), ...(isTyped && !previous ? ["migrate"] : [])]);
-    return initial;
+    return { state: initial, enums: isTyped ? readEnums(compiler, compiled.program, topLevel) : new Map() };
   });
   const module = parseModule(bytes);
-  const layout = layOut(
-    module,
-    globalNames,
-    state,
-    Math.max(0, ...handlers.map(({ call }) => encodedBytes(call.parameters))),
-  );
+  const layout = layOut(module, globalNames, state, {
+    arguments: Math.max(0, ...handlers.map(({ call }) => encodedBytes(call.parameters))),
+    array: Math.max(0, ...handlers.map(({ array }) => array?.maxBytes ?? 0)),
+  });
   const exported = (...names: string[]) => names.filter((name) => module.exports.some((each) => each.name === name));
   const entries = Object.fromEntries([
     ...exported("apply", "migrate").map((name) => [name, exported(name, "settle")]),
@@ -106,6 +113,7 @@ export async function buildFormat2(
   return {
     module: instrument(module, layout, entries),
     layout,
+    enums,
     texts: [...texts].filter((text) => constants.has(keyOf(text))).sort(),
   };
 }

@@ -3,6 +3,7 @@
 import type { Node, Type } from "assemblyscript";
 import { isScalar, MAX_TEXT_BYTES, type Scalar, type Text } from "../schema.js";
 import type { Compiler } from "./assemblyscript.js";
+import { enumIn } from "./enums.js";
 import { errorAt, tagOf } from "./syntax.js";
 
 /** The bound of a text without `@maxBytes`. */
@@ -13,6 +14,8 @@ export interface RecordField {
   readonly type: Type;
   readonly offset: number;
   readonly identifier: Node;
+  /** The compiler's name for its enum. */
+  readonly enumId: string | undefined;
 }
 
 /** A type as the source writes it. */
@@ -24,6 +27,9 @@ export function scalarOf(type: Type): Scalar | undefined {
 }
 
 export const isText = (type: Type) => type.toString() === "~lib/string/String";
+
+/** Whether a type is an `Array`, a `StaticArray` or a typed array. */
+export const isArray = (type: Type) => /^~lib\/(static|typed)?array\//.test(type.toString());
 
 /** The type of a text that is declared under a name. */
 export function boundedText(identifier: Node): Text {
@@ -41,6 +47,7 @@ export function fieldsOf(compiler: Compiler, type: Type): RecordField[] | undefi
     const field = member instanceof compiler.frontend.PropertyPrototype ? member.instance : null;
     if (!field?.isField) return [];
     const identifier = field.prototype.fieldDeclaration?.name ?? field.identifierNode;
-    return [{ name: field.name, type: field.type, offset: field.memoryOffset, identifier }];
+    const enumId = enumIn(compiler, field.prototype.fieldDeclaration?.type, field.prototype);
+    return [{ name: field.name, type: field.type, offset: field.memoryOffset, identifier, enumId }];
   });
 }

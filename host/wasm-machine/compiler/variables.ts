@@ -9,7 +9,7 @@ import { maxBytesOf, type Shape } from "../schema.js";
 import { type Compiler, LIBRARY_PATH } from "./assemblyscript.js";
 import { errorAt, mayBeAssigned, tagOf } from "./syntax.js";
 import type { TopLevel } from "./top-level.js";
-import { boundedText, fieldsOf, isText, nameOf, scalarOf } from "./types.js";
+import { boundedText, fieldsOf, isArray, isText, nameOf, scalarOf } from "./types.js";
 
 /** Before an object: its class and its length. */
 export const HEAD_BYTES = 8;
@@ -138,9 +138,7 @@ export class InitialState {
     if (owner !== undefined)
       return this.#unsupported(site, `is the same object as ${owner}: give each its own, or keep an index`);
     this.#owners.set(object, path);
-    return /^~lib\/(static|typed)?array\//.test(type.toString())
-      ? this.#array(site, object)
-      : this.#record(site, object);
+    return isArray(type) ? this.#array(site, object) : this.#record(site, object);
   }
 
   /**

@@ -42,11 +42,20 @@ describe("a typed machine", () => {
     expect(names.map((text) => call("rename", { text }))).toEqual(["first", ...names.slice(0, 2)]);
   });
 
+  it("takes 64-bit numbers as the texts that JSON makes of them", () => {
+    const { call } = instanceOf(kinds);
+    call("push", { sample: { ...SAMPLE, wide: "18446744073709551615", signed: "-9223372036854775808" } });
+    expect(call("sample", { age: 0 })).toMatchObject({ wide: 2n ** 64n - 1n, signed: -(2n ** 63n) });
+  });
+
   it.each([
     [{ small: 128 }, "input.sample.small: expected a whole number from -128 to 127"],
     [{ small: 1.5 }, "input.sample.small"],
     [{ wide: -1n }, "input.sample.wide"],
     [{ wide: 2 ** 60 }, "as a bigint"],
+    [{ wide: "18446744073709551616" }, "input.sample.wide"],
+    [{ wide: "" }, "input.sample.wide"],
+    [{ small: "1" }, "input.sample.small"],
     [{ ratio: 1e39 }, "in the range of f32"],
     [{ ratio: "1" }, "expected a number"],
     [{ isOn: undefined }, "true or false"],

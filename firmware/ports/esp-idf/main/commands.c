@@ -14,8 +14,10 @@
 #define MIN_DRAWN_ID 100000000u
 #define DRAWN_IDS 900000000u
 
+#define BOARD_COMMANDS "setup, setup NAME VALUE, restart, erase log"
+
 static const char help[] =
-    "setup, setup NAME VALUE, restart, join ADDRESS, erase log; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
+    BOARD_COMMANDS ", join ADDRESS; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
     "remove ID; with the store put KEY VALUE, delete KEY, get KEY, local KEY; with another machine propose TEXT, query TEXT, "
     "local TEXT";
 
@@ -84,7 +86,10 @@ void commands_run(char *line) {
   static char response[METALRAFT_RESPONSE_BYTES];
   char *rest;
   if (strcmp(line, "help") == 0) {
-    respond(NULL, help);
+    /* Only a typed machine has a help of its own. */
+    metalraft_replica_console(line, response);
+    if (strncmp(response, "commands: ", 10) == 0) printf("%s; " BOARD_COMMANDS "\n", response);
+    else respond(NULL, help);
   } else if (strcmp(line, "restart") == 0) {
     respond(NULL, "ok");
     esp_restart();

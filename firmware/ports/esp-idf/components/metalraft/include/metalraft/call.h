@@ -8,6 +8,7 @@
 
 typedef struct metalraft_call {
   uint8_t *input;
+  /* The bytes of the input; once that is sent, those of the rest of the result. */
   uint32_t length;
   /* The rest of the result. */
   uint8_t *output;
@@ -44,6 +45,7 @@ static inline void metalraft_call_send(metalraft_call *call, const metalraft_con
   else if (consistency == NULL) call->outcome = metalraft_replica_propose(call->input, call->length, &own);
   else call->outcome = metalraft_replica_query(call->input, call->length, *consistency, &own);
   if (call->outcome == METALRAFT_DONE && own.code != 0) call->outcome = METALRAFT_NOT_DONE;
+  call->length = own.length;
   if (reply == NULL) return;
   reply->code = own.code;
   reply->index = own.index;
@@ -53,12 +55,30 @@ static inline void metalraft_call_send(metalraft_call *call, const metalraft_con
 static inline void metalraft_call_take(metalraft_call *call, void *value, uint32_t bytes) {
   memcpy(value, call->output, bytes);
   call->output += bytes;
+  call->length -= bytes;
 }
 
 static inline void metalraft_call_take_text(metalraft_call *call, char *text) {
-  const uint8_t bytes = *call->output++;
+  uint8_t bytes;
+  metalraft_call_take(call, &bytes, 1);
   metalraft_call_take(call, text, bytes);
   text[bytes] = '\0';
+}
+
+/* Moves packed records to the end of their buffer. A struct is no shorter than its record, so the structs that fit do not overtake them. */
+static inline void metalraft_call_begin_items(metalraft_call *call) {
+  if (call->length > 0) call->output = (uint8_t *)memmove(call->output + call->capacity - call->length, call->output, call->length);
+}
+
+static inline void metalraft_call_end_item(metalraft_call *call, void *items, uint32_t *count, const void *item, uint32_t bytes,
+                                           metalraft_reply *reply) {
+  if ((*count + 1) * bytes <= call->capacity - call->length) {
+    memcpy((uint8_t *)items + (*count)++ * bytes, item, bytes);
+    return;
+  }
+  *count = 0;
+  call->outcome = METALRAFT_NOT_DONE;
+  if (reply != NULL) reply->reason = "the result is longer than the buffer for it";
 }
 
 #endif
