@@ -9,6 +9,7 @@
  *                     ^ #head                  ^ #cursor
  */
 
+import { invariant } from "../../base/invariant.js";
 import { encodeData } from "../../machine/codec.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { OutcomeUnknownError, StoppedError, TooLargeError } from "../../node/errors.js";
@@ -177,6 +178,8 @@ export class Submitter implements SessionClient {
   withdrawn(session: number, sequence: number): void {
     const pending = this.#slots[sequence - this.#base];
     if (session !== this.session || pending === undefined) return;
+    // The response to its batch would move the cursor to its new number, past commands that were never sent.
+    this.#inFlight = undefined;
     this.#vacate(pending);
     pending.isSent = false;
     this.#enqueue(pending);
@@ -232,6 +235,8 @@ export class Submitter implements SessionClient {
   }
 
   #send(): void {
+    invariant(this.#base <= this.#head && this.#head <= this.#end, "the head is within the slots");
+    invariant(this.#cursor <= Math.min(this.#end, this.#head + SESSION_WINDOW), "sent commands are within the window");
     if (this.#head === this.#end) return;
     const { forwarding, node, versions } = this.#options;
     const { id, leader, running, term } = node.status;

@@ -3,9 +3,15 @@
  * cluster's identity. All of these follow from the log alone.
  *
  * A durable store keeps only its index. After a restart, the entries up to that index rebuild the rest, and do not reach the machine.
+ *
+ * Its indexes are in this order whenever it reports:
+ *
+ *   #notifiedAt <= changedAt <= index        completedIndex, #logIndex, #adoptedIndex, #isolatedIndex <= index
+ *   #storedIndex <= resumedAt <= the greater of index and #storedIndex
  */
 
 import { FieldReader, FieldWriter } from "../../base/bytes.js";
+import { invariant } from "../../base/invariant.js";
 import { ByteReader, concat } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import {
@@ -273,6 +279,7 @@ export class Interpreter {
 
   /** Reports the entries that were applied since the last call. */
   notify(): void {
+    this.#assertOrder();
     this.completedIndex = this.index;
     this.journal.flush();
     if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
@@ -281,6 +288,15 @@ export class Interpreter {
       if (typeof next === "function") next();
       else this.client?.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
     }
+  }
+
+  #assertOrder(): void {
+    const { changedAt, completedIndex, index, resumedAt } = this;
+    const furthest = Math.max(completedIndex, this.#logIndex, this.#adoptedIndex, this.#isolatedIndex);
+    invariant(this.#notifiedAt <= changedAt && changedAt <= index, "a change is applied before it is reported");
+    invariant(furthest <= index, "the applied index never goes back");
+    invariant(this.#storedIndex <= resumedAt, "a stored state counts as loaded");
+    invariant(resumedAt <= Math.max(index, this.#storedIndex), "a loaded state is applied or stored");
   }
 
   /** Everything but the machine's state, as of this call. The pieces are made on demand. */
@@ -319,6 +335,8 @@ export class Interpreter {
 
   async #load(head: SnapshotHead, rest: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
     checkClusterVersion(head.format);
+    if (head.index < this.index)
+      throw new Error(`the snapshot ends at index ${head.index}, and this member has applied ${this.index} already`);
     const sessions = new SessionTable(LIMITS);
     const reader = new FieldReader(head.sessions);
     sessions.read(reader, head.time);
