@@ -87,6 +87,8 @@ export interface ComparisonPolicy {
   followsSnapshots(bytes: number): boolean;
   /** The likely cause of a difference, with a hint. */
   explain(): string;
+  /** If a majority of these members agrees, their state is the right one, whatever the others have. */
+  trusted?(): readonly number[];
 }
 
 export interface NodeNotice {

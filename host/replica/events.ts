@@ -53,6 +53,7 @@ export type ReplicaNoticeKind =
   | "leader-stuck"
   | "commands-withdrawn"
   | "programs-differ"
+  | "previous-differs"
   | "state-needed"
   | "digest-failed"
   | "clock-ahead"

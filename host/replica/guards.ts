@@ -8,10 +8,14 @@ import { StateRecovery } from "./history/state-recovery.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
+import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous-guard.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
-export interface GuardsOptions extends Pick<PeerMonitorOptions, "versionOf">, Pick<UpgradesOptions, "propose"> {
+export interface GuardsOptions
+  extends Pick<PeerMonitorOptions, "versionOf">,
+    Pick<UpgradesOptions, "propose">,
+    Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
 }
@@ -22,6 +26,7 @@ export class ProgramGuards {
   readonly upgrades: Upgrades;
   readonly recovery: StateRecovery;
   readonly earlierPrograms: EarlierPrograms;
+  readonly previous: PreviousGuard;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -29,8 +34,15 @@ export class ProgramGuards {
   #replayEnd = Number.POSITIVE_INFINITY;
 
   constructor(context: ProgramContext, options: GuardsOptions) {
-    const { interpreter, machine, record } = context;
-    const [clock, edits, rehearsals] = [new ClusterClock(context), new EditDetector(context), new Rehearsals(context)];
+    const { interpreter, machine, node, record } = context;
+    const clock = new ClusterClock(context);
+    const edits = new EditDetector(context, () => this.previous);
+    const seesDifference = () =>
+      edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined;
+    const rehearsals = new Rehearsals(context, async () => {
+      await this.monitor.compareAll();
+      return !seesDifference();
+    });
     const release = versionOf(machine);
     const ownStatus = () => ({
       release,
@@ -40,6 +52,9 @@ export class ProgramGuards {
       failedActivations: record.facts.failedActivations,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: rehearsals.isBackingOff,
+      deployedUpTo: this.previous.deployedUpTo,
+      hasWrongState: this.previous.fault !== undefined,
+      seesDifference: seesDifference(),
     });
     const monitor = new PeerMonitor(context, { clock, edits, ownStatus, versionOf: options.versionOf });
     const failedActivations = new FailedActivations(context, monitor, rehearsals);
@@ -51,11 +66,15 @@ export class ProgramGuards {
     this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
     this.recovery = new StateRecovery(context, (error) => failedActivations.cancel(error));
     this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
+    // It comes last: a wrong state needs no other step before the first entry.
+    this.previous = new PreviousGuard(context, { ...options, monitor, recovery: this.recovery });
   }
 
   start(): void {
     this.#replayEnd = this.#context.node.status.lastIndex;
+    this.previous.start();
     void this.monitor.run(() => {
+      this.previous.check();
       this.#clock.check();
       this.#rehearsals.forgetStale();
       this.upgrades.reportWait();
@@ -64,7 +83,7 @@ export class ProgramGuards {
 
   /** The time for the leader's next commands; undefined if it must take none now. */
   stampTime(): number | undefined {
-    if (this.upgrades.holdsCommands) return undefined;
+    if (this.upgrades.holdsCommands || this.previous.fault !== undefined) return undefined;
     const time = this.#clock.now();
     if (time === undefined) this.monitor.hurry();
     return time;
@@ -72,6 +91,7 @@ export class ProgramGuards {
 
   activated(before: MachineVersion, index: number): void {
     if (before.version > 0 && index > this.#replayEnd) this.upgrades.reportActivation(before, index);
+    this.previous.noteActivation(index);
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();
   }

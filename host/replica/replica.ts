@@ -129,7 +129,14 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#context = context;
 
     const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
-    this.operations = new Operations({ machine, parts, node, queue, snapshots, version: () => this.version, signal });
+    this.operations = new Operations({
+      ...context,
+      parts,
+      node,
+      snapshots,
+      version: () => this.version,
+      fault: () => this.#guards.previous.fault,
+    });
     this.calls = new Calls({
       machine,
       node,
@@ -162,11 +169,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onFailure: fail,
     });
     const propose = (entry: Uint8Array) => forwarding.propose(entry);
-    const { roster } = this.#lifecycle;
-    const guards = new ProgramGuards(context, { joins, propose, versionOf: (peer) => roster.versionOf(peer) });
+    const guards = this.#createGuards(propose);
     this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
-    this.#leadership = new Leadership(context, guards.upgrades);
+    this.#leadership = new Leadership(context, guards.upgrades, () => guards.previous.fault === undefined);
     this.#identity = monitorIdentity(context, propose);
     parts.outcomes?.start();
     if (Symbol.asyncDispose !== undefined)
@@ -313,6 +319,19 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     });
   }
 
+  #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
+    return new ProgramGuards(this.#context, {
+      joins: this.#parts.join !== undefined,
+      propose,
+      versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),
+      onWrong: (reason) => {
+        this.calls.close(reason);
+        this.#leadership.changed();
+      },
+      onHealed: () => this.#leadership.changed(),
+    });
+  }
+
   #nodeCallbacks(queue: QueuedMachine, store: StateStore): Partial<RaftNodeOptions<void>> {
     const { compare } = this.#parts;
     return {
@@ -322,6 +341,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       comparison: {
         followsSnapshots: (bytes) => followsSnapshots(store, bytes, compare),
         explain: () => this.#guards.edits.explain(),
+        trusted: () => this.#guards.previous.deployedMembers(),
       },
       onNotice: (notice) => {
         this.#lifecycle.noticed(notice);
@@ -336,6 +356,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const error = this.node.isLeader ? checkLeaderStore(this.#context) : undefined;
     if (error !== undefined) this.#shutdown.fail(error);
     this.#lifecycle.leaderChanged();
+    this.#guards.previous.check();
     this.#leadership.changed();
     this.#identity.check();
     this.operations.leaderChanged();

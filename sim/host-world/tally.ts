@@ -91,6 +91,7 @@ const REPLICA_PROBES: readonly string[] = [
   "edited replays stopped",
   "migrations corrected",
   "canaries rolled back",
+  "wrong previous versions healed",
   "notice: commands-withdrawn",
   "notice: clock-ahead",
 ];

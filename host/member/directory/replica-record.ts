@@ -23,6 +23,12 @@ export interface Facts extends MemberFacts {
   readonly versionEntries?: Readonly<Record<number, string>>;
   /** By index, the activations whose migration has failed on this member. */
   readonly failedActivations?: Readonly<Record<number, ActivationFailure>> | undefined;
+  /** The version of the program that runs, and the index up to which earlier programs had computed the outcomes (replica/upgrades/previous-guard.ts). */
+  readonly program?: { readonly version: number; readonly since: number };
+  /** The state comes from a wrong `previous`, and must be replaced by a peer's. */
+  readonly hasWrongState?: true | undefined;
+  /** An index at which this version of the machine was active. Earlier snapshots may need `previous`. */
+  readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */
   readonly intactIndex?: number | undefined;
 }

@@ -220,7 +220,13 @@ export class StateComparison {
     const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
     // The only state is the right one.
     const before = holders.length > 1 ? this.result : NO_CORRUPTION;
-    const result = compareDigests(before, request.index, new Map(responses), holders);
+    const result = compareDigests(
+      before,
+      request.index,
+      new Map(responses),
+      holders,
+      this.#options.policy?.trusted?.(),
+    );
     const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
     this.#adopt(result, compared);
     // A follower that has compared nothing may be cut off, and know less than the others.
@@ -347,10 +353,12 @@ export function compareDigests(
   index: number,
   digests: ReadonlyMap<NodeId, string>,
   members: readonly NodeId[],
+  trusted: readonly NodeId[] = [],
 ): Corruption {
   const compared = digests.size > 1 ? [...digests.keys()] : [];
-  const count = (digest: string | undefined) => [...digests.values()].filter((other) => other === digest).length;
-  const majority = [...digests.values()].find((digest) => 2 * count(digest) > digests.size);
+  const majorityOf = (votes: readonly string[]) =>
+    votes.find((digest) => 2 * votes.filter((other) => other === digest).length > votes.length);
+  const majority = majorityOf(trusted.flatMap((id) => digests.get(id) ?? [])) ?? majorityOf([...digests.values()]);
   const absent = (ids: readonly NodeId[]) => ids.filter((id) => members.includes(id) && !compared.includes(id));
   const differing = compared.filter((id) => digests.get(id) !== majority);
   const isOutlier = (id: NodeId) => majority !== undefined || before.outliers.includes(id);

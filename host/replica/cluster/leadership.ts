@@ -32,7 +32,12 @@ export class Leadership {
   /** Called when a term is ready, and when the replica stops. */
   readonly #waiting = new Set<() => void>();
 
-  constructor(context: ProgramContext, upgrades: LeaderDuties) {
+  /** @param isFit false while this replica's state is wrong. It then does none of a leader's work */
+  constructor(
+    context: ProgramContext,
+    upgrades: LeaderDuties,
+    private readonly isFit: () => boolean,
+  ) {
     this.#context = context;
     this.#upgrades = upgrades;
     context.signal.addEventListener("abort", () => {
@@ -41,10 +46,10 @@ export class Leadership {
     });
   }
 
-  /** Call this when the leader changes. */
+  /** Call this when the leader changes, or whether this replica is fit. */
   changed(): void {
     const { node, signal } = this.#context;
-    const term = node.isLeader && !signal.aborted ? node.term : undefined;
+    const term = node.isLeader && !signal.aborted && this.isFit() ? node.term : undefined;
     const before = this.#leaderTerm;
     if (term === before?.term) return;
     this.#leaderTerm = term === undefined ? undefined : { term, controller: new AbortController(), isReady: false };

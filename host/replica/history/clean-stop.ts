@@ -8,6 +8,8 @@ import type { EditDetector } from "./edit-detector.js";
 export async function saveState(context: ProgramContext, edits: EditDetector): Promise<void> {
   const { electionTimeout, interpreter, node, queue, runtime, store } = context;
   await catchUp(context);
+  // A wrong state is sealed already, and lacks the later entries.
+  if (queue.isSealed) return;
   if (store.durability !== undefined || interpreter.versions.isMigratedEarly) return;
   // A replay may heal a state that went wrong in memory.
   if (node.isCorrupt && !edits.hasSeenEdit) return interpreter.journal.clear();

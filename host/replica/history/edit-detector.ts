@@ -31,6 +31,15 @@ export interface OutcomeRange {
   readonly hash: number;
 }
 
+/** See upgrades/previous-guard.ts. */
+export interface PreviousListener {
+  readonly previousSince: number | undefined;
+  readonly deployedUpTo: number;
+  /** Set while this member's outcomes are known to be wrong. */
+  readonly fault: string | undefined;
+  outcomeDiffers(peer: NodeId, index: number, evidence: string): void;
+}
+
 export class EditDetector {
   readonly #context: ProgramContext;
   readonly #sources = new Map<Machine, CodeStatus["sources"]>();
@@ -41,8 +50,25 @@ export class EditDetector {
   /** The peers that have had another outcome. */
   readonly #reported = new Set<NodeId>();
 
-  constructor(context: ProgramContext) {
+  /** By peer, the index of a different outcome. It counts until either member has loaded a later state. */
+  readonly #differences = new Map<NodeId, number>();
+
+  constructor(
+    context: ProgramContext,
+    private readonly previous: () => PreviousListener,
+  ) {
     this.#context = context;
+  }
+
+  get hasDifference(): boolean {
+    const { interpreter, peers } = this.#context;
+    return peers().some((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
+  }
+
+  /** A peer has loaded its state up to here. The comparison of states tells whether that one differs. */
+  resumed(peer: NodeId, index: number): void {
+    const isLoaded = (at: number) => at <= Math.max(index, this.#context.interpreter.resumedAt);
+    if (isLoaded(this.#differences.get(peer) ?? 0)) this.#differences.delete(peer);
   }
 
   get hasSeenEdit(): boolean {
@@ -69,9 +95,11 @@ export class EditDetector {
   /** The outcomes that both members have, and have not compared yet. */
   nextRange(peer: NodeId, theirs: CodeStatus | undefined): OutcomeRange | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
-    const first = Math.max(this.#compared.get(peer) ?? 0, resumedAt, journal.last - SLOTS) + 1;
+    const { fault, previousSince = resumedAt } = this.previous();
+    // A restart does not hide the outcomes of `previous`.
+    const first = Math.max(this.#compared.get(peer) ?? 0, Math.min(resumedAt, previousSince), journal.last - SLOTS) + 1;
     const last = Math.min(journal.last, theirs?.index ?? 0, endOfLap(first));
-    if (last < first || this.#reported.has(peer)) return undefined;
+    if (last < first || this.#differences.has(peer) || fault !== undefined) return undefined;
     return { first, last, hash: hashOf(journal.slots(first, last)).low };
   }
 
@@ -87,19 +115,32 @@ export class EditDetector {
    */
   lend(first: number): Uint8Array | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
-    const last = Math.max(resumedAt, journal.lastAtStart);
+    // Outcomes of `previous` are no standard for others.
+    const last = Math.min(Math.max(resumedAt, journal.lastAtStart), this.previous().deployedUpTo);
     return first > last ? undefined : journal.slots(first, Math.min(last, first + MAX_LENT - 1));
   }
 
-  compareOutcomes(peer: NodeId, { first, last }: OutcomeRange, slots: Uint8Array | undefined): void {
+  /** @param isUpgraded whether the peer's program has a later version than this member's */
+  compareOutcomes(
+    peer: NodeId,
+    { first, last }: OutcomeRange,
+    slots: Uint8Array | undefined,
+    isUpgraded: boolean,
+  ): void {
     const { id, interpreter, notice } = this.#context;
     this.#compared.set(peer, last);
     const found = slots && interpreter.journal.compare(first, slots);
-    if (found === undefined || this.#reported.has(peer)) return;
-    this.#reported.add(peer);
+    if (found === undefined) return;
+    this.#differences.set(peer, found.index);
     const command = found.name === undefined ? "the command" : nameCommands([found.name]);
-    const message = `${command} at index ${found.index} has different outcomes on ${nameMembers([id, peer])}: ${this.explain()}`;
-    notice({ kind: "programs-differ", message });
+    const evidence = `${command} at index ${found.index} has different outcomes on ${nameMembers([id, peer])}`;
+    this.previous().outcomeDiffers(peer, found.index, evidence);
+    if (this.#reported.has(peer) || this.previous().fault !== undefined) return;
+    this.#reported.add(peer);
+    const hint = isUpgraded
+      ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}`
+      : this.explain();
+    notice({ kind: "programs-differ", message: `${evidence}: ${hint}` });
   }
 
   /** The likely cause of a difference between members, with a hint. */

@@ -27,6 +27,8 @@ export interface OperationsOptions {
   readonly snapshots: PinnedSnapshots;
   /** The active version of the machine; 0 while the cluster has no state. */
   version(): number;
+  /** Why the state must not be used; undefined if it may. */
+  fault(): string | undefined;
   /** Aborted when the replica stops. */
   readonly signal: AbortSignal;
 }
@@ -57,8 +59,9 @@ export class Operations {
 
   /** @returns why the replica is not ready; undefined if it is */
   checkReadiness(): string | undefined {
-    const { node, version } = this.#options;
-    return this.hasStopped ? "the replica has stopped" : checkReadiness(node, this.#hasCaughtUp && version() > 0);
+    const { fault, node, version } = this.#options;
+    if (this.hasStopped) return "the replica has stopped";
+    return fault() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
   }
 
   /** Call this when the leader changes. */
@@ -114,7 +117,7 @@ export class Operations {
       const pause = sleep(runtime, RETRY_MS, this.#options.signal);
       const isCurrent = await Promise.race([attempt, pause]);
       this.#expectWanted(signal);
-      if (node.isCorrupt) throw new CorruptError();
+      if (node.isCorrupt || this.#options.fault() !== undefined) throw new CorruptError();
       if (isCurrent === true && version() > 0) return;
       if (runtime.now() >= deadline) {
         const reason = `no leader has confirmed within ${Math.round(timeout)} ms that this member is up to date`;

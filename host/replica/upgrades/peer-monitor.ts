@@ -14,6 +14,9 @@ import type { ProgramContext } from "../context.js";
 import type { CodeStatus, EditDetector, OutcomeRange } from "../history/edit-detector.js";
 import type { MachineVersion } from "../state/versions.js";
 
+/** One poll for the status, and one for each of the two laps that the journal may span. */
+const MAX_POLLS = 3;
+
 /** A member of 0.2.0 tells only its release. */
 export interface ProgramStatus {
   readonly release: MachineVersion;
@@ -27,6 +30,12 @@ export interface ProgramStatus {
   readonly hasFirstState?: boolean;
   /** Its last rehearsal has failed, and the next is not due yet. */
   readonly cannotMigrate?: boolean;
+  /** Its outcomes up to here are those of the deployed program, and not of a `previous`. Infinite while it runs the active version as its own. */
+  readonly deployedUpTo?: number;
+  /** It has run a wrong `previous`, and is not healed yet. */
+  readonly hasWrongState?: boolean;
+  /** It knows of members that differ in an outcome or in their states. */
+  readonly seesDifference?: boolean;
 }
 
 interface Request {
@@ -92,6 +101,17 @@ export class PeerMonitor {
     await Promise.all(this.#context.peers().map((peer) => this.poll(peer)));
   }
 
+  /** Compares all outcomes so far with those of the peers that respond. A poll first has to learn how far the peer is. */
+  async compareAll(): Promise<void> {
+    const compare = async (peer: NodeId) => {
+      for (let polls = 0; polls < MAX_POLLS; polls++) {
+        const status = await this.poll(peer);
+        if (this.#options.edits.nextRange(peer, status?.code) === undefined) return;
+      }
+    };
+    await Promise.all(this.#context.peers().map(compare));
+  }
+
   /** Begins a round, unless one has just begun. */
   hurry(): void {
     const { heartbeat, runtime } = this.#context;
@@ -117,7 +137,8 @@ export class PeerMonitor {
     if (response.lent !== undefined) journal.borrow(next, response.lent);
     clock.sample(peer, response.time);
     this.#learn(peer, response.status);
-    if (range !== undefined) edits.compareOutcomes(peer, range, response.slots);
+    const isUpgraded = response.status.release.version > this.#context.machine.version;
+    if (range !== undefined) edits.compareOutcomes(peer, range, response.slots, isUpgraded);
     return response.status;
   }
 
@@ -136,6 +157,7 @@ export class PeerMonitor {
 
   #learn(peer: NodeId, status: ProgramStatus): void {
     this.#statuses.set(peer, status);
+    this.#options.edits.resumed(peer, status.resumedAt ?? 0);
     if (status.code !== undefined) this.#options.edits.compareSources(peer, status.code);
     this.#wake();
   }

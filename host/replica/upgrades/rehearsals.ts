@@ -59,7 +59,11 @@ export class Rehearsals {
   /** As the leader, this member has waited for peers in vain, and lets commands run until then. Its own pass stays valid. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(context: ProgramContext) {
+  /** @param agrees compares this member with its peers once more, and resolves with whether it knows of no difference */
+  constructor(
+    context: ProgramContext,
+    private readonly agrees: () => Promise<boolean>,
+  ) {
     this.#context = context;
     serve<Request, Verdict>(context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
   }
@@ -139,6 +143,7 @@ export class Rehearsals {
     const { node, queue, store } = this.#context;
     let verdict: Verdict = "behind";
     if (node.status.applied < index) return verdict;
+    if (!(await this.agrees())) return "failed";
     await queue.exclusively(async () => {
       // Such a store is restored afterwards, which would end a stream.
       if (queue.isStreaming && store.durability !== undefined && store.durability.isolation === undefined) return;

@@ -77,10 +77,8 @@ export class Upgrades {
     const { active } = interpreter.versions;
     if (active.version === 0 || node.status.leader === 0) return;
     const wanted = this.#releases().find((release) => !supports(active, release));
-    const members = wanted === undefined ? [] : this.#awaited(wanted);
-    const wait = wanted && members.length > 0 ? `${nameChange(active, wanted)} waits for ${nameMembers(members)}` : "";
-    const message = `the activation of ${wait}: each member must be up with the new program, or be removed`;
-    if (wait !== "" && wait !== this.#lastWait) notice({ kind: "upgrade-waits", message });
+    const wait = wanted === undefined ? "" : this.#describeWait(active, wanted);
+    if (wait !== "" && wait !== this.#lastWait) notice({ kind: "upgrade-waits", message: wait });
     this.#lastWait = wait;
   }
 
@@ -114,6 +112,16 @@ export class Upgrades {
     } finally {
       if (this.#latest?.term === term) this.#latest = undefined;
     }
+  }
+
+  /** @returns "" if nothing holds the activation up */
+  #describeWait(active: MachineVersion, wanted: MachineVersion): string {
+    const subject = `the activation of ${nameChange(active, wanted)} waits`;
+    if (this.#isBarred(wanted))
+      return `${subject}, because members differ: go back to the deployed program, and replace each member that still differs then`;
+    const members = this.#awaited(wanted);
+    if (members.length === 0) return "";
+    return `${subject} for ${nameMembers(members)}: each member must be up with the new program, or be removed`;
   }
 
   /** A founding needs only a majority, so the members that are up decide. */
@@ -179,7 +187,13 @@ export class Upgrades {
   #canActivate(): boolean {
     if (supports(this.#context.interpreter.versions.active, this.#release)) return false;
     const isBackingOff = this.#options.monitor.statuses().some(([, status]) => status?.cannotMigrate === true);
-    return !isBackingOff && this.#awaited(this.#release).length === 0;
+    return !isBackingOff && !this.#isBarred(this.#release) && this.#awaited(this.#release).length === 0;
+  }
+
+  /** Whether members are known to differ. After the activation of a version, they could not go back to the program that is right. */
+  #isBarred(wanted: MachineVersion): boolean {
+    if (wanted.version === this.#context.interpreter.versions.version) return false;
+    return this.#options.monitor.statuses().some(([, status]) => status?.seesDifference === true);
   }
 
   /** The members that hold an activation up. A member of 0.2.0 cannot rehearse. */

@@ -8,6 +8,8 @@ import { SNAPSHOT_FAULTS } from "./settings.js";
 /** ms between two looks, and ms for which a trial runs. */
 const POLL_MS = 100;
 const TRIAL_MS = 1000;
+/** The operator's own items begin here, above those of the clients. */
+const OWN_ITEMS = 1e9;
 
 export class Deployments {
   constructor(
@@ -21,6 +23,7 @@ export class Deployments {
       () => this.#migrate(host),
       () => this.#tryCanary(host),
       () => this.#addCommand(host),
+      () => this.#tryWrongPrevious(host),
     ];
     return (events[this.random.below(events.length)] as () => Promise<void>)();
   }
@@ -73,6 +76,34 @@ export class Deployments {
     await world.within(TRIAL_MS, async () => host.up?.node.snapshot());
     await this.#roll([host], undefined);
     world.probe("canaries rolled back");
+  }
+
+  /** One member gets a new version whose `previous` is not the deployed code. It must notice, and heal with the old program or a corrected one. */
+  async #tryWrongPrevious(host: LedgerHost): Promise<void> {
+    const { world } = this;
+    if (world.members.length < 2) return;
+    world.faults.count("deploy", () => `member ${host.id} gets a wrong previous`);
+    const next = { ...world.code, version: world.code.version + 1 };
+    // No replay meets a recorded outcome, which would stop the member at once.
+    host.end("kill");
+    await this.#roll([host], { ...next, previousWrongFrom: host.history.lastIndex + 1 });
+    while (!(await this.#hasNoticed(host))) {
+      await world.within(TRIAL_MS, async () => host.up?.commands["append"]?.(OWN_ITEMS + world.queue.now));
+      await world.sleep(POLL_MS);
+    }
+    const goesBack = this.random.oneIn(2);
+    await this.#roll([host], goesBack ? undefined : next);
+    while (host.up?.isReady !== true) await world.sleep(POLL_MS);
+    world.probe("wrong previous versions healed");
+    if (goesBack) return;
+    await this.#finish(next);
+    while (world.members.some(({ up }) => up?.version !== next.version)) await world.sleep(POLL_MS);
+  }
+
+  /** Whether a member refuses calls for its `previous`, and its disk knows that. */
+  async #hasNoticed({ up }: LedgerHost): Promise<boolean> {
+    if (up?.unreadyReason?.includes("serves no calls") !== true) return false;
+    return (await this.world.within(TRIAL_MS, () => up.operations.parts.record.durable())).kind === "ok";
   }
 
   /** All members get a command that clients then use. One member goes back, and gets the command again. */

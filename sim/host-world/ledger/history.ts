@@ -17,6 +17,8 @@ export class History {
   readonly dropped = new Set<number>();
   /** After a dropped entry, the commands up to this index meet another state than that in which they were due. */
   rewrittenUpTo = 0;
+  /** The highest index at which a member has run a command. */
+  lastIndex = 0;
   #firstTime: number | undefined;
   readonly #commands = new Map<number, { readonly item: number | undefined; readonly text: string }>();
 
@@ -32,6 +34,7 @@ export class History {
   applied(member: number, { context, index, input, name, outcome }: AppliedCommand): void {
     const { now } = context();
     this.#firstTime ??= now;
+    this.lastIndex = Math.max(this.lastIndex, index);
     if (now > this.#firstTime + DAY_MS)
       this.violate("time", `index ${index} has the time of a clock that is far ahead`);
     const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;

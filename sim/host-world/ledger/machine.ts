@@ -26,6 +26,10 @@ export interface LedgerCode {
   /** The same in every second call of a process, so that it passes a rehearsal. */
   readonly isMigrationFlaky?: boolean;
   readonly lacksPrevious?: boolean;
+  /** From this index on, its `previous` is not the code that was deployed: it gives each length as text. */
+  readonly previousWrongFrom?: number | undefined;
+  /** The same for its own commands. */
+  readonly wrongFrom?: number | undefined;
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
   readonly hasTimer?: boolean;
@@ -36,8 +40,10 @@ export interface LedgerCode {
 /** @param define makes the machine of an earlier version */
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
   const { hasAdded, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } = code;
-  const append = ({ items }: Ledger, item: number, { index }: CommandContext) =>
-    items.push(item) * (isEdited?.(index) ? -1 : 1);
+  const append = ({ items }: Ledger, item: number, { index }: CommandContext) => {
+    const length = items.push(item) * (isEdited?.(index) ? -1 : 1);
+    return index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY) ? `${length}` : length;
+  };
   const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
     append(ledger, -1 - ledger.items.length, context);
   const due = { mark: ({ items }: Ledger) => ((items.length + 1) % MARK_PERIOD === 0 ? items.length : undefined) };
@@ -54,7 +60,14 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
     ...(version > 1 && { migrate }),
     ...(version > 1 &&
       !lacksPrevious && {
-        previous: define({ ...code, version: version - 1, isMigrationBroken: false, isMigrationFlaky: false }),
+        previous: define({
+          ...code,
+          version: version - 1,
+          isMigrationBroken: false,
+          isMigrationFlaky: false,
+          wrongFrom: code.previousWrongFrom,
+          previousWrongFrom: undefined,
+        }),
       }),
     ...(hasTimer && { due }),
     commands: { append, ...(hasTimer && { mark }), ...(hasAdded && { added: append }) },

@@ -73,7 +73,8 @@ export class RemoteClient {
       if (options.key === undefined) return;
       await world.sleep(random.below(3000));
       const repeated = await commands.append(item, options);
-      if (repeated !== length) world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
+      if (Number(repeated) !== Number(length))
+        world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       if (error instanceof KeyLimitError) {

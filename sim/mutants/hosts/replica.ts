@@ -127,6 +127,22 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-serves-with-a-wrong-previous",
+    rule: "A member whose previous has other outcomes than the deployed program serves no calls.",
+    file: "host/replica/upgrades/previous-guard.ts",
+    text: "return index <= status.deployedUpTo;",
+    instead: "return index > status.deployedUpTo;",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-activates-while-members-differ",
+    rule: "No version is activated while members are known to differ.",
+    file: "host/replica/guards.ts",
+    text: "edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined",
+    instead: "edits.hasDifference && node.health.corruption !== undefined",
+    tests: ["tests/host/replica/upgrades/previous-guard.test.ts"],
+  },
+  {
     name: "replica-canary-cannot-go-back",
     rule: "No snapshot has the state of a version that is not active.",
     file: "host/replica/state/versions.ts",

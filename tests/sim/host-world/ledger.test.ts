@@ -15,7 +15,13 @@ describe("a world of replicas", () => {
     ["log-loss", ["emptied replicas refused", "members replaced"]],
     [
       "deploy:10",
-      ["edited replays stopped", "migrations corrected", "canaries rolled back", "notice: commands-withdrawn"],
+      [
+        "edited replays stopped",
+        "migrations corrected",
+        "canaries rolled back",
+        "wrong previous versions healed",
+        "notice: commands-withdrawn",
+      ],
     ],
     [
       "disaster",

@@ -1,0 +1,203 @@
+/**
+ * `previous` must be the code that was deployed, with all that it imports. If a member that runs `previous` differs from one that runs the active
+ * version as its own program, the former is wrong, whatever the majority says.
+ *
+ *   state     the member                                                                           next
+ *   sound     serves                                                                               wrong
+ *   wrong     applies nothing, serves no calls and does not lead. It still votes and keeps the log   healing, at its next start
+ *   healing   waits for the state of a peer, is not ready and does not lead                        sound
+ *
+ * The record says "wrong" until a snapshot has the healed state, because the older ones may not.
+ */
+
+import { invariant } from "../../base/invariant.js";
+import { sleep } from "../../base/runtime.js";
+import { MemberRole } from "../../core/abi.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { ProgramContext } from "../context.js";
+import type { StateRecovery } from "../history/state-recovery.js";
+import { StateNeededError } from "../state/interpreter.js";
+import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
+
+type State = "sound" | "wrong" | "healing";
+
+const NEXT: Readonly<Record<State, State | undefined>> = { sound: "wrong", wrong: undefined, healing: "sound" };
+
+export interface PreviousGuardOptions {
+  readonly monitor: Pick<PeerMonitor, "statuses">;
+  readonly recovery: StateRecovery;
+  /** The member is wrong, and must refuse all calls for this reason. */
+  onWrong(reason: string): void;
+  onHealed(): void;
+}
+
+export class PreviousGuard {
+  /** Up to this index, earlier programs have computed the outcomes in this directory. */
+  #since: number;
+  #state: State;
+  #isTransferring = false;
+
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly options: PreviousGuardOptions,
+  ) {
+    const { interpreter, machine, queue, record } = context;
+    const { hasWrongState, program } = record.facts;
+    const applied = Math.max(interpreter.journal.last, interpreter.storedIndex);
+    this.#since = program?.version === machine.version ? program.since : applied;
+    this.#state = hasWrongState === true ? "healing" : "sound";
+    if (hasWrongState === true) queue.beforeEntries = () => this.#heal();
+  }
+
+  /** Why this member must neither serve nor lead; undefined if it may. */
+  get fault(): string | undefined {
+    if (this.#state === "sound") return undefined;
+    const cause = `member ${this.context.id} has run a previous that is not the deployed program`;
+    return `${cause}, and ${this.#state === "wrong" ? "serves no calls until it is restarted" : "waits for the state of another member"}`;
+  }
+
+  /** While this member runs `previous`, the index after which that code has computed its outcomes. */
+  get previousSince(): number | undefined {
+    const { machine, version } = this.context.interpreter.versions;
+    return !this.#isDeployed && machine.version === version ? this.#since : undefined;
+  }
+
+  /** See {@link ProgramStatus.deployedUpTo}. */
+  get deployedUpTo(): number {
+    if (this.#state !== "sound" || this.context.node.isCorrupt) return 0;
+    return this.#isDeployed ? Number.POSITIVE_INFINITY : this.#since;
+  }
+
+  /** The settings have passed their checks, and the state is loaded. */
+  start(): void {
+    const { machine, queue, record } = this.context;
+    if ((record.facts.program?.version ?? 1) !== machine.version) this.#keepSince();
+    if (this.#state === "healing") void queue.exclusively(() => this.#heal());
+  }
+
+  /** During a roll-out, the members that still run the active version as their own program. Otherwise none. */
+  deployedMembers(): NodeId[] {
+    const { version } = this.context.interpreter.versions;
+    const statuses = this.options.monitor.statuses();
+    if (!statuses.some(([, status]) => status !== undefined && status.release.version > version)) return [];
+    return statuses.flatMap(([member, status]) =>
+      this.#ranDeployed(status, Number.POSITIVE_INFINITY) ? [member] : [],
+    );
+  }
+
+  /** @param evidence names the command that has another outcome on the peer */
+  outcomeDiffers(peer: NodeId, index: number, evidence: string): void {
+    const status = this.options.monitor.statuses().find(([member]) => member === peer)?.[1];
+    if (this.#ranPrevious(index) && this.#ranDeployed(status, index)) this.#condemn(evidence);
+  }
+
+  /** Notes an index at which the program's own version is active, unless an earlier one is known. */
+  noteActivation(index: number): void {
+    const { interpreter, machine, record } = this.context;
+    const { version } = machine;
+    if (interpreter.versions.version === version && (record.facts.activation?.version ?? 1) !== version)
+      record.update({ activation: { version, index } }).catch(() => undefined);
+  }
+
+  /** Call this regularly, and when the leader changes. */
+  check(): void {
+    const { interpreter, node } = this.context;
+    this.noteActivation(interpreter.index);
+    const index = node.isCorrupt ? node.health.corruption?.index : undefined;
+    if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)
+      this.#condemn(`its state differs at index ${index}`);
+    if (this.#state !== "sound" && node.isLeader) this.#handOver();
+  }
+
+  /** Whether the program's own version is active. The record knows it before a replay has reached the activation. */
+  get #isDeployed(): boolean {
+    const { interpreter, machine, record } = this.context;
+    return [1, interpreter.versions.version, record.facts.activation?.version].includes(machine.version);
+  }
+
+  #ranPrevious(index: number): boolean {
+    return index > (this.previousSince ?? Number.POSITIVE_INFINITY);
+  }
+
+  #ranDeployed(status: ProgramStatus | undefined, index: number): boolean {
+    // Releases before 0.4.0 tell only their version.
+    if (status?.deployedUpTo === undefined)
+      return status?.release.version === this.context.interpreter.versions.version;
+    return index <= status.deployedUpTo;
+  }
+
+  #enter(next: State): void {
+    invariant(NEXT[this.#state] === next, `a member that is ${this.#state} may become ${next}`);
+    this.#state = next;
+  }
+
+  #condemn(evidence: string): void {
+    const { id, interpreter, notice, queue, record } = this.context;
+    if (this.#state !== "sound") return;
+    this.#enter("wrong");
+    queue.seal();
+    // A write that fails is made up for by the next one.
+    record.update({ hasWrongState: true }).catch(() => undefined);
+    const message =
+      `the previous of member ${id} is not version ${interpreter.versions.version} as it was deployed: ${evidence}. Member ${id} serves no ` +
+      "calls, and no version is activated. Go back to the deployed program on this member, or give a previous with all that it imported " +
+      "then, such as its schema. After that restart, it copies the state of another member";
+    notice({ kind: "previous-differs", message });
+    this.options.onWrong(this.fault ?? message);
+  }
+
+  #handOver(): void {
+    const { id, node } = this.context;
+    const isFit = ([member, status]: [NodeId, ProgramStatus | undefined]) =>
+      member !== id &&
+      status !== undefined &&
+      status.hasWrongState !== true &&
+      (node.roles(member) & MemberRole.VOTER) !== 0;
+    const [successor] = this.options.monitor.statuses().find(isFit) ?? [];
+    if (successor === undefined || this.#isTransferring) return;
+    this.#isTransferring = true;
+    // The next check tries again.
+    const done = () => {
+      this.#isTransferring = false;
+    };
+    node.transfer(successor).then(done, done);
+  }
+
+  /** Runs in the machine's queue, before any entry. A member that is alone has the only state, and keeps it. */
+  async #heal(): Promise<void> {
+    const { electionTimeout, id, interpreter, node, notice, peers, runtime, signal } = this.context;
+    if (this.#state !== "healing") return;
+    const reason = "its own comes from a previous that was not the deployed program";
+    notice({ kind: "state-needed", message: `member ${id} takes the state of another member, because ${reason}` });
+    const { journal } = interpreter;
+    const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
+    const { snapshotIndex } = node.status;
+    while (peers().length > 0 && !(await this.options.recovery.takeState(index))) {
+      if (signal.aborted) throw new StateNeededError(reason, "start it again");
+      await sleep(runtime, electionTimeout, signal);
+    }
+    journal.clear();
+    journal.flush();
+    this.#since = interpreter.index;
+    this.#keepSince();
+    this.#enter("sound");
+    this.options.onHealed();
+    void this.#forgetAfterSnapshot(Math.max(snapshotIndex, interpreter.index - 1));
+  }
+
+  /** @param stale the highest index at which a snapshot may have the wrong state */
+  async #forgetAfterSnapshot(stale: number): Promise<void> {
+    const { electionTimeout, node, record, runtime, signal } = this.context;
+    for (; !signal.aborted && this.#state === "sound"; await sleep(runtime, electionTimeout, signal)) {
+      await this.options.recovery.snapshotSoon();
+      if (signal.aborted || this.#state !== "sound" || node.status.snapshotIndex <= stale) continue;
+      return record.update({ hasWrongState: undefined }).catch(() => undefined);
+    }
+  }
+
+  /** A write that fails is made up for by the next one. */
+  #keepSince(): void {
+    const { machine, record } = this.context;
+    record.update({ program: { version: machine.version, since: this.#since } }).catch(() => undefined);
+  }
+}
