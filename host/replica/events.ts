@@ -57,6 +57,7 @@ export type ReplicaNoticeKind =
   | "state-needed"
   | "digest-failed"
   | "clock-ahead"
+  | "clock-behind"
   | "time-frozen"
   | "due-stuck"
   | "due-failed"

@@ -1,5 +1,6 @@
 /**
  * The time that a leader stamps on entries. The log's time never goes back, so one stamp from a clock that is far ahead would hold it there.
+ * A stamp from a clock that is behind would make deadlines too early.
  * A leader therefore uses its own clock only if that is near the latest time that a majority of the members' clocks has reached.
  */
 
@@ -9,16 +10,24 @@ import type { ProgramContext } from "../context.js";
 
 /** Clocks that differ by less agree. */
 export const CLOCK_TOLERANCE_MS = 30_000;
+/** Election timeouts for which a peer's clock counts as ahead. It may have been corrected since, and a time that is too late cannot be taken back. */
+const SAMPLE_TIMEOUTS = 3;
+
+interface Sample {
+  /** The peer's time of day minus this member's. */
+  readonly offset: number;
+  /** On the monotonic clock. */
+  readonly takenAt: number;
+}
 
 export class ClusterClock {
   readonly #context: ProgramContext;
-  /** By peer, its time of day minus this member's. */
-  readonly #offsets = new Map<NodeId, number>();
+  readonly #samples = new Map<NodeId, Sample>();
   /** The time of day minus the monotonic time. It changes when the clock is set. */
   #epoch = 0;
-  /** The ms by which this clock is ahead of a majority; undefined while too few clocks are known. */
+  /** The ms by which this clock is ahead of a majority, or negative; undefined while too few clocks are known. */
   #lead: number | undefined;
-  #wasAhead = false;
+  #wasWrong = false;
   #wasFrozen = false;
 
   constructor(context: ProgramContext) {
@@ -30,13 +39,13 @@ export class ClusterClock {
     const own = this.#read();
     this.#lead ??= this.#measureLead();
     if (this.#lead === undefined) return undefined;
-    return this.#lead > CLOCK_TOLERANCE_MS ? own - this.#lead : own;
+    return Math.abs(this.#lead) > CLOCK_TOLERANCE_MS ? own - this.#lead : own;
   }
 
   /** @param time undefined for a peer whose release tells none. It counts as agreeing */
   sample(peer: NodeId, time: number | undefined): void {
     const own = this.#read();
-    this.#offsets.set(peer, (time ?? own) - own);
+    this.#samples.set(peer, { offset: (time ?? own) - own, takenAt: this.#context.runtime.now() });
     this.#lead = undefined;
   }
 
@@ -47,11 +56,12 @@ export class ClusterClock {
     const now = this.now();
     if (now === undefined) return;
     const lead = this.#lead ?? 0;
-    const isAhead = lead > CLOCK_TOLERANCE_MS;
+    const isWrong = Math.abs(lead) > CLOCK_TOLERANCE_MS;
     const isFrozen = interpreter.time > now + CLOCK_TOLERANCE_MS;
-    if (isAhead && !this.#wasAhead) {
-      const message = `the clock of member ${id} is ${Math.round(lead / 1000)} s ahead of the others', so it uses their time: correct the clocks`;
-      notice({ kind: "clock-ahead", message });
+    if (isWrong && !this.#wasWrong) {
+      const distance = `${Math.round(Math.abs(lead) / 1000)} s ${lead > 0 ? "ahead of" : "behind"}`;
+      const message = `the clock of member ${id} is ${distance} the others', so it uses their time: correct the clocks`;
+      notice({ kind: lead > 0 ? "clock-ahead" : "clock-behind", message });
     }
     if (isFrozen && !this.#wasFrozen) {
       const [stamped, shown] = [interpreter.time, now].map((time) => new Date(time).toISOString());
@@ -60,7 +70,7 @@ export class ClusterClock {
         "a leader's clock was ahead, or this one is behind";
       notice({ kind: "time-frozen", message });
     }
-    [this.#wasAhead, this.#wasFrozen] = [isAhead, isFrozen];
+    [this.#wasWrong, this.#wasFrozen] = [isWrong, isFrozen];
   }
 
   #read(): number {
@@ -69,17 +79,25 @@ export class ClusterClock {
     const epoch = time - runtime.now();
     if (Math.abs(epoch - this.#epoch) > CLOCK_TOLERANCE_MS) {
       this.#epoch = epoch;
-      this.#offsets.clear();
+      this.#samples.clear();
       this.#lead = undefined;
     }
     return time;
+  }
+
+  #offsetOf(peer: NodeId): number | undefined {
+    const { electionTimeout, runtime } = this.#context;
+    const sample = this.#samples.get(peer);
+    if (sample === undefined) return undefined;
+    const isRecent = runtime.now() - sample.takenAt <= SAMPLE_TIMEOUTS * electionTimeout;
+    return isRecent ? sample.offset : Math.min(sample.offset, 0);
   }
 
   /** Only voters count: a leader is sure to reach a majority of them. */
   #measureLead(): number | undefined {
     const { id, node } = this.#context;
     const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);
-    const offsets = voters.flatMap((voter) => (voter.id === id ? 0 : (this.#offsets.get(voter.id) ?? [])));
+    const offsets = voters.flatMap((voter) => (voter.id === id ? 0 : (this.#offsetOf(voter.id) ?? [])));
     const reached = offsets.sort((one, other) => other - one)[Math.floor(voters.length / 2)];
     return reached === undefined ? undefined : -reached;
   }

@@ -27,6 +27,32 @@ it.each([
   },
 );
 
+it("a leader whose clock is behind stamps the time of the majority, with a notice", async () => {
+  const cluster = new VirtualCluster(3);
+  const skews = new Map<number, number>();
+  const runtimeOf = (id: number) => ({ ...cluster.runtime, timeOfDay: () => Date.now() + (skews.get(id) ?? 0) });
+  const [leader, ...others] = await cluster.startAll(journal, (id) => ({ runtime: runtimeOf(id) }));
+  for (const { id } of others) skews.set(id, YEAR);
+  await cluster.sleep(500);
+  const { now } = await cluster.settle(leader.commands.draw());
+  expect(Math.abs(now - Date.now() - YEAR)).toBeLessThan(1000);
+  expect(cluster.notices).toEqual([expect.stringMatching(`member ${leader.id} is \\d+ s behind the others`)]);
+});
+
+it("clocks that were ahead at different times are no majority", async () => {
+  const cluster = new VirtualCluster(3);
+  let wrong = 0;
+  const runtimeOf = (id: number) => ({ ...cluster.runtime, timeOfDay: () => Date.now() + (id === wrong ? YEAR : 0) });
+  const [leader, first, second] = await cluster.startAll(journal, (id) => ({ runtime: runtimeOf(id) }));
+  wrong = first.id;
+  await cluster.sleep(500);
+  await cluster.stop(first.id);
+  await cluster.sleep(1000);
+  wrong = second.id;
+  await cluster.sleep(1000);
+  expect(Math.abs((await cluster.settle(leader.commands.draw())).now - Date.now())).toBeLessThan(1000);
+});
+
 it.each([
   { compare: undefined, bytes: 1, found: [true, true] },
   { compare: undefined, bytes: 2 << 20, found: [false, true] },
