@@ -54,6 +54,8 @@ export type ReplicaNoticeKind =
   | "commands-withdrawn"
   | "programs-differ"
   | "previous-differs"
+  | "not-migrated"
+  | "fields-missing"
   | "state-needed"
   | "digest-failed"
   | "clock-ahead"

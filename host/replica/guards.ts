@@ -4,6 +4,7 @@ import { ClusterClock } from "./cluster/cluster-clock.js";
 import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./history/earlier-programs.js";
 import { EditDetector } from "./history/edit-detector.js";
+import { StateChecks } from "./history/state-checks.js";
 import { StateRecovery } from "./history/state-recovery.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
@@ -27,6 +28,7 @@ export class ProgramGuards {
   readonly recovery: StateRecovery;
   readonly earlierPrograms: EarlierPrograms;
   readonly previous: PreviousGuard;
+  readonly stateChecks: StateChecks;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -62,6 +64,7 @@ export class ProgramGuards {
     this.#clock = clock;
     this.#rehearsals = rehearsals;
     this.edits = edits;
+    this.stateChecks = new StateChecks(context);
     this.monitor = monitor;
     this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
     this.recovery = new StateRecovery(context, (error) => failedActivations.cancel(error));
@@ -91,6 +94,8 @@ export class ProgramGuards {
 
   activated(before: MachineVersion, index: number): void {
     if (before.version > 0 && index > this.#replayEnd) this.upgrades.reportActivation(before, index);
+    if (before.version > 0 && before.version < this.#context.interpreter.versions.version)
+      this.stateChecks.checkFields();
     this.previous.noteActivation(index);
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();

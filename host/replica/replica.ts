@@ -289,6 +289,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       journal: parts.outcomes?.journal,
       failedActivations: parts.record.facts.failedActivations,
       onActivated: (before, index) => this.#guards.activated(before, index),
+      onLoaded: (stateVersion) => this.#guards.stateChecks.loaded(stateVersion),
       observer: parts.stateObserver,
       onChange,
     });

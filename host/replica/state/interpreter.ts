@@ -120,6 +120,8 @@ export interface InterpreterOptions {
   readonly failedActivations?: Facts["failedActivations"];
   /** An activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
+  /** A snapshot has replaced the state. It had the shape of this version. */
+  onLoaded?(stateVersion: number): void;
   /** Gets each entry that changes the version of the machine or of the cluster. */
   onVersionEntry?(index: number, entry: Uint8Array): void;
   /** The listener for changes, if there is one at present. Without a command, the whole state has changed. */
@@ -355,6 +357,7 @@ export class Interpreter {
     this.deduplication = deduplication;
     this.client?.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
+    if (isNeeded) this.#options.onLoaded?.(head.versions.stateVersion);
     this.notify();
   }
 

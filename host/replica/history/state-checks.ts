@@ -1,0 +1,72 @@
+/** Warns of a stored state that may not have the shape which the program expects. The types promise that shape, so nothing else would tell. */
+
+import { shortList } from "../../base/short-list.js";
+import type { ProgramContext } from "../context.js";
+import type { KnownNotice } from "../events.js";
+
+const MAX_NAMED_FIELDS = 10;
+
+export class StateChecks {
+  /** A member may load many snapshots in one run. */
+  readonly #given = new Set<string>();
+
+  constructor(private readonly context: ProgramContext) {}
+
+  /** @param stateVersion the version whose shape the snapshot had */
+  loaded(stateVersion: number): void {
+    const { migrate, name, version } = this.context.interpreter.versions.machine;
+    if (stateVersion === 0) return;
+    if (stateVersion < version && migrate === undefined) {
+      const message =
+        `version ${version} of machine "${name}" takes a state of version ${stateVersion} as it is, because it has no migrate. If the state has ` +
+        `changed its shape or meaning since then, stop now, and start the backup or snapshot with a program that has migrate and previous`;
+      this.#warn({ kind: "not-migrated", message });
+    }
+    this.checkFields();
+  }
+
+  /** Call this after a migration. `initial` of a durable machine writes to the store, and so cannot be asked. */
+  checkFields(): void {
+    const { interpreter, store } = this.context;
+    const { machine } = interpreter.versions;
+    if (store.durability !== undefined) return;
+    const missing = missingFields(machine.initial?.(undefined), store.state);
+    if (missing.length === 0) return;
+    const names = shortList(
+      missing.map((path) => JSON.stringify(path)),
+      ", ",
+      MAX_NAMED_FIELDS,
+    );
+    const message =
+      `the stored state of machine "${machine.name}" lacks ${names}, which initial() has. initial() runs only for a new cluster: ` +
+      "add a field with a higher version, and a migrate that sets it";
+    this.#warn({ kind: "fields-missing", message });
+  }
+
+  #warn(notice: KnownNotice): void {
+    if (!this.#given.has(notice.message)) this.context.notice(notice);
+    this.#given.add(notice.message);
+  }
+}
+
+/**
+ * The paths of the fields that `initial` has and `stored` lacks. An inner object that is empty, or has keys of its own, counts as a
+ * dictionary, from which commands may delete.
+ */
+export function missingFields(initial: unknown, stored: unknown, prefix = "", seen = new Set<object>()): string[] {
+  if (!isPlainObject(initial) || !isPlainObject(stored) || seen.has(initial)) return [];
+  seen.add(initial);
+  const isDictionary = () => {
+    const keys = Object.keys(stored);
+    return keys.length === 0 || keys.some((key) => !Object.hasOwn(initial, key));
+  };
+  const entries = Object.entries(initial).filter(([, value]) => value !== undefined);
+  if (entries.length === 0 || (prefix !== "" && isDictionary())) return [];
+  return entries.flatMap(([key, value]) =>
+    Object.hasOwn(stored, key) ? missingFields(value, stored[key], `${prefix}${key}.`, seen) : [prefix + key],
+  );
+}
+
+function isPlainObject(value: unknown): value is Record<string, unknown> {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
