@@ -23,6 +23,9 @@ const statusSchema = v.looseObject({
   identity: v.optional(v.string()),
   /** Only replicas have one. */
   machine: v.optional(v.string()),
+  program: v.optional(
+    v.looseObject({ version: count, activeVersion: count, previous: v.string(), fault: v.optional(v.string()) }),
+  ),
   id: count,
   role: v.string(),
   term: count,
@@ -79,6 +82,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
     }
+    for (const line of previousText(asked)) say(line);
     // A node that waits for its repair knows no members yet.
     if (!isListed && !awaitsRepair(answered)) {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
@@ -125,14 +129,37 @@ function awaitsRepair({ diskDamaged, running }: BoardResponse): boolean {
 
 function healthText(status: Asked["status"]): string[] {
   if (status === undefined) return [];
-  const { corrupt, diskDamaged, id } = status;
+  const { corrupt, diskDamaged, id, program } = status;
   const damage = awaitsRepair(status)
     ? `node ${id} has a damaged disk, and takes no part until that is repaired: its log names the members or entries that it needs`
     : `node ${id} has a damaged disk, and repairs it`;
+  if (program?.fault !== undefined) return [program.fault];
   return [
     ...(diskDamaged === true ? [damage] : []),
     ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': replace it`] : []),
   ];
+}
+
+/** For replicas whose program has `previous`: whether it can be removed. */
+function previousText(asked: readonly Asked[]): string[] {
+  const programs = asked.flatMap(({ status }) => status?.program ?? []);
+  if (programs.every(({ previous }) => previous === "none")) return [];
+  const active = Math.max(...programs.map(({ activeVersion }) => activeVersion));
+  const newest = Math.max(...programs.map(({ version }) => version));
+  if (active < newest) return [`version ${active} is active, and version ${newest} waits: keep previous`];
+  const idsOf = (wanted: string | undefined) =>
+    asked.flatMap(({ id, status }) => (status?.program?.previous === wanted ? [id] : []));
+  const [needing, unknown] = [idsOf("needed"), idsOf(undefined)];
+  const nodes = (ids: readonly number[]) => `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
+  const reasons = [
+    ...(needing.length > 0 ? [`fewer than two snapshots have followed the activation on ${nodes(needing)}`] : []),
+    ...(unknown.length > 0 ? [`the need of ${nodes(unknown)} is not known`] : []),
+  ];
+  const advice =
+    reasons.length > 0
+      ? `keep previous, because ${reasons.join(", and ")}`
+      : "previous and migrate can go. Backups from before the activation still need them";
+  return [`version ${active} is active: ${advice}`];
 }
 
 function lostText({ http, id, problem }: Asked): string {

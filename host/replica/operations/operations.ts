@@ -13,11 +13,13 @@ import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { CallMonitor } from "./call-monitor.js";
 import type { PinnedSnapshots } from "./pinned-snapshots.js";
-import { RemoteAdmin } from "./remote-admin.js";
+import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
 
 const PIECE_BYTES = 256 << 10;
 /** ms between two attempts to reach a leader. */
 const RETRY_MS = 20;
+/** A node falls back on its older snapshot if the newest is damaged. */
+const KEPT_SNAPSHOTS = 2;
 
 export interface OperationsOptions {
   readonly machine: Machine;
@@ -50,7 +52,7 @@ export class Operations {
     this.machine = options.machine;
     this.parts = options.parts;
     this.calls = new CallMonitor(options.parts.runtime);
-    this.admin = new RemoteAdmin(options.node);
+    this.admin = new RemoteAdmin(options.node, () => this.#programView());
   }
 
   get hasStopped(): boolean {
@@ -91,6 +93,20 @@ export class Operations {
     const { writeBackup } = this.parts;
     if (writeBackup === undefined) throw new TypeError("backup() needs files: call it in Node, Bun or Deno");
     return this.backup((position, pieces) => writeBackup(file, position, pieces), options);
+  }
+
+  #programView(): ProgramView {
+    const { fault, snapshots } = this.#options;
+    const { previous, version } = this.machine;
+    const { activation } = this.parts.record.facts;
+    const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
+    const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
+    return {
+      version,
+      activeVersion: this.#options.version(),
+      previous: previous === undefined ? "none" : use,
+      fault: fault(),
+    };
   }
 
   async *#pieces(

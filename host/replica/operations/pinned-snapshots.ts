@@ -10,10 +10,16 @@ export class PinnedSnapshots implements SnapshotStore {
   readonly #pins: number[] = [];
   /** Pinned snapshots that the node has removed. After a stop, its next run removes them. */
   readonly #removed = new Set<number>();
+  readonly #stored = new Set<number>();
 
   constructor(inner: SnapshotStore) {
     this.#inner = inner;
     this.place = inner.place;
+  }
+
+  /** The snapshots that the node keeps. */
+  get indexes(): number[] {
+    return [...this.#stored];
   }
 
   /** Keeps a snapshot until `use` has settled. */
@@ -28,6 +34,7 @@ export class PinnedSnapshots implements SnapshotStore {
   }
 
   async remove(index: number): Promise<void> {
+    this.#stored.delete(index);
     if (this.#pins.includes(index)) this.#removed.add(index);
     else await this.#inner.remove(index);
   }
@@ -35,12 +42,27 @@ export class PinnedSnapshots implements SnapshotStore {
   begin(position: EntryPosition): SnapshotWriter {
     // A repair may write a snapshot of the same index, on which the log then relies.
     this.#removed.delete(position.index);
-    return this.#inner.begin(position);
+    const writer = this.#inner.begin(position);
+    return {
+      get waiting() {
+        return writer.waiting;
+      },
+      write: (bytes) => writer.write(bytes),
+      abort: () => writer.abort(),
+      commit: async () => {
+        const info = await writer.commit();
+        this.#stored.add(info.index);
+        return info;
+      },
+    };
   }
 
   /** A repair opens the store again, and must not find the removed snapshots. */
   async open(): Promise<readonly number[]> {
-    return (await this.#inner.open()).filter((index) => !this.#removed.has(index));
+    const found = (await this.#inner.open()).filter((index) => !this.#removed.has(index));
+    this.#stored.clear();
+    for (const index of found) this.#stored.add(index);
+    return found;
   }
 
   close(): Promise<void> {

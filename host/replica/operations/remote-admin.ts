@@ -11,10 +11,22 @@ import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-n
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 
+export interface ProgramView {
+  /** The version of the machine in this member's program, and the active one as far as it knows. */
+  readonly version: number;
+  readonly activeVersion: number;
+  /** Whether the program has `previous`, and whether this member's log or snapshots may need it. */
+  readonly previous: "none" | "needed" | "unneeded";
+  /** Why this member serves no calls. */
+  readonly fault?: string | undefined;
+}
+
 /** A member's own view. */
 export interface MemberView extends NodeReport {
   readonly diskDamaged: boolean;
   readonly corrupt: boolean;
+  /** Releases before 0.4.0 leave it out. */
+  readonly program?: ProgramView;
 }
 
 type Order =
@@ -41,7 +53,10 @@ class RemoteError extends RaftError {
 }
 
 export class RemoteAdmin {
-  constructor(private readonly node: RaftNode<void>) {
+  constructor(
+    private readonly node: RaftNode<void>,
+    private readonly program: () => ProgramView,
+  ) {
     node.requests.handle(RequestKind.ADMIN, async (order) =>
       encodeData(await this.#handle(decodeData(order) as Order)),
     );
@@ -82,7 +97,8 @@ export class RemoteAdmin {
         if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
         if (order.to !== node.status.id) await node.transfer(order.to);
       } else if (order.kind !== "view") throw new TypeError("the order is of a later release");
-      return { view: { ...node.report(), diskDamaged: node.health.isDamaged, corrupt: node.isCorrupt } };
+      const program = this.program();
+      return { view: { ...node.report(), diskDamaged: node.health.isDamaged, corrupt: node.isCorrupt, program } };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       return { failure: { name: error.name, message: error.message, definite: error.definite } };

@@ -64,6 +64,21 @@ describe("serveReplica", () => {
     expect(await follower.commands.add("two")).toBe(2);
   });
 
+  longTest("tells when previous can go", async () => {
+    const data = temporaryDirectory();
+    const definition = { name: "counter", initial: () => ({ count: 0 }), commands: { touch: () => undefined } };
+    const first = defineMachine(definition);
+    await (await startReplica(first, { data })).stop();
+    const replica = await startReplica(defineMachine({ ...definition, version: 2, previous: first }), { data });
+    onTestFinished(() => replica.stop());
+    const { cli } = await serve(replica as never);
+    const snapshot = () => replica.commands.touch().then(() => replica.node.snapshot());
+    await snapshot();
+    expect((await cli("status")).stdout).toMatch(/version 2 is active: keep previous, because .* on node 1\n/);
+    await snapshot();
+    expect((await cli("status")).stdout).toContain("version 2 is active: previous and migrate can go");
+  });
+
   longTest.each([0, 1] as const)("removes a member through its own port (%i: 0 is the leader)", async (at) => {
     const replicas = await startThree();
     const { json } = await serve(replicas[at]);
