@@ -73,7 +73,7 @@ export interface ReplicaSettings {
   readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
   /** With `join`: the id of a dead member whose place this one takes. It may have the same address. Later starts ignore it. */
   readonly replaces?: NodeId | undefined;
-  /** Ends the wait for a cluster to join. */
+  /** Ends the wait for the data directory, or for a cluster to join. */
   readonly signal?: AbortSignal | undefined;
   /** The core to run. Default: the shipped one. */
   readonly core?: CoreModule | undefined;

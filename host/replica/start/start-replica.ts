@@ -1,14 +1,22 @@
 /** Starts replicas where there are files and sockets: in Node, Bun and Deno. */
 
+import { sleep } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { openBackup, writeBackup } from "../../member/backup-file.js";
+import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { kindsIn } from "../../storage/fs/directory-kind.js";
+import { DirectoryInUseError } from "../../storage/fs/lock/directory-lock.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { StorageError } from "../../traits/storage.js";
+import type { NodeId } from "../../traits/transport.js";
 import type { Replica } from "../api.js";
-import { type BackupContents, backupOwnerOf } from "../parts.js";
+import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
+
+/** ms between two attempts to lock the data directory. */
+const RETRY_MS = 100;
 
 /**
  * Starts a member of a cluster that runs a machine. It does not wait for the other members: commands and queries do.
@@ -24,8 +32,30 @@ export function startReplica<State, C, Q, Caller = unknown>(
   machine: Machine<State, C, Q, Caller>,
   options: ReplicaOptions = {},
 ): Promise<Replica<Machine<State, C, Q, Caller>>> {
-  const platform = { openData: openDataDirectory, connect: connectOverTcp, writeBackup, prepareRestore };
+  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore };
   return startOn(platform, machine as Machine, options) as Promise<never>;
+}
+
+async function openData(
+  directory: string,
+  machine: Machine,
+  id: NodeId,
+  options: ReplicaOptions,
+): Promise<ReplicaData> {
+  const { lockTimeout = 0, signal } = options;
+  for (const deadline = PROCESS_RUNTIME.now() + lockTimeout; ; signal?.throwIfAborted()) {
+    try {
+      return await openDataDirectory(directory, machine, id);
+    } catch (error) {
+      if (!(error instanceof DirectoryInUseError)) throw error;
+      const hint =
+        lockTimeout === 0
+          ? "If this process replaces that one, as under pm2 reload, give the option lockTimeout to wait for it."
+          : `It has not ended within the lockTimeout of ${lockTimeout} ms.`;
+      if (PROCESS_RUNTIME.now() >= deadline) throw new StorageError(`${error.message} ${hint}`, error.file);
+    }
+    await sleep(PROCESS_RUNTIME, RETRY_MS, signal);
+  }
 }
 
 function prepareRestore(file: string, machine: Machine, directory: string | undefined): () => BackupContents {

@@ -48,6 +48,8 @@ export interface ReplicaOptions extends ReplicaSettings {
   readonly network?: MemoryNetwork | undefined;
   /** Makes another transport, in place of TCP. */
   readonly transport?: ((node: { readonly id: NodeId; readonly cluster: bigint }) => Transport) | undefined;
+  /** The ms for which the start waits while another process has the data directory, as under `pm2 reload`. Default 0. */
+  readonly lockTimeout?: number | undefined;
   /** A listener of "notice" that also hears those of the start. */
   readonly onNotice?: ((notice: ReplicaNotice) => void) | undefined;
 }
@@ -66,7 +68,7 @@ export interface ConnectionRequest {
 
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
-  openData(directory: string, machine: Machine, id: NodeId): Promise<ReplicaData>;
+  openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions): Promise<ReplicaData>;
   /** Checks a backup that the directory will need, before anything is written. */
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   connect(request: ConnectionRequest): Promise<Connection>;
@@ -75,6 +77,7 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
 const OPTIONS = Object.keys({
   id: 0,
   data: 0,
+  lockTimeout: 0,
   members: 0,
   join: 0,
   restore: 0,
@@ -104,7 +107,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, machine, options);
-  const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id);
+  const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id, options);
   let connection: Connection;
   try {
     const request = { machine, id, members, options, record: parts.record, events };
@@ -193,6 +196,7 @@ function checkOptions(options: ReplicaOptions): void {
     if (options[name] !== undefined) expectObject(name, options[name]);
   if (options.network !== undefined) expectObject("network", options.network, ["attach", "carry"]);
   if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
+  if (options.lockTimeout !== undefined) expectWhole("lockTimeout", options.lockTimeout, 0, Number.MAX_SAFE_INTEGER);
   expectFunction("transport", options.transport);
   expectFunction("onNotice", options.onNotice);
   if (options.compare !== undefined && !COMPARE_MODES.includes(options.compare))

@@ -30,6 +30,9 @@ const STEP_BACK_MS = 200;
 /** ms that an owner elsewhere may take to end: longer than a container gets to stop. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 
+/** A process that runs holds the directory. */
+export class DirectoryInUseError extends StorageError {}
+
 export interface LockWaiting {
   /** ms to wait for an owner in another container or on another host to end. Default 60,000. */
   readonly timeout?: number;
@@ -178,5 +181,5 @@ function describe(directory: string, { owner }: FoundLock, isHere: boolean): str
 function inUse(directory: string, lock: FoundLock, isHere: boolean, timeoutMs: number): StorageError {
   const waited = isHere || timeoutMs === 0 ? "" : `, which has not ended within ${timeoutMs / 1000} s`;
   const hint = `Stop it, or choose another directory. If it is not a node, remove ${lock.file}`;
-  return new StorageError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
+  return new DirectoryInUseError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
 }
