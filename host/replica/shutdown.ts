@@ -1,4 +1,4 @@
-/** A replica stops once, whoever asks first: the program, a removal or a failure. */
+/** A replica stops once, for the first of three reasons: a call of the program, its removal, or a failure. */
 
 import { StoppedError } from "../node/errors.js";
 import type { Events } from "./events.js";

@@ -2,6 +2,7 @@
 
 import { expect, it, vi } from "vitest";
 import { Header, MemberRole, MessageKind } from "../../../host/core/abi.js";
+import { NotReadyError } from "../../../host/node/errors.js";
 import { journal } from "../replica/machines.js";
 import { VirtualCluster } from "../replica/virtual-cluster.js";
 
@@ -62,6 +63,18 @@ it("a replica that is alone starts although it gains a peer and loses the lead b
   const first = await cluster.start(journal, 1);
   await cluster.until(() => first.leader === 2);
   expect(await cluster.settle(first.commands.add("a"))).toBe(1);
+});
+
+it("a leader reports an unexpected error once, and tries again", async () => {
+  const cluster = new VirtualCluster(1);
+  cluster.onCreated = ({ node }) => {
+    const [unexpected, read] = [new TypeError("a bug"), vi.spyOn(node, "read")];
+    read.mockRejectedValueOnce(new NotReadyError());
+    for (let times = 0; times < 4; times++) read.mockRejectedValueOnce(unexpected);
+  };
+  const replica = await cluster.start(journal, 1);
+  expect(await cluster.settle(replica.commands.add("a"))).toBe(1);
+  expect(cluster.notices).toEqual([expect.stringMatching(/member 1 leads, but .*: a bug$/)]);
 });
 
 it.each([
