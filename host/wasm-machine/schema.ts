@@ -97,10 +97,13 @@ export function keyOf(text: string): number {
 
 export const selectorOf = (call: Call) => keyOf(formatCall(call));
 
-export function formatCall({ isArray, kind, name, parameters, results }: Call): string {
-  const words = (fields: readonly Field[]) => fields.map((field) => `${field.name}:${field.type}`);
-  return [kind, name, ...words(parameters), isArray ? "-> []" : "->", ...words(results)].join(" ");
+function lineOf({ isArray, kind, name, parameters, results }: Call, word: (field: Field) => string): string {
+  return [kind, name, ...parameters.map(word), isArray ? "-> []" : "->", ...results.map(word)].join(" ");
 }
+
+export const formatCall = (call: Call) => lineOf(call, ({ name, type }) => `${name}:${type}`);
+/** A call's line with the names of its enums. */
+export const describeCall = (call: Call) => lineOf(call, describeField);
 
 /** @returns undefined if the line is malformed */
 export function parseCall(line: string): Call | undefined {

@@ -1,5 +1,5 @@
 /**
- * Writes an ESP-IDF component whose build needs nothing outside of its directory but ESP-IDF, and WAMR if that is its engine.
+ * Writes an ESP-IDF component whose build needs nothing outside of its directory but ESP-IDF, and WAMR unless its engine is wasm2c.
  *
  *   *, include/   the files of firmware/ports/esp-idf/components/metalraft, and the machine's header
  *   firmware/     the portable sources
@@ -13,6 +13,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readMachineFile } from "../../wasm-machine/file.js";
 import { keepEarlier } from "./earlier.js";
+import { type ComponentEngine, chooseEngine, readChoice, unfitChips, writeChoice } from "./engine.js";
 
 const SOURCE = "firmware/ports/esp-idf/components/metalraft";
 const PORTABLE = "aead base cmake console core engine flash frame include kv net node settings wasm".split(" ");
@@ -20,20 +21,28 @@ const TRANSLATOR = "host/tools/firmware/firmware-wasm2c.mjs";
 /** From the bundled command, the sources, and dist/. */
 const PACKAGE_ROOTS = ["../../", "../../../", "../../../../"];
 const MANIFEST = "idf_component.yml";
-/** The manifest's last dependency, and the choice of the engine in Kconfig. */
+/** The manifest's last dependency. */
 const WAMR_DEPENDENCY = /^ {2}espressif\/wasm-micro-runtime:.*/ms;
-const ENGINE_CHOICE = /(config METALRAFT_ENGINE_WASM2C\s+bool) ".*"(\s+default) n/;
-
-export const COMPONENT_ENGINES = ["wamr", "wasm2c"] as const;
 
 export interface ComponentOptions {
   readonly name: string;
   readonly bytes: Uint8Array;
   /** The C header of a typed machine. */
   readonly header: string | undefined;
-  /** Default: that of the component which is replaced, or else WAMR. */
-  readonly engine: (typeof COMPONENT_ENGINES)[number] | undefined;
+  /** Default: see {@link chooseEngine}. */
+  readonly engine: ComponentEngine | undefined;
 }
+
+export interface WrittenComponent {
+  readonly engine: ComponentEngine;
+  /** The chips with too little RAM for that engine. */
+  readonly unfitChips: readonly string[];
+  /** The engine, and the reason if the build has changed it. */
+  readonly summary: string;
+  readonly warnings: readonly string[];
+}
+
+const titleOf = (engine: ComponentEngine) => (engine === "wamr" ? "WAMR" : engine);
 
 function packageRoot(): string {
   const roots = PACKAGE_ROOTS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
@@ -86,22 +95,21 @@ function removeEarlier(directory: string, bytes: Uint8Array): string[] {
 
 export function writeComponent(
   directory: string,
-  { bytes, engine, header, name }: ComponentOptions,
-): { engine: string; warnings: string[] } {
+  { bytes, engine: wanted, header, name }: ComponentOptions,
+): WrittenComponent {
   const root = packageRoot();
   const text = (file: string) => readFileSync(join(directory, file), "utf8");
-  const wasCompiled = existsSync(join(directory, MANIFEST)) && !WAMR_DEPENDENCY.test(text(MANIFEST));
-  const isCompiled = engine === undefined ? wasCompiled : engine === "wasm2c";
+  const content = readMachineFile(bytes);
+  const earlier = readChoice(existsSync(join(directory, "Kconfig")) ? text("Kconfig") : "");
+  const choice = chooseEngine(content, earlier, wanted);
+  const { engine } = choice;
   const warnings = removeEarlier(directory, bytes);
 
   copy(join(root, SOURCE), directory, /./);
   for (const part of PORTABLE) copy(join(root, "firmware", part), join(directory, "firmware", part), /\.([ch]|cmake)$/);
   write(join(directory, "LICENSE"), readFileSync(join(root, "LICENSE")));
-  if (isCompiled) {
-    write(join(directory, MANIFEST), text(MANIFEST).replace(WAMR_DEPENDENCY, ""));
-    // A setting without a prompt ignores the value in an existing sdkconfig.
-    write(join(directory, "Kconfig"), text("Kconfig").replace(ENGINE_CHOICE, "$1$2 y"));
-  }
+  write(join(directory, "Kconfig"), writeChoice(text("Kconfig"), choice));
+  if (engine === "wasm2c") write(join(directory, MANIFEST), text(MANIFEST).replace(WAMR_DEPENDENCY, ""));
 
   const fileName = `${name.replace(/[^\w.-]/g, "_")}.wasm`;
   const [core, machine] = [join(directory, "modules/metalraft.wasm"), join(directory, "modules/machine", fileName)];
@@ -113,5 +121,11 @@ export function writeComponent(
     const outputs = ["", "_previous"].map((end) => join(directory, `modules/compiled_module_${number}${end}.c`));
     execFileSync(process.execPath, [join(root, TRANSLATOR), file, `mr_compiled_${number}`, ...outputs]);
   }
-  return { engine: isCompiled ? "wasm2c" : "WAMR", warnings };
+
+  const misfit = (each: ComponentEngine) => `${titleOf(each)} does not fit ${unfitChips(content, each).join(", ")}`;
+  const chips = unfitChips(content, engine);
+  const fitting = chooseEngine(content, choice).engine;
+  if (chips.length > 0) warnings.push(`the engine ${misfit(engine)}: use --engine ${fitting} for those chips`);
+  const reason = wanted === undefined && engine !== earlier.engine ? `, because ${misfit(earlier.engine)}` : "";
+  return { engine, unfitChips: chips, summary: `with the engine ${titleOf(engine)}${reason}`, warnings };
 }

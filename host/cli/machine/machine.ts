@@ -8,11 +8,12 @@ import { buildMachine, withVariables } from "../../wasm-machine/compile.js";
 import { declarationsOf, headerOf } from "../../wasm-machine/compiler/bindings.js";
 import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 import { At, MAX_MEMORY_BYTES, MAX_STACK_BYTES } from "../../wasm-machine/layout.js";
-import { formatCall } from "../../wasm-machine/schema.js";
+import { describeCall, formatCall, formatEnum } from "../../wasm-machine/schema.js";
 import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
-import { COMPONENT_ENGINES, type ComponentOptions, checkComponentDirectory, writeComponent } from "./component.js";
+import { checkComponentDirectory, type WrittenComponent, writeComponent } from "./component.js";
 import { keepEarlier } from "./earlier.js";
+import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
 import { describeRam, ramOf } from "./ram.js";
 
 const HELP = `
@@ -30,7 +31,7 @@ interface BuildFlags {
   readonly json?: true;
   readonly output?: string;
   readonly component?: string;
-  readonly engine?: ComponentOptions["engine"];
+  readonly engine?: ComponentEngine;
   readonly previous?: string;
   readonly previousSource?: string;
 }
@@ -44,7 +45,7 @@ export function machineCommand(): Command {
     .option("--previous-source <file>", "the source of that file, if release 0.2.0 has built it")
     .option("--component <directory>", "also write an ESP-IDF component with the firmware and this machine")
     .addOption(
-      new Option("--engine <name>", "the component's engine (default: as last time, or wamr)").choices(
+      new Option("--engine <name>", "the component's engine (default: as last time, or the first that fits)").choices(
         COMPONENT_ENGINES,
       ),
     )
@@ -96,8 +97,8 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
   if (component === undefined) return describe(output, bytes, json, warnings);
   const header = calls.length === 0 ? undefined : headerOf(name, calls);
   const written = await naming(component, async () => writeComponent(component, { name, bytes, header, engine }));
-  describe(output, bytes, json, [...warnings, ...written.warnings]);
-  if (!json) say(`${component}: an ESP-IDF component, with the engine ${written.engine}`);
+  describe(output, bytes, json, [...warnings, ...written.warnings], written);
+  if (!json) say(`${component}: an ESP-IDF component, ${written.summary}`);
 }
 
 /** Names the file in an error. */
@@ -109,29 +110,42 @@ async function naming<Result>(file: string, action: () => Promise<Result>): Prom
   }
 }
 
-function describe(file: string, bytes: Uint8Array, json = false, warnings: readonly string[] = []): void {
+function describe(
+  file: string,
+  bytes: Uint8Array,
+  json = false,
+  warnings: readonly string[] = [],
+  component?: WrittenComponent,
+): void {
   const { stackBytes, stateBytes } = verifyMachine(bytes);
-  const { calls, previous, sha256, version } = readMachineFile(bytes);
-  const ramBytes = ramOf(readMachineFile(bytes));
+  const content = readMachineFile(bytes);
+  const { calls, enums, previous, sha256, version } = content;
   if (json) {
     sayJson({
       file,
       bytes: bytes.length,
       stateBytes,
       stackBytes,
-      ramBytes,
+      ramBytes: ramOf(content),
+      engine: component?.engine,
+      unfitChips: component?.unfitChips,
       sha256,
       version,
       previous: previous?.sha256,
       calls: calls.map(formatCall),
+      enums,
       warnings,
     });
     return;
   }
   say(`${file}: ${bytes.length} bytes, sha256 ${sha256}`);
   say(`  state ${stateBytes} of ${MAX_MEMORY_BYTES - At.STATE} bytes, stack about ${stackBytes} of ${MAX_STACK_BYTES}`);
-  for (const line of describeRam(ramBytes)) say(`  ${line}`);
+  for (const line of describeRam(content)) say(`  ${line}`);
   if (previous !== undefined) say(`  version ${version}, takes over from sha256 ${previous.sha256}`);
-  for (const call of calls) say(`  ${formatCall(call).replace(/ ->$/, "").replace("-> :", "-> ")}`);
+  for (const call of calls) {
+    const line = describeCall(call);
+    say(`  ${line.replace(/ ->$/, "").replace(/(->|\[]) :/, "$1 ")}`);
+  }
+  for (const each of enums) say(`  enum ${formatEnum(each, [])}`);
   for (const warning of warnings) say(`warning: ${warning}`);
 }

@@ -1,34 +1,64 @@
-/** The RAM that each engine takes on an ESP32 with a machine: the component's static pool (pool.h), and WAMR's linear memory. */
+/** The RAM that each engine takes on an ESP32 with a machine, and the chips that have too little. The component's pool.h has the same formula. */
 
+import { Section } from "../../core/wasm-reader.js";
+import { readSections } from "../../wasm-machine/binary.js";
 import type { MachineFile } from "../../wasm-machine/file.js";
 
 const KIB = 1024;
 /** The core's linear memory, rounded up. */
-const CORE_MEMORY = 16 * KIB;
-/** An estimate of the most that an engine can take on an ESP32-C3 with Wi-Fi, and leave 32 KiB of heap. */
-const C3_BUDGET = 160 * KIB;
+const CORE_MEMORY = 15 * KIB;
+/** A machine's share of the pool under WAMR has this much room for a deployed version. */
+const HEADROOM = 1.25;
 
-export interface EngineRam {
-  readonly fast: number;
-  readonly classic: number;
-  readonly wasm2c: number;
-}
+/**
+ * `total` is an estimate of the most that an engine can take beside Wi-Fi, and leave 32 KiB of heap. A plain ESP32 has 180,736 bytes for
+ * all static data, of which the example takes up to 54,584 beside the pool.
+ */
+const CHIPS = [
+  { name: "ESP32", total: 170 * KIB, pool: 180_736 - 54_584 },
+  { name: "ESP32-C3", total: 160 * KIB, pool: Number.POSITIVE_INFINITY },
+  { name: "ESP32-S3", total: 210 * KIB, pool: Number.POSITIVE_INFINITY },
+] as const;
 
-/** Of a file that takes over, one module is open at a time. */
-export function ramOf({ memoryBytes, module, previous }: MachineFile): EngineRam {
-  const code = Math.max(module.length, previous?.module.length ?? 0);
-  const memory = CORE_MEMORY + 2 * Math.max(memoryBytes, previous?.memoryBytes ?? 0);
+const TITLES = { fast: "WAMR fast", classic: "WAMR classic", hybrid: "hybrid", wasm2c: "wasm2c" } as const;
+
+export type Engine = keyof typeof TITLES;
+
+const ENGINES = Object.keys(TITLES) as Engine[];
+
+/** The static pool, and the linear memory that WAMR takes from the heap. Of a file that takes over, one module is open at a time. */
+function needsOf(file: MachineFile): Record<Engine, { pool: number; heap: number }> {
+  const largest = (size: (each: MachineFile) => number) => Math.max(size(file), size(file.previous ?? file));
+  const section = (wanted: number) =>
+    largest(({ module }) => readSections(module).find(({ id }) => id === wanted)?.bytes.length ?? 0);
+  const [code, data] = [section(Section.CODE), section(Section.DATA)];
+  const [state, memory] = [largest(({ stateBytes }) => stateBytes), largest(({ memoryBytes }) => memoryBytes)];
+  const fast = Math.floor(HEADROOM * (8 * KIB + 4 * code + data + state));
+  const classic = Math.floor(HEADROOM * (18 * KIB + 2 * code + 2 * data + state));
   return {
-    fast: (96 + 6) * KIB + 4 * code + memory,
-    classic: (56 + 19) * KIB + 2 * code + memory,
-    wasm2c: KIB + memory,
+    fast: { pool: 93 * KIB + fast, heap: CORE_MEMORY + memory },
+    classic: { pool: 52 * KIB + classic, heap: CORE_MEMORY + memory },
+    hybrid: { pool: CORE_MEMORY + 2 * KIB + fast, heap: memory },
+    wasm2c: { pool: CORE_MEMORY + 2 * KIB + memory + state, heap: 0 },
   };
 }
 
-export function describeRam({ classic, fast, wasm2c }: EngineRam): string[] {
-  const kib = (bytes: number) => `${Math.ceil(bytes / KIB)} KiB`;
-  const line = `RAM with the core: WAMR fast ${kib(fast)}, WAMR classic ${kib(classic)}, wasm2c ${kib(wasm2c)}`;
-  if (fast <= C3_BUDGET) return [line];
-  const tooLarge = classic > C3_BUDGET ? "WAMR" : "WAMR fast";
-  return [line, `an ESP32-C3 with Wi-Fi has about ${kib(C3_BUDGET)} for that, too little for ${tooLarge}: use wasm2c`];
+export function ramOf(file: MachineFile): Record<Engine, number> {
+  const totals = Object.entries(needsOf(file)).map(([engine, { heap, pool }]) => [engine, pool + heap]);
+  return Object.fromEntries(totals);
+}
+
+export function chipsTooSmall(file: MachineFile, engine: Engine): string[] {
+  const { heap, pool } = needsOf(file)[engine];
+  return CHIPS.filter((chip) => pool > chip.pool || pool + heap > chip.total).map(({ name }) => name);
+}
+
+export function describeRam(file: MachineFile): string[] {
+  const ram = ramOf(file);
+  const sizes = ENGINES.map((engine) => `${TITLES[engine]} ${Math.ceil(ram[engine] / KIB)} KiB`);
+  const misfits = ENGINES.map((engine) => [TITLES[engine], chipsTooSmall(file, engine).join(", ")])
+    .filter(([, chips]) => chips !== "")
+    .map(([title, chips]) => `${title} does not fit ${chips}`);
+  const allFit = `every engine fits ${CHIPS.map(({ name }) => name).join(", ")}`;
+  return [`RAM with the core: ${sizes.join(", ")}`, `with Wi-Fi, ${misfits.join("; ") || allFit}`];
 }

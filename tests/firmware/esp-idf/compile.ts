@@ -3,8 +3,8 @@
  * headers and of the C library's and lwIP's as ESP-IDF has them. The headers of this machine are out of reach.
  */
 
-import { spawnSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { crateDirectory } from "../../../host/tools/firmware/firmware-crates.mjs";
 import { PROJECT, SOURCES, type Target, writeSdkconfig } from "./project.js";
@@ -55,6 +55,20 @@ export function compile({ after = [], before = [], directory, prelude, settings,
     ...SOCKETS,
   ];
   return spawnSync("cc", all, { encoding: "utf8" }).stderr;
+}
+
+/** The pool that other settings would give the machine of a build on the fakes. */
+export function poolBytesOf(build: string, settings: Readonly<Record<string, string>>): number {
+  const place = mkdtempSync(join(build, "pool-"));
+  writeSdkconfig(place, "esp32c3", settings);
+  const flags = readFileSync(join(build, "metalraft/CMakeFiles/metalraft.dir/flags.make"), "utf8");
+  const includes = [place, join(PROJECT, "components/metalraft"), ...INCLUDES].map((path) => `-I${path}`);
+  const input = '#include <stdio.h>\n#include "pool.h"\nint main(void) { printf("%ld", (long)(POOL_BYTES)); }';
+  const program = join(place, "pool");
+  execFileSync("cc", [...(flags.match(/-DMACHINE_\w+_BYTES=\d+/g) ?? []), ...includes, "-o", program, "-xc", "-"], {
+    input,
+  });
+  return Number(execFileSync(program, { encoding: "utf8" }));
 }
 
 /** What the crate has of ESP-IDF's real headers, for `compile`. */

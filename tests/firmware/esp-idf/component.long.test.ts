@@ -1,19 +1,26 @@
 /** `machine build --component`, from the packed npm package to a board on the fakes of ESP-IDF. */
 
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { installInto, pack } from "../../../host/tools/testing/package-smoke.mjs";
+import { readMachineFile } from "../../../host/wasm-machine/file.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
+import { poolBytesOf } from "./compile.js";
 import { buildOnFakes, FakeBoard } from "./fake-board.js";
-import { rootOf, writeSdkconfig } from "./project.js";
+import { rootOf } from "./project.js";
 
-const ENGINES = { fast: {}, classic: { WAMR_INTERP_FAST: "n" }, wasm2c: { METALRAFT_ENGINE_WASM2C: "y" } };
-/** WAMR takes the core's linear memory from the heap, and the machine's. */
-const HEAP = "16384 + MACHINE_MEMORY_BYTES";
+const ENGINES = {
+  fast: {},
+  classic: { WAMR_INTERP_FAST: "n" },
+  hybrid: { METALRAFT_ENGINE_HYBRID: "y" },
+  wasm2c: { METALRAFT_ENGINE_WASM2C: "y" },
+};
+/** WAMR takes linear memory from the heap. */
+const CORE_MEMORY = 15 * 1024;
 
 test.skipIf(rootOf("WAMR") === undefined)(
   "the package alone writes a component, which builds wherever it is copied",
@@ -32,7 +39,14 @@ test.skipIf(rootOf("WAMR") === undefined)(
 
     expect(build("tally-1.ts", "--component .")).toContain("it has other files");
     expect(build("tally-1.ts", "--engine wasm2c")).toContain("--engine needs --component");
-    expect(build("kinds.ts", "--component c")).toMatch(/WAMR fast \d+ KiB.*with the engine WAMR/s);
+    expect(build("kinds.ts", "--component c")).toMatch(
+      /WAMR fast \d+ KiB.*engine hybrid, because WAMR does not fit ESP32/s,
+    );
+    expect(JSON.parse(build("kinds.ts", "--component c --engine wamr --json"))).toMatchObject({
+      engine: "wamr",
+      unfitChips: ["ESP32"],
+      warnings: ["the engine WAMR does not fit ESP32: use --engine hybrid for those chips"],
+    });
     expect(dependencies()).toEqual(["idf", "espressif/wasm-micro-runtime"]);
     const [, kept = ""] =
       /another machine.*--previous (.+)/.exec(build("tally-1.ts", "--component c --engine wasm2c")) ?? [];
@@ -53,14 +67,10 @@ test.skipIf(rootOf("WAMR") === undefined)(
     expect(await board.until("migrated", /^value/)).toBe("value 1");
 
     // The printed RAM is that of the component's build, within 1 KiB.
-    const flags = readFileSync(at("build/metalraft/CMakeFiles/metalraft.dir/flags.make"), "utf8");
-    const sizes = flags.match(/-DMACHINE_\w+_BYTES=\d+/g) ?? [];
+    const { memoryBytes } = readMachineFile(readFileSync(at("tally-2.wasm")));
     for (const [engine, settings] of Object.entries(ENGINES)) {
-      writeSdkconfig(project, "esp32c3", settings);
-      const excess = `(${ramBytes[engine]} - (int)(POOL_BYTES + ${engine === "wasm2c" ? 0 : HEAP}))`;
-      const input = `#include "pool.h"\ntypedef char ${engine}[${excess} / 1024 == 0 ? 1 : -1];`;
-      const includes = ["-I.", "-Imetalraft", "-Imetalraft/firmware/include"];
-      execFileSync("cc", ["-fsyntax-only", ...sizes, ...includes, "-xc", "-"], { cwd: project, input });
+      const heap = { hybrid: memoryBytes, wasm2c: 0 }[engine] ?? CORE_MEMORY + memoryBytes;
+      expect(Math.abs(ramBytes[engine] - poolBytesOf(at("build"), settings) - heap), engine).toBeLessThan(1024);
     }
   },
   400_000,

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { shippedCore } from "../../../host/core/module.js";
 import { freePorts } from "../../support/processes/ports.js";
-import { symbolsTaken } from "./compile.js";
+import { poolBytesOf, symbolsTaken } from "./compile.js";
 import { buildOnFakes, FakeBoard, type Hardware, RESTARTED, STORED } from "./fake-board.js";
 import { BUILT, PROJECT, partition, rootOf } from "./project.js";
 
@@ -14,6 +14,7 @@ const WAMR = rootOf("WAMR");
 /** The presets. */
 const CHOSEN = {
   METALRAFT_WIFI_SSID: '"a network"',
+  METALRAFT_SNTP_SERVER: '"time.test"',
   METALRAFT_ELECTION_TIMEOUT: "200",
   METALRAFT_TASK_PRIORITY: "12",
   METALRAFT_TASK_CORE: "0",
@@ -92,7 +93,9 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       expect(await board.type(`setup ${line}`), line).toMatch(/^refused: /);
     }
     const again = await board.setUp({ wifi: 'Caf\u00e9 "a\\b"' });
-    expect(await again.type("!wifi")).toBe('init mode config:Caf\u00e9 "a\\b":0 awake start connect connect');
+    expect(await again.type("!wifi")).toBe(
+      'init mode config:Caf\u00e9 "a\\b":0 awake start connect connect time.test sntp',
+    );
   });
 
   it("a board leads, and keeps quotes, backslashes and any number of words", async () => {
@@ -156,6 +159,19 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     for (const line of ["setup id 0", "setup members"]) expect(await board.type(line)).toBe(STORED);
     expect(await board.type("join 127.0.0.1:9")).toBe("refused: the member runs already");
     expect(await board.type("propose up")).toMatch(/^ok \d+ set 22.0/);
+  }, 300_000);
+
+  it("the door runs on the hybrid engine, in a pool of at most 80 KiB", async () => {
+    const machine = `"${join(BUILT, "../machines/door.wasm")}"`;
+    const hybrid = { ...CHOSEN, METALRAFT_ENGINE_HYBRID: "y", METALRAFT_MACHINE_FILE: machine };
+    buildOnFakes(join(dir, "hybrid"), hybrid, "example");
+    const { board } = await loneBoard(newHardware(), "../hybrid/example");
+    expect(await board.type("enrol 0x04a1 Ada Staff")).toMatch(/^ok \d+$/);
+    expect(await board.type("swipe 0x04a1")).toMatch(/^ok \d+ Granted$/);
+    expect(await board.type("recent")).toMatch(/^value \[at=\d{13} uid=1185 access=Granted]$/);
+    expect(await board.type("help")).toMatch(/^commands: enrol uid:u64 holder:text16 role:Role, .* erase log$/);
+    await expect.poll(() => board.log, { timeout: 20_000 }).toContain("hybrid engine");
+    expect(poolBytesOf(join(dir, "hybrid"), { ...hybrid, METALRAFT_POOL_KIB: "0" })).toBeLessThanOrEqual(80 * 1024);
   }, 300_000);
 
   it("the member's task has its own priority and core, and feeds the watchdog until it stops", async () => {

@@ -6,7 +6,9 @@
 #include "esp_event.h"
 #include "esp_log.h"
 #include "esp_netif.h"
+#include "esp_sntp.h"
 #include "esp_wifi.h"
+#include "sdkconfig.h"
 #include "stored_settings.h"
 
 static const char tag[] = "metalraft";
@@ -18,6 +20,13 @@ static const char *hint_for(int reason) {
   const int is_rejected = reason == WIFI_REASON_AUTH_FAIL || reason == WIFI_REASON_HANDSHAKE_TIMEOUT ||
                           reason == WIFI_REASON_4WAY_HANDSHAKE_TIMEOUT;
   return is_rejected ? "check the password" : "see wifi_err_reason_t";
+}
+
+/* The member reads the date from the system's clock. Before there is an address, SNTP would only lengthen its pauses between attempts. */
+static void start_sntp(void) {
+  if (CONFIG_METALRAFT_SNTP_SERVER[0] == '\0') return;
+  esp_sntp_setservername(0, CONFIG_METALRAFT_SNTP_SERVER);
+  esp_sntp_init();
 }
 
 /* Runs in the task of the event loop. A failed attempt takes the driver some seconds, which is pause enough. */
@@ -34,6 +43,7 @@ static void on_event(void *context, esp_event_base_t base, int32_t id, void *dat
   } else if (base == IP_EVENT && id == IP_EVENT_STA_GOT_IP) {
     const ip_event_got_ip_t *got = data;
     ESP_LOGI(tag, "this board's address is " IPSTR, IP2STR(&got->ip_info.ip));
+    if (own_ip == 0) start_sntp();
     own_ip = got->ip_info.ip.addr;
     last_reason = -1;
   }

@@ -56,7 +56,8 @@ target_link_libraries(example_trap PRIVATE main)
 add_executable(example_crowded fakes.c ../components/metalraft/replica.c)
 target_include_directories(example_crowded PRIVATE $<TARGET_PROPERTY:metalraft,INCLUDE_DIRECTORIES>)
 target_compile_definitions(example_crowded PRIVATE METALRAFT_STACK_BYTES=4194304 MACHINE_NAME="large.wasm" MACHINE_CODE_BYTES=17000
-  MACHINE_MEMORY_BYTES=2048 metalraft_machine_file=metalraft_module metalraft_machine_file_bytes=metalraft_module_bytes)
+  MACHINE_DATA_BYTES=700 MACHINE_STATE_BYTES=700 MACHINE_MEMORY_BYTES=2048
+  metalraft_machine_file=metalraft_module metalraft_machine_file_bytes=metalraft_module_bytes)
 target_link_libraries(example_crowded PRIVATE main)
 
 # Another project, with an app_main and a machine of its own.

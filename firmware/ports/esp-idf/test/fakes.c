@@ -26,6 +26,7 @@
 #include "esp_partition.h"
 #include "esp_pthread.h"
 #include "esp_random.h"
+#include "esp_sntp.h"
 #include "esp_system.h"
 #include "esp_task_wdt.h"
 #include "esp_timer.h"
@@ -260,6 +261,12 @@ esp_err_t esp_wifi_start(void) {
   tell(WIFI_EVENT, WIFI_EVENT_STA_START, NULL);
   return ESP_OK;
 }
+
+void esp_sntp_setservername(uint8_t index, const char *server) {
+  if (index == 0) note(server);
+}
+
+void esp_sntp_init(void) { note("sntp"); }
 
 /* The first attempt fails, as it now and then does. */
 esp_err_t esp_wifi_connect(void) {

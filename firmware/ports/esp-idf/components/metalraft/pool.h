@@ -1,6 +1,6 @@
 /*
- * The size of the engine's pool: what the emulated board needs (`memory` on its console), and a few KiB. The build defines
- * MACHINE_CODE_BYTES and MACHINE_MEMORY_BYTES for a .wasm machine. `metalraft machine build` prints the same (host/cli/machine/ram.ts).
+ * The size of the engine's pool: what the emulated board needs (`memory` on its console), rounded up. machine_sizes.cmake defines the
+ * MACHINE_ sizes of a .wasm machine. `metalraft machine build` prints the same (host/cli/machine/ram.ts).
  */
 #ifndef ESP_POOL_H
 #define ESP_POOL_H
@@ -8,15 +8,21 @@
 #include "metalraft/sizes.h"
 #include "sdkconfig.h"
 
-#if defined(CONFIG_METALRAFT_ENGINE_WASM2C)
-#define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2048)
-#define MACHINE_POOL_BYTES (1024 + 2 * MACHINE_MEMORY_BYTES)
+#if defined(CONFIG_METALRAFT_ENGINE_WASM2C) || defined(CONFIG_METALRAFT_ENGINE_HYBRID)
+#define CORE_POOL_BYTES (METALRAFT_ARENA_BYTES + 2560)
 #elif defined(CONFIG_WAMR_INTERP_FAST)
-#define CORE_POOL_BYTES (96 * 1024)
-#define MACHINE_POOL_BYTES (6 * 1024 + 4 * MACHINE_CODE_BYTES + MACHINE_MEMORY_BYTES)
+#define CORE_POOL_BYTES (93 * 1024)
 #else
-#define CORE_POOL_BYTES (56 * 1024)
-#define MACHINE_POOL_BYTES (19 * 1024 + 2 * MACHINE_CODE_BYTES + MACHINE_MEMORY_BYTES)
+#define CORE_POOL_BYTES (52 * 1024)
+#endif
+
+/* Under WAMR, a machine gets a quarter more, for a deployed version. */
+#if defined(CONFIG_METALRAFT_ENGINE_WASM2C)
+#define MACHINE_POOL_BYTES (MACHINE_MEMORY_BYTES + MACHINE_STATE_BYTES)
+#elif defined(CONFIG_WAMR_INTERP_FAST)
+#define MACHINE_POOL_BYTES ((8 * 1024 + 4 * MACHINE_CODE_BYTES + MACHINE_DATA_BYTES + MACHINE_STATE_BYTES) * 5 / 4)
+#else
+#define MACHINE_POOL_BYTES ((18 * 1024 + 2 * MACHINE_CODE_BYTES + 2 * MACHINE_DATA_BYTES + MACHINE_STATE_BYTES) * 5 / 4)
 #endif
 
 #if CONFIG_METALRAFT_POOL_KIB > 0

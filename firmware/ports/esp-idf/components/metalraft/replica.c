@@ -29,7 +29,7 @@
 #elif defined(CONFIG_METALRAFT_ENGINE_WASM2C)
 #define RAM_HINT "start the member before other users of the heap, or give the machine less state"
 #else
-#define RAM_HINT "set CONFIG_METALRAFT_ENGINE_WASM2C=y, which keeps code in flash"
+#define RAM_HINT "use the engine hybrid or wasm2c, which keep code in flash"
 #endif
 
 static const char tag[] = "metalraft";
