@@ -128,18 +128,18 @@ export class CallProtocol {
     const { target } = this;
     const name = nameOf(context.route);
     const caller = await this.#admit(context, "query", name);
-    const consistency = consistencyOf(parametersOf(context.route, ["consistency"]));
+    let consistency = consistencyOf(parametersOf(context.route, ["consistency"]));
     const input = await context.readInput(target.maxInputBytes);
     const encode = (result: unknown) => context.format.encode({ result });
-    let limits = { consistency, timeout: context.timeLeft() };
+    let timeout = context.timeLeft();
     if (context.wantsAcknowledgement && target.confirm !== undefined) {
       // A member that is cut off must not claim to be busy with the query.
-      await target.confirm(name, limits);
+      await target.confirm(name, { consistency, timeout });
       context.acknowledge();
       await new Promise<void>((resolve) => target.runtime.nextTurn(resolve));
-      limits = { consistency: "local", timeout: MAX_REQUEST_MS };
+      [consistency, timeout] = ["local", MAX_REQUEST_MS];
     }
-    await context.send(await target.query(name, input, { caller, encode, recipient: context, ...limits }));
+    await context.send(await target.query(name, input, { caller, consistency, encode, recipient: context, timeout }));
   }
 
   async #watch(context: CallContext): Promise<void> {

@@ -28,7 +28,7 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
   const budget = budgets.get(replica) ?? newClientBudget();
   budgets.set(replica, budget);
   const hasCallers = replica.operations.machine.caller !== undefined;
-  const withCaller = <Options>(options: Options, caller: unknown) => (hasCallers ? { ...options, caller } : options);
+  const withCaller = <Options>(options: Options, caller: unknown) => (hasCallers ? { caller, ...options } : options);
   return {
     commandNames: Object.keys(commands),
     queryNames: Object.keys(queries),

@@ -87,6 +87,8 @@ class Http1Body implements BodyReader {
   /** The client waits for "100 Continue", which it gets once the body is needed. */
   #isWithheld: boolean;
   #failure: HttpError | undefined;
+  /** The bytes that have yet to be read; NaN if the length is not stated. */
+  #left: number;
   #isListening = false;
   #wake: (() => void) | undefined;
 
@@ -96,6 +98,7 @@ class Http1Body implements BodyReader {
     private readonly response?: ServerResponse,
   ) {
     this.#isWithheld = response !== undefined && message.headers.expect !== undefined;
+    this.#left = Number(message.headers["content-length"]);
   }
 
   /** The rest will not come: its reader gets this error. */
@@ -110,7 +113,10 @@ class Http1Body implements BodyReader {
     this.#isWithheld = false;
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
+      // Most bodies arrive with their header. A wait for the end of the message would cost them listeners and a tick.
+      if (this.#left === 0) return void message.resume();
       const chunk: Buffer | null = message.read();
+      this.#left -= chunk?.length ?? 0;
       if (chunk !== null) return chunk;
       // A message that is destroyed before its end has lost what it had buffered.
       if (message.destroyed && !message.readableEnded) throw cutShort();

@@ -42,9 +42,8 @@ export async function sendResponse(
   unread = request.body !== undefined,
 ): Promise<void> {
   if (response.closed || response.headersSent) return;
-  const all = { ...headers };
-  // A response may be outdated soon after it is sent.
-  all["cache-control"] ??= "no-store";
+  // A response may be outdated soon after it is sent. An object that begins with a spread is slow to extend.
+  const all: Record<string, string> = { "cache-control": "no-store", ...headers };
   if (status === 503) all["retry-after"] ??= String(RETRY_AFTER_SECONDS);
   if (status !== 304) all["content-length"] = String(byteLength(body));
   if (last || unread) all["connection"] = "close";
