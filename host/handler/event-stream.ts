@@ -1,6 +1,9 @@
 /** One response of server-sent events. It carries the results of one live query, or of several with an id each. */
 
+import type { MemoryBudget } from "../base/memory-budget.js";
 import { EVENT_STREAM_TYPE, FAILURE_EVENT, RENEW_EVENT } from "../client/replica/protocol.js";
+import { FREE_RESPONSE_BYTES } from "../http/backpressure.js";
+import { noRoom } from "../http/http-error.js";
 import { encodeData } from "../machine/codec.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { CallContext } from "./call-context.js";
@@ -14,14 +17,21 @@ const COMMENT = ":\n\n";
 /** A result is encoded once for all its watchers. */
 const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
 
+/** The number of places at which a result waits behind another event. It is charged once for all of them. */
+const queued = new WeakMap<WatchResult, number>();
+
 export class EventStream {
   readonly #ended = new AbortController();
-  /** Events are written one at a time, so a slow reader has only one of them in memory. */
+  /** Events are written one at a time, so a slow reader has only one of them encoded. */
   #sending: Promise<unknown> = Promise.resolve();
+  #unsent = 0;
   /** Whether an event waits for room or for the reader. */
   #isBlocked = false;
 
-  constructor(private readonly context: CallContext) {
+  constructor(
+    private readonly context: CallContext,
+    private readonly budget: MemoryBudget,
+  ) {
     if (context.response.closed) this.end();
     else context.response.once("close", () => this.end());
   }
@@ -46,9 +56,18 @@ export class EventStream {
     if (this.#isWritable) this.context.response.write(COMMENT);
   }
 
-  /** Resolves when the reader can take more. */
-  sendResult(result: WatchResult, id?: number): Promise<void> {
-    return this.#send(EVENT_GROWTH * result.bytes.length, id, () => eventOf(result, this.context.format));
+  /**
+   * Resolves when the reader can take more.
+   * @throws {HttpError} if the result has to wait, and there is no room for it
+   */
+  async sendResult(result: WatchResult, id?: number): Promise<void> {
+    const { length } = result.bytes;
+    const release = this.#unsent > 0 && length > FREE_RESPONSE_BYTES ? chargeQueued(result, this.budget) : undefined;
+    try {
+      await this.#send(EVENT_GROWTH * length, id, () => eventOf(result, this.context.format));
+    } finally {
+      release?.();
+    }
   }
 
   sendFailure(error: unknown, id?: number): Promise<void> {
@@ -88,7 +107,9 @@ export class EventStream {
       if (!response.write(body)) await this.#block(response.drained());
       void response.retain(0);
     });
-    this.#sending = sent.catch(() => undefined);
+    const done = () => this.#unsent--;
+    this.#unsent++;
+    this.#sending = sent.then(done, done);
     return sent;
   }
 
@@ -97,6 +118,21 @@ export class EventStream {
     await waiting;
     this.#isBlocked = false;
   }
+}
+
+/**
+ * Charges a result that waits. Its live query pays only for the latest one, and may have a newer one before this is sent.
+ * @returns a function that ends the charge
+ */
+function chargeQueued(result: WatchResult, budget: MemoryBudget): () => void {
+  const count = queued.get(result) ?? 0;
+  if (count === 0 && !budget.tryTake(result.bytes.length, true)) throw noRoom(budget.held);
+  queued.set(result, count + 1);
+  return () => {
+    const left = (queued.get(result) ?? 0) - 1;
+    queued.set(result, left);
+    if (left === 0) budget.give(result.bytes.length);
+  };
 }
 
 function eventOf(result: WatchResult, format: Format): Uint8Array {

@@ -84,7 +84,7 @@ export class LiveQueries {
   async #serve(context: CallContext, count: number, run: (stream: EventStream) => Promise<void>): Promise<void> {
     if (this.#isClosed) throw new StoppedError("this member is stopping");
     const release = this.#admit(context, count);
-    const stream = new EventStream(context);
+    const stream = new EventStream(context, this.options.target.budget);
     const cancel = this.#startTimers(stream);
     this.#streams.add(stream);
     try {

@@ -52,6 +52,22 @@ describe("a stream", () => {
     expect(await clock.settle(streams)).toEqual(Array(2).fill({ found: ["", "renew"], minutes: 5 }));
   });
 
+  it("that is not read is charged for each result that waits, and then delivers the latest ones", async () => {
+    const { budget, post, replica } = await serve("callHandler");
+    const MIB = 1 << 20;
+    const response = await post(
+      "watch/@many",
+      streamOf(...[0, 1, 2, 2].map((more) => ["padded", MIB + more] as const)),
+    );
+    // Three live queries, the event in flight at twice its size, and the two results behind it.
+    await until(() => Math.floor(budget.held / MIB) === 3 + 2 + 2);
+    for (const text of ["a", "b"]) await replica.commands.write(text);
+    const counts: string[] = [];
+    for await (const { id, value } of eventsIn(response)) if (counts.push(`${id}:${String(value)[0]}`) === 8) break;
+    expect(counts.sort().join(" ")).toBe("0:0 0:2 1:0 1:2 2:0 2:2 3:0 3:2");
+    await until(() => budget.held === 0);
+  });
+
   it("beyond the limit gets a status and a notice, until another ends", async () => {
     const { noticesOf, post, running } = await serve("callHandler");
     const full = streamOf(...Array(MAX_STREAM_QUERIES).fill(["notes"]));

@@ -54,6 +54,8 @@ const FRAMEWORKS = {
     return portOf(serve({ fetch: (await honoApp()).fetch, hostname: "127.0.0.1", port: 0 }));
   },
   bun: async () => globalThis.Bun.serve({ fetch: (await honoApp()).fetch, hostname: "127.0.0.1", port: 0 }).port,
+  deno: async () =>
+    globalThis.Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, (await honoApp()).fetch).addr.port,
 };
 
 const url = `http://127.0.0.1:${await FRAMEWORKS[process.argv[2]]()}/api`;
