@@ -9,7 +9,7 @@ import { projectWithPrograms, run } from "./programs.js";
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const COMMANDS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   bun: [RUNTIMES.Bun, "--no-install"],
-  deno: [RUNTIMES.Deno, "run", "--allow-all"],
+  deno: [RUNTIMES.Deno, "run", "--allow-all", "--no-lock", "--node-modules-dir=manual"],
 };
 const PACKAGES = ["zod", "express", "fastify", "hono", "@hono"];
 
