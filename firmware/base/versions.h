@@ -37,13 +37,15 @@ typedef struct mr_version {
   uint32_t slot;
 } mr_version;
 
-/* Current after each call of the machine. The functions take the machine's context, and need a machine that is started. */
+/* Current after each call of the machine. The functions that take the machine's context need one that is started. */
 typedef struct mr_versions {
   const mr_version *running;
   /* The running one if no switch is ahead. */
   const mr_version *next;
   /* The SHA-256 for lack of which the last switch or snapshot has failed, or NULL. Both may be repeated once a slot has the file. */
   const uint8_t *missing;
+  /* Computes the SHA-256 by which a file is known. It takes any bytes. */
+  void (*identify)(const uint8_t *bytes, uint32_t length, uint8_t sha256[MR_SHA256_BYTES]);
   /* A whole file if there is one; NULL if the version is not held. */
   const mr_version *(*find)(void *context, const uint8_t sha256[MR_SHA256_BYTES]);
   /* Replaces the file of a slot that holds neither the running version nor the next one. The bytes must stay where they are.

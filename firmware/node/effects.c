@@ -43,6 +43,7 @@ static int32_t read_entries(void *context, uint64_t index, uint32_t count, uint8
 static void send_message(void *context, uint32_t to, const uint8_t *message, uint32_t length, uint32_t barrier) {
   mr_node *node = context;
   (void)barrier;
+  if (mr_duties_withhold(node, message)) return;
   node->counts.messages_out++;
   const int is_withheld = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_VOTE_REQUEST && !mr_origin_may_campaign(node);
   if (is_withheld) mr_hello_send(node, to);

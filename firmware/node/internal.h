@@ -171,6 +171,8 @@ int mr_hello_has_next_machine(mr_node *node, uint32_t peer);
 
 /* Returns when the next tick is due, or UINT64_MAX. */
 uint64_t mr_duties_tick(mr_node *node, uint64_t now);
+/* Whether a message of the core must not go out, because it would begin a new member's log before a switch. */
+int mr_duties_withhold(mr_node *node, const uint8_t *message);
 void mr_duties_applied(mr_node *node, uint64_t term, const mr_completion *completion);
 
 /* members.c */

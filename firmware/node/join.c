@@ -84,19 +84,23 @@ static void take_response(mr_node *node, const mr_rpc *response) {
   }
 }
 
+#define LEARNER_SUFFIX ",learner"
+
 static int32_t add_requester(mr_node *node, const mr_rpc *request) {
   char address[METALRAFT_BOARD_ADDRESS + 1] = "";
   const uint8_t *member = mr_node_member(node, request->peer);
+  const uint32_t suffix = sizeof LEARNER_SUFFIX - 1;
+  const int stays_learner = request->length > suffix && memcmp(request->payload + request->length - suffix, LEARNER_SUFFIX, suffix) == 0;
+  const uint32_t length = stays_learner ? request->length - suffix : request->length;
   if (member != NULL) {
     /* A repeated request finds its learner. A voter of this id has lost its log, and must not come back. */
-    const int is_same = mr_member_address_length(member) == request->length &&
-                        memcmp(mr_member_address(member), request->payload, request->length) == 0;
+    const int is_same = mr_member_address_length(member) == length && memcmp(mr_member_address(member), request->payload, length) == 0;
     const int is_learner = (mr_member_roles(member) & METALRAFT_MEMBER_ROLE_LEARNER) != 0;
     return is_same && is_learner ? METALRAFT_STATUS_OK : METALRAFT_STATUS_BAD_CONFIGURATION;
   }
   if (node->core.state->role != METALRAFT_ROLE_LEADER) return METALRAFT_STATUS_NOT_LEADER;
-  if (request->length < sizeof address) memcpy(address, request->payload, request->length);
-  return mr_peers_is_address(address) ? mr_node_add(node, request->peer, address, 1) : METALRAFT_STATUS_BAD_CONFIGURATION;
+  if (length < sizeof address) memcpy(address, request->payload, length);
+  return mr_peers_is_address(address) ? mr_node_add(node, request->peer, address, !stays_learner) : METALRAFT_STATUS_BAD_CONFIGURATION;
 }
 
 void mr_join_receive(mr_node *node, const mr_rpc *rpc) {

@@ -253,6 +253,8 @@ typedef struct mr_duties {
   /* The member that was last logged as lacking the next machine. */
   uint32_t awaited;
   int holds_commands;
+  /* Whether a new member waits for the log's first entry to leave the core's window. */
+  int pads_log;
 } mr_duties;
 
 typedef struct mr_node_counts {

@@ -33,7 +33,8 @@
  *                SHA-256 of the next machine's name. With a key, that
  *                or zeros, and then its files (machine/needs.c)
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
- *   JOIN         the requester's address                              NOT_LEADER: the leader's address
+ *   JOIN         the requester's address, and ",learner" if it        NOT_LEADER: the leader's address
+ *                is not to get a vote
  *   FETCH        SHA-256 of a machine's file. The number is an        a chunk from that offset. The index is the file's
  *                offset, the incarnation the digest's first u32       length, or 0 if it is not held (machine/fetch.h)
  *

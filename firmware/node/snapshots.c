@@ -36,6 +36,9 @@ int mr_snapshot_restore(mr_node *node) {
   if (code != 0 && mr_version_stall(node, 0)) return 0;
   if (code != 0) mr_node_fail(node, "the machine cannot take the snapshot", mr_node_code_text(node, code));
   else mr_version_changed(node);
+  /* Power may have failed between the snapshot after a switch and its compaction, and the board may have been flashed since. */
+  const int has_switched = mr_machine_versions(node) != NULL && mr_machine_versions(node)->running->number > 1;
+  if (has_switched && !node->running && node->log.state.compacted < node->log.state.snapshot_index) node->upgrade.needs_snapshot = 1;
   return code == 0 ? 0 : -1;
 }
 

@@ -80,6 +80,10 @@ static void save_and_plan(mr_wasm_machine *wasm) {
   save(wasm);
 }
 
+static void identify(const uint8_t *bytes, uint32_t length, uint8_t sha256[MR_SHA256_BYTES]) {
+  mr_wasm_identity((mr_wasm_span){bytes, length}, sha256);
+}
+
 static const mr_version *find(void *context, const uint8_t sha256[MR_SHA256_BYTES]) {
   const mr_wasm_machine *wasm = context;
   const mr_version *found = NULL;
@@ -90,9 +94,10 @@ static const mr_version *find(void *context, const uint8_t sha256[MR_SHA256_BYTE
   return found;
 }
 
-/* The same for a switch or a snapshot, which cannot do without it. */
-static const mr_wasm_file *require(mr_wasm_machine *wasm, const uint8_t sha256[MR_SHA256_BYTES]) {
+/* The same for a snapshot; or for a switch, whose migration is only in the whole file. */
+static const mr_wasm_file *require(mr_wasm_machine *wasm, const uint8_t sha256[MR_SHA256_BYTES], int needs_whole) {
   const mr_wasm_file *file = mr_version_is(&wasm->running->version, sha256) ? wasm->running : file_of(find(wasm, sha256));
+  if (needs_whole && file != NULL && file != wasm->running && file->version.length == 0) file = NULL;
   wasm->versions.missing = file == NULL ? memcpy(wasm->missing, sha256, MR_SHA256_BYTES) : NULL;
   return file;
 }
@@ -242,7 +247,7 @@ static int32_t rehearse(void *context, uint64_t index, uint8_t entry[METALRAFT_S
 /* The leader has rehearsed it on the state before the index that it names. At any other index it does nothing. */
 static int32_t apply_switch(mr_wasm_machine *wasm, uint64_t index, const uint8_t *entry) {
   if (mr_get_u64(entry + MR_SWITCH_INDEX) != index) return MALFORMED;
-  const mr_wasm_file *file = require(wasm, entry + MR_SWITCH_SHA256);
+  const mr_wasm_file *file = require(wasm, entry + MR_SWITCH_SHA256, 1);
   if (file == NULL || file == wasm->running) return OTHER_SWITCH;
   int32_t code = set_next(wasm, &file->version);
   if (code == MR_VERSION_NO_ROOM) return NO_ROOM;
@@ -321,7 +326,7 @@ static int32_t restore(void *context, metalraft_reader *reader) {
   mr_wasm_machine *wasm = context;
   uint8_t sha256[MR_SHA256_BYTES];
   if (reader->read(reader, sha256, sizeof sha256) != 0) return OTHER_SNAPSHOT;
-  const mr_wasm_file *file = require(wasm, sha256);
+  const mr_wasm_file *file = require(wasm, sha256, 0);
   if (file == NULL || reader->length != sizeof sha256 + file->state_bytes) return OTHER_SNAPSHOT;
   const int32_t code = file == wasm->running ? 0 : open_for_snapshot(wasm, file);
   if (code != 0) return code;
@@ -364,7 +369,7 @@ static const char *describe(void *context, int32_t code) {
 
 const metalraft_machine *mr_wasm_machine_init(mr_wasm_machine *wasm, const uint8_t *bytes, uint32_t length) {
   memset(wasm, 0, sizeof *wasm);
-  wasm->versions = (mr_versions){.find = find, .set_slot = set_slot, .set_next = set_next};
+  wasm->versions = (mr_versions){.identify = identify, .find = find, .set_slot = set_slot, .set_next = set_next};
   wasm->extension = (metalraft_machine_extension){&wasm->status, admit, rehearse, &wasm->versions};
   wasm->machine = (metalraft_machine){
       .name = wasm->name,

@@ -15,8 +15,17 @@
 /* Damaged copies of a file after which the flash counts as failed. */
 #define MAX_FAILURES 3u
 
+/* A whole file, or NULL. */
 static const mr_version *find(const mr_node *node, const uint8_t *sha256) {
-  return sha256 == NULL ? NULL : mr_machine_versions(node)->find(node->options.machine->context, sha256);
+  const mr_version *file = sha256 == NULL ? NULL : mr_machine_versions(node)->find(node->options.machine->context, sha256);
+  return file != NULL && file->length > 0 ? file : NULL;
+}
+
+/* Whether the first bytes of a slot are the file with this SHA-256. */
+static int slot_has(const mr_node *node, uint32_t slot, uint32_t length, const uint8_t *sha256) {
+  uint8_t found[MR_SHA256_BYTES];
+  mr_machine_versions(node)->identify(mr_slot_file(node->options.slots, slot), length, found);
+  return memcmp(found, sha256, sizeof found) == 0;
 }
 
 /* Gives the machine the first bytes of a slot; with length 0, takes the slot from it. */
@@ -111,7 +120,6 @@ static void decide(mr_node *node) {
   /* Until the snapshot after a switch is durable, the next start may need both slots. */
   if (node->upgrade.needs_snapshot && !node->deployment.is_stalled) return;
   if (file != versions->next) drop_next(node);
-  file = find(node, sha256);
   if (sha256 == NULL) node->deployment.state = MR_DEPLOY_IDLE;
   else if (file != NULL) conclude(node, try_next(node, file));
   else if (mr_version_has_slots(node)) begin_fetch(node, sha256);
@@ -136,7 +144,8 @@ static void end_fetch(mr_node *node) {
 
 static void take_chunk(mr_node *node, const mr_rpc *response) {
   mr_deployment *deployment = &node->deployment;
-  const mr_fetch_result result = mr_fetch_take(&deployment->fetch, node->options.slots, response);
+  mr_fetch *fetch = &deployment->fetch;
+  const mr_fetch_result result = mr_fetch_take(fetch, node->options.slots, response);
   if (result == MR_FETCH_IGNORED) {
     if (response->index == 0 && response->peer == node->hellos[deployment->source].id) deployment->unanswered = MAX_UNANSWERED;
     return;
@@ -144,13 +153,16 @@ static void take_chunk(mr_node *node, const mr_rpc *response) {
   deployment->unanswered = 0;
   deployment->send_at = 0;
   if (node->join.done != NULL) node->join.deadline = mr_node_deadline(node);
-  if (result == MR_FETCH_WHOLE) end_fetch(node);
-  if (result == MR_FETCH_TOO_LARGE) conclude(node, MR_DEPLOY_TOO_LARGE);
-  if (result != MR_FETCH_DAMAGED) return;
-  /* The fault may be the sender's. */
-  deployment->fetch.received = 0;
-  deployment->unanswered = MAX_UNANSWERED;
-  if (++deployment->failures == MAX_FAILURES) conclude(node, MR_DEPLOY_FLASH_FAILED);
+  if (result == MR_FETCH_TOO_LARGE) {
+    conclude(node, MR_DEPLOY_TOO_LARGE);
+  } else if (result == MR_FETCH_WHOLE && slot_has(node, fetch->slot, fetch->length, fetch->sha256)) {
+    end_fetch(node);
+  } else if (result != MR_FETCH_MORE) {
+    /* The fault may be the sender's. */
+    fetch->received = 0;
+    deployment->unanswered = MAX_UNANSWERED;
+    if (++deployment->failures == MAX_FAILURES) conclude(node, MR_DEPLOY_FLASH_FAILED);
+  }
 }
 
 /* The response is put together in the core's inbox, which is free between two calls. */
@@ -205,7 +217,7 @@ void mr_deployment_open(mr_node *node) {
   const mr_slots *slots = node->options.slots;
   mr_slot_head head;
   for (uint32_t slot = 0; slot < MR_SLOTS && mr_version_has_slots(node); slot++) {
-    if (!mr_slot_read_head(slots, slot, &head) || !mr_slot_has(slots, slot, head.length, head.sha256)) continue;
+    if (!mr_slot_read_head(slots, slot, &head) || !slot_has(node, slot, head.length, head.sha256)) continue;
     set_slot(node, slot, head.length);
   }
 }

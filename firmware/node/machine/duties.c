@@ -3,6 +3,9 @@
  *
  * The switch waits until every member has the next machine. Then the leader holds commands back until its log is applied, and
  * rehearses the migration on the very state that all members will have at that entry. So a migration that traps never reaches the log.
+ *
+ * After a switch, a new member must begin with a snapshot: it may lack the earlier machines. But the core sends entries, even compacted
+ * ones, while its window has the first one. So the leader withholds those, and pads a young log until the window has moved on.
  */
 #include "internal.h"
 
@@ -62,6 +65,24 @@ static uint64_t run_timer(mr_node *node, uint64_t now) {
   return propose(node, now, envelope, sizeof envelope);
 }
 
+int mr_duties_withhold(mr_node *node, const uint8_t *message) {
+  const mr_versions *versions = mr_machine_versions(node);
+  if (versions == NULL || message[METALRAFT_HEADER_OFFSET_KIND] != METALRAFT_MESSAGE_KIND_APPEND) return 0;
+  const int has_switched = versions->running->number > 1 && (node->upgrade.needs_snapshot || node->log.state.snapshot_index > 0);
+  const uint8_t *body = message + METALRAFT_HEADER_SIZE;
+  /* A heartbeat may have that position too, and must go out. */
+  const int has_first = mr_get_u64(body + METALRAFT_APPEND_OFFSET_PREV_INDEX) == 0 && mr_get_u32(body + METALRAFT_APPEND_OFFSET_COUNT) > 0;
+  if (has_switched && has_first) node->duties.pads_log = 1;
+  return has_switched && has_first;
+}
+
+/* A switch that is valid at no index. */
+static uint64_t propose_padding(mr_node *node, uint64_t now) {
+  uint8_t entry[METALRAFT_SWITCH_BYTES];
+  mr_switch_write(entry, UINT64_MAX, mr_machine_versions(node)->running->sha256);
+  return propose(node, now, entry, sizeof entry);
+}
+
 uint64_t mr_duties_tick(mr_node *node, uint64_t now) {
   const metalraft_node *state = node->core.state;
   mr_duties *duties = &node->duties;
@@ -71,11 +92,13 @@ uint64_t mr_duties_tick(mr_node *node, uint64_t now) {
   if (duties->term != state->term) *duties = (mr_duties){.term = state->term, .index = state->last};
   duties->holds_commands = is_switch_due(node, now);
   if (state->applied < duties->index) return UINT64_MAX;
+  duties->pads_log = duties->pads_log && state->first == 1;
+  if (duties->pads_log) return propose_padding(node, now);
   if (!duties->holds_commands) return run_timer(node, now);
   return state->applied == state->last ? propose_switch(node, now) : UINT64_MAX;
 }
 
 void mr_duties_applied(mr_node *node, uint64_t term, const mr_completion *completion) {
   if (completion->code == 0 || completion->index != node->duties.index || term != node->duties.term) return;
-  if (mr_machine_status(node)->is_typed) mr_node_log(node, "a timer's command: %s", mr_node_code_text(node, completion->code));
+  if (mr_machine_status(node)->is_typed && !node->duties.pads_log) mr_node_log(node, "a timer's command: %s", mr_node_code_text(node, completion->code));
 }

@@ -2,7 +2,7 @@
  * A machine's file in chunks, by its digest (FETCH in rpc.h). host/boards/deployment/file-transfer.ts is the same in Node.
  *
  * The receiver asks for one chunk at a time, and the sender keeps no state. So a lost, doubled or late datagram does no harm, and each
- * chunk may come from another peer. The digest of the whole is checked on flash.
+ * chunk may come from another peer. The caller checks the digest of the whole, on flash.
  */
 #ifndef MR_FETCH_H
 #define MR_FETCH_H
@@ -26,11 +26,11 @@ typedef enum mr_fetch_result {
   /* It is not the chunk that is due, or its sender lacks the file. */
   MR_FETCH_IGNORED,
   MR_FETCH_MORE,
-  /* The slot has the whole file, and is not sealed yet. */
+  /* The slot has all chunks, and is not sealed yet. */
   MR_FETCH_WHOLE,
   MR_FETCH_TOO_LARGE,
-  /* The flash has failed, or the whole has another digest. */
-  MR_FETCH_DAMAGED
+  /* The flash has failed. */
+  MR_FETCH_FAILED
 } mr_fetch_result;
 
 /* The request for the next chunk, without a peer. */

@@ -4,7 +4,6 @@
 
 #include "bytes.h"
 #include "crc32c.h"
-#include "wasm_file.h"
 
 #define MAGIC UINT32_C(0x3153524d)
 /* The unit of a program. */
@@ -21,12 +20,6 @@ static int sync_device(const mr_flash_device *device) { return device->sync == N
 uint32_t mr_slot_capacity(const mr_slots *slots) { return start_of(slots, 1) < MR_SLOT_PAGE ? 0 : start_of(slots, 1) - MR_SLOT_PAGE; }
 
 const uint8_t *mr_slot_file(const mr_slots *slots, uint32_t slot) { return slots->bytes + start_of(slots, slot) + MR_SLOT_PAGE; }
-
-int mr_slot_has(const mr_slots *slots, uint32_t slot, uint32_t length, const uint8_t sha256[MR_SHA256_BYTES]) {
-  uint8_t found[MR_SHA256_BYTES];
-  mr_wasm_identity((mr_wasm_span){mr_slot_file(slots, slot), length}, found);
-  return memcmp(found, sha256, sizeof found) == 0;
-}
 
 int mr_slot_read_head(const mr_slots *slots, uint32_t slot, mr_slot_head *head) {
   const uint8_t *bytes = slots->bytes + start_of(slots, slot);

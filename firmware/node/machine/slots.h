@@ -37,9 +37,6 @@ uint32_t mr_slot_capacity(const mr_slots *slots);
 
 const uint8_t *mr_slot_file(const mr_slots *slots, uint32_t slot);
 
-/* Whether the first bytes of a slot's file have this digest. */
-int mr_slot_has(const mr_slots *slots, uint32_t slot, uint32_t length, const uint8_t sha256[MR_SHA256_BYTES]);
-
 /* Returns whether the head is whole. The file is not checked. */
 int mr_slot_read_head(const mr_slots *slots, uint32_t slot, mr_slot_head *head);
 

@@ -34,8 +34,9 @@ static struct {
 static struct {
   uint64_t random_state;
   int has_faults;
+  uint32_t beats;
   uint32_t boards;
-  /* The board that stays off, and the first board's image. */
+  /* The board that stays off, and the image of board 1. A start of the former gives it that image too. */
   uint32_t off;
   unsigned image;
   uint32_t acknowledged;
@@ -117,13 +118,12 @@ static uint32_t ask(uint32_t id, const char *line) {
 
 /* One heartbeat. A board that has lost its power starts again, and must find its machine by itself. */
 static void beat(void) {
-  static uint32_t beats;
   if (world.has_faults) {
     if (below(2) == 0) add_two(1 + below(MEMBERS));
     if (below(25) == 0) cluster_cut_power(1 + below(world.boards), 1 + below(30));
     for (uint32_t ticks = below(6); ticks > 0; ticks--) cluster_tick(1 + below(world.boards));
   }
-  if (!world.has_faults || ++beats % 2 == 0) cluster_settle();
+  if (!world.has_faults || ++world.beats % 2 == 0) cluster_settle();
   cluster_pass();
   for (uint32_t id = 1; id <= world.boards; id++) {
     if (cluster_has_power(id) || id == world.off) continue;
@@ -316,6 +316,21 @@ static void run_refusals(void) {
   close_cluster(V1);
 }
 
+/* The leader's window still has all entries, and the joiner has no code for the first ones. */
+static void run_young_log(void) {
+  open_cluster(CLUSTER_SLOT_SECTORS);
+  deploy(V2);
+  AWAIT(all_run(V2));
+  deploy(V3);
+  AWAIT(all_run(V3));
+  expect(leader()->core.state->first == 1, "the log is not young");
+  world.off = world.boards = JOINER;
+  cluster_start(JOINER, 0, CLUSTER_SECTORS);
+  AWAIT(has_joiner());
+  expect_state(JOINER, MR_DEPLOY_IDLE, "a board joins a young log with the latest file");
+  close_cluster(V3);
+}
+
 /* The log names a file that the board lacks. */
 static void run_stalls(void) {
   open_cluster(CLUSTER_SLOT_SECTORS);
@@ -335,6 +350,13 @@ static void run_stalls(void) {
     cluster_tick(1 + ticks % MEMBERS);
   }
   expect_state(3, MR_DEPLOY_IDLE, "a switch waits for its file");
+  close_cluster(V2);
+
+  /* The board has that version only as the previous machine of a later file. */
+  open_cluster(CLUSTER_SLOT_SECTORS);
+  machines[3].versions.set_slot(&machines[3], 1, files[V3].bytes, files[V3].length);
+  deploy(V2);
+  expect_state(3, MR_DEPLOY_IDLE, "a switch gets the whole file");
   close_cluster(V2);
 
   open_cluster(CLUSTER_SLOT_SECTORS);
@@ -375,6 +397,7 @@ int main(int count, char **arguments) {
     printf("%lu power cuts\n", cuts);
   } else {
     run_refusals();
+    run_young_log();
     run_stalls();
   }
   return 0;
