@@ -5,6 +5,8 @@
 
 export type { BoardCallOptions, BoardQueryOptions } from "./boards/board-calls.js";
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
+export type { DeployOptions } from "./boards/deployment/deploy.js";
+export { DeploymentError, type DeploymentProgress, type MemberProgress } from "./boards/deployment/progress.js";
 export * as abi from "./core/abi.js";
 export {
   type ConfigurationInfo,

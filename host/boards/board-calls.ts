@@ -135,9 +135,23 @@ export class BoardCalls {
   async query(bytes: Uint8Array, options: BoardQueryOptions = {}, isTyped = false): Promise<Uint8Array> {
     const { machine, node } = this.#options;
     if (node.isCorrupt) throw new CorruptError();
-    if (options.consistency !== "local") await this.#limit(options, (progress) => this.#catchUp(progress));
+    if (options.consistency !== "local") await this.catchUp(options);
     if (isTyped) this.#expectTyped();
     return machine.query(bytes);
+  }
+
+  /** Resolves when this member has applied all that was committed before. */
+  catchUp(options: BoardCallOptions): Promise<void> {
+    return this.#limit(options, (progress) => this.#catchUp(progress));
+  }
+
+  /**
+   * Proposes an entry that is no command, and that may be in the log twice.
+   * @returns its index
+   */
+  async proposeEntry(entry: Uint8Array, options: BoardCallOptions): Promise<number> {
+    const attempts = (progress: Progress) => this.#retry(progress, true, () => this.#send(progress, entry));
+    return (await this.#limit(options, attempts)).index;
   }
 
   #catchUp(progress: Progress): Promise<void> {

@@ -2,7 +2,7 @@
  * A `.wasm` machine with the boards' entries and snapshots. firmware/wasm/wasm_machine.c is the same on boards.
  *
  *   snapshot  | SHA-256 of the running machine | its state |
- *   switch    | magic | u64 index | SHA-256 of the next machine |
+ *   switch    | magic | u64 index | SHA-256 of the next machine |     With index 0, it announces a deployment.
  */
 
 import type { EntryPosition, StateMachine } from "../traits/machine.js";
@@ -20,10 +20,23 @@ export interface Applied {
   readonly payload: Uint8Array;
 }
 
-const nameOf = ({ sha256 }: WasmProgram) => `wasm ${sha256}`;
+export const nameOf = ({ sha256 }: WasmProgram) => `wasm ${sha256}`;
 
 export function isSwitch(entry: Uint8Array): boolean {
   return entry.length === SwitchAt.END && SWITCH_MAGIC.equals(entry.subarray(0, SwitchAt.INDEX));
+}
+
+export function switchEntry(index: number, sha256: string): Uint8Array {
+  const entry = Buffer.concat([SWITCH_MAGIC], SwitchAt.END);
+  entry.writeBigUInt64LE(BigInt(index), SwitchAt.INDEX);
+  entry.write(sha256, SwitchAt.SHA256, "hex");
+  return entry;
+}
+
+interface DeployedFiles {
+  find(sha256: string): WasmProgram | undefined;
+  /** An entry has announced a deployment. */
+  announced(index: number, sha256: string): void;
 }
 
 export class BoardMachine implements StateMachine<Applied> {
@@ -32,17 +45,36 @@ export class BoardMachine implements StateMachine<Applied> {
   /** The index of the switch, if this process has applied it; otherwise 0. */
   switchIndex = 0;
   #state: Uint8Array;
+  #prepared: WasmProgram | undefined;
 
+  /** @param given the file with which the member is started */
   constructor(
-    readonly newest: WasmProgram,
+    private readonly given: WasmProgram,
     private readonly changed: () => void,
+    private readonly deployed?: DeployedFiles,
   ) {
-    this.running = newest.previous ?? newest;
+    this.running = given.previous ?? given;
     this.#state = this.running.initialState();
   }
 
+  /** The machine whose calls the member offers: the given one until its switch, and then the running one. */
+  get newest(): WasmProgram {
+    return this.given.previous?.sha256 === this.running.sha256 ? this.given : this.running;
+  }
+
+  /** The machine of the next switch, if one is ahead. */
+  get next(): WasmProgram | undefined {
+    const next = this.#prepared ?? this.newest;
+    return next.sha256 === this.running.sha256 ? undefined : next;
+  }
+
   get names(): MachineNames {
-    return { name: nameOf(this.running), next: this.running === this.newest ? undefined : nameOf(this.newest) };
+    return { name: nameOf(this.running), next: this.next && nameOf(this.next) };
+  }
+
+  /** Makes a deployed file the next machine. Without one, that is left to the given file. */
+  prepare(next: WasmProgram | undefined): void {
+    this.#prepared = next;
   }
 
   /** The time of the last command; 0 before the first. */
@@ -73,12 +105,9 @@ export class BoardMachine implements StateMachine<Applied> {
    * @returns the entry that makes the switch, provided that it is appended at this index
    * @throws {MachineTrapError}
    */
-  rehearse(index: number): Uint8Array {
-    this.newest.migrate(this.#state);
-    const entry = Buffer.concat([SWITCH_MAGIC], SwitchAt.END);
-    entry.writeBigUInt64LE(BigInt(index), SwitchAt.INDEX);
-    entry.write(this.newest.sha256, SwitchAt.SHA256, "hex");
-    return entry;
+  rehearse(index: number, next = this.newest): Uint8Array {
+    next.migrate(this.#state);
+    return switchEntry(index, next.sha256);
   }
 
   snapshot(): Uint8Array {
@@ -87,23 +116,34 @@ export class BoardMachine implements StateMachine<Applied> {
 
   restore(snapshot: Uint8Array): void {
     const sha256 = Buffer.from(snapshot.subarray(0, SHA256_BYTES)).toString("hex");
-    const program = [this.newest, this.newest.previous].find((each) => each?.sha256 === sha256);
+    const program = this.#find(sha256);
     if (program === undefined || snapshot.length !== SHA256_BYTES + program.file.stateBytes) {
       throw new Error(
         "the snapshot is that of another machine: go back to that one, build this one with --previous, or join with an empty directory and a new id",
       );
     }
-    this.running = program;
-    this.#state = Uint8Array.from(snapshot.subarray(SHA256_BYTES));
+    this.#run(program, Uint8Array.from(snapshot.subarray(SHA256_BYTES)));
     this.changed();
   }
 
+  #find(sha256: string): WasmProgram | undefined {
+    return this.deployed?.find(sha256) ?? [this.given, this.given.previous].find((each) => each?.sha256 === sha256);
+  }
+
+  #run(program: WasmProgram, state: Uint8Array): void {
+    if (program.sha256 !== this.running.sha256) this.#prepared = undefined;
+    this.running = program;
+    this.#state = state;
+  }
+
   #switch(entry: Buffer, index: number): number {
-    if (entry.readBigUInt64LE(SwitchAt.INDEX) !== BigInt(index)) return CallCode.MALFORMED;
-    if (this.running === this.newest || entry.toString("hex", SwitchAt.SHA256) !== this.newest.sha256)
+    const [validAt, sha256] = [entry.readBigUInt64LE(SwitchAt.INDEX), entry.toString("hex", SwitchAt.SHA256)];
+    if (validAt === 0n) this.deployed?.announced(index, sha256);
+    if (validAt !== BigInt(index)) return CallCode.MALFORMED;
+    const next = this.#find(sha256);
+    if (next?.previous?.sha256 !== this.running.sha256)
       throw new Error("the cluster has switched to another machine: load the file that the other members have");
-    this.#state = this.newest.migrate(this.#state);
-    this.running = this.newest;
+    this.#run(next, next.migrate(this.#state));
     this.switchIndex = index;
     return CallCode.OK;
   }

@@ -38,7 +38,9 @@ import type { Notice } from "../transport/notice.js";
 import { KeyFile } from "../transport/udp/aead/keys.js";
 import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
+import { isFetch } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
+import type { Call } from "../wasm-machine/schema.js";
 import {
   type AnyWasmMachine,
   type Data,
@@ -50,6 +52,10 @@ import {
 import { type BoardCallOptions, BoardCalls, type BoardQueryOptions } from "./board-calls.js";
 import { type Applied, BoardMachine } from "./board-machine.js";
 import { ClusterClock } from "./cluster-clock.js";
+import { type DeployOptions, type DeployParts, deploy } from "./deployment/deploy.js";
+import { Deployment, type DeploymentOptions } from "./deployment/deployment.js";
+import { MachineFiles } from "./deployment/machine-files.js";
+import type { DeploymentProgress } from "./deployment/progress.js";
 import { joinAsLearner } from "./join.js";
 import { LabelledLog } from "./labelled-log.js";
 import { LeaderService } from "./leader-service.js";
@@ -70,7 +76,7 @@ export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFa
   readonly members?: Readonly<Record<NodeId, string>>;
   /** In place of `members`: "host:port" of any member, which an empty member asks to add it as a learner. */
   readonly join?: string;
-  /** The file of the cluster's key for datagrams. */
+  /** The file of the cluster's key for datagrams. Deployments need it. */
   readonly keyFile?: string;
   /** The boards' election timeout in ms. Default 1000, as theirs. */
   readonly electionTimeout?: number;
@@ -121,13 +127,22 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   readonly #running = new AbortController();
   readonly #calls: BoardCalls;
   readonly #duties: MachineDuties;
+  readonly #deployment: Deployment | undefined;
+  readonly #deployParts: Omit<DeployParts, "deployment">;
+  /** The calls that `commands` and `queries` have last been given. */
+  #offered: readonly Call[];
   #isNotifying = false;
 
   /** Use {@link startBoardMember}. */
   constructor(machine: M, options: BoardMemberOptions) {
     const { cluster = 1n, data, electionTimeout = 1000, id, keyFile, members = {} } = options;
     const { onChange, onFailure, onLeader, onNotice = warnUnlessRoutine } = options;
-    this.#machine = new BoardMachine(machine.program, () => this.#changed(onChange));
+    const files = new MachineFiles(data, machine.program);
+    this.#machine = new BoardMachine(machine.program, () => this.#changed(onChange), {
+      find: (sha256) => files.find(sha256),
+      announced: (index, sha256) => this.#deployment?.learn(index, sha256),
+    });
+    this.#offered = this.calls;
     const fileSystem = new NodeFileSystem();
     expectOwnDirectory(data, { kind: "board member", cluster, id }, fileSystem);
     const storage = new LabelledLog({ directory: data, onNotice: () => onNotice(TORN_TAIL) }, this.#machine.names.name);
@@ -138,22 +153,10 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     if (keyFile === undefined && isExposed(parseAddress(options.listen).host))
       onNotice(exposureNotice(options.listen, "keyFile"));
     this.#identityFile = new BoardIdentityFile(data);
-    const transport = new UdpTransport({
-      ...parseAddress(options.listen),
-      id,
-      cluster,
-      wasmMachine: {
-        names: () => this.#machine.names,
-        isTimeSource: () => this.#machine.running.isTyped && this.node.isLeader,
-        times: () => clock.show(),
-        onTimes: (peer, times) => clock.receive(peer, times),
-      },
-      identity: { node: () => this.node, store: this.#identityFile },
-      maxMessageBytes: BOARD_CAPACITY.maxMessage,
-      keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
-      onNotice,
-    });
     const send = (to: NodeId, message: Uint8Array) => transport.send(to, message);
+    this.#deployment =
+      keyFile === undefined ? undefined : this.#createDeployment({ id, cluster, send, files, onNotice });
+    const transport: UdpTransport = this.#createTransport(options, { cluster, onNotice }, () => clock);
     // As on a board.
     const timeout = 5 * Math.max(electionTimeout, 1000);
     this.#rpc = new RpcClient({ id, cluster, send, incarnation: Date.now() });
@@ -188,6 +191,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       ...(onFailure && { onFailure }),
     });
     void this.node.stopped.then(() => this.#running.abort());
+    this.#running.signal.addEventListener("abort", () => this.#deployment?.stop());
     this.#lifecycle = this.#createLifecycle(options, listed, {
       transport: gate,
       electionTimeout,
@@ -208,7 +212,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     this.#join = () => contact && void joinAsLearner({ ...links, contact, signal: this.#running.signal });
     const service = new LeaderService({ node: this.node, send, propose, status: () => this.operations.ownStatus() });
     this.#rpc.onRequest((request) => service.serve(request));
-    transport.onRpc((message) => this.#rpc.received(message));
+    transport.onRpc((message) => (isFetch(message) ? this.#deployment?.transfer : this.#rpc)?.received(message));
+    this.#deployParts = { ...parts, ...views, calls: this.#calls, files, transport, onNotice };
   }
 
   /** @internal */
@@ -231,6 +236,11 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   /** The version of the machine that this member runs. It rises at the switch to a file that was built with `--previous`. */
   get version(): number {
     return this.#machine.running.file.version;
+  }
+
+  /** The signatures of the commands and queries. They change at the switch to a deployed file. */
+  get calls(): readonly Call[] {
+    return this.#machine.newest.file.calls;
   }
 
   /** The identity of the cluster, as in a board's `status`; 0 until this member has it. */
@@ -259,15 +269,61 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   /**
+   * Brings a file that was built with `--previous` to all members, and resolves when this one has switched to it. The switch waits for
+   * every member. A later call replaces a deployment that has not switched, and one with the running file withdraws it.
+   * @param file its path or its bytes
+   * @throws {MachineFileError} if the file is damaged
+   * @throws {DeploymentError} if there is no key, the file is refused, or the wait is over
+   * @throws {RaftError} if there is no leader
+   * @example await member.deploy("v2.wasm", { onProgress: ({ members }) => console.table(members) });
+   */
+  deploy(file: string | URL | Uint8Array, options: DeployOptions = {}): Promise<DeploymentProgress> {
+    return deploy({ ...this.#deployParts, deployment: this.#deployment }, file, options);
+  }
+
+  /**
    * Hands over the leadership, and stops. It stays a member.
    * @example await member.stop();
    */
   async stop(): Promise<void> {
     this.#running.abort();
-    await this.#record.idle();
+    await Promise.all([this.#record.idle(), this.#deployParts.files.idle()]);
     // If this fails, the next start takes it.
     await this.#duties.snapshotAfterSwitch().catch(() => undefined);
     await this.node.close({ handOver: true }).finally(() => this.#rpc.close());
+  }
+
+  #createDeployment(given: Pick<DeploymentOptions, "cluster" | "files" | "id" | "onNotice" | "send">): Deployment {
+    return new Deployment({
+      ...given,
+      machine: this.#machine,
+      members: () => (this.node.status.running ? this.node.members().map(({ id }) => id) : []),
+      greet: (peer) => this.#deployParts.transport.greet(peer),
+      onChange: () => this.#duties.wake(),
+    });
+  }
+
+  #createTransport(
+    { id, keyFile, listen }: BoardMemberOptions,
+    given: { readonly cluster: bigint; readonly onNotice: (notice: Notice) => void },
+    clock: () => ClusterClock,
+  ): UdpTransport {
+    return new UdpTransport({
+      ...parseAddress(listen),
+      ...given,
+      id,
+      wasmMachine: {
+        names: () => this.#machine.names,
+        isTimeSource: () => this.#machine.running.isTyped && this.node.isLeader,
+        times: () => clock().show(),
+        onTimes: (peer, times) => clock().receive(peer, times),
+        withholds: (message) => this.#duties.withholds(message),
+        files: this.#deployment,
+      },
+      identity: { node: () => this.node, store: this.#identityFile },
+      maxMessageBytes: BOARD_CAPACITY.maxMessage,
+      keys: keyFile === undefined ? undefined : new KeyFile(keyFile),
+    });
   }
 
   #createLifecycle(
@@ -299,10 +355,16 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   }
 
   #changed(onChange: BoardMemberOptions["onChange"]): void {
+    if (this.#offered !== this.calls) {
+      this.#offered = this.calls;
+      Object.assign(this.commands, this.#calls.callers("command"));
+      Object.assign(this.queries, this.#calls.callers("query"));
+    }
     if (this.#isNotifying) return;
     this.#isNotifying = true;
     setImmediate(() => {
       this.#isNotifying = false;
+      this.#deployment?.update();
       this.#duties.wake();
       this.operations.changed();
       onChange?.(this.node.status.applied);

@@ -1,17 +1,21 @@
 /**
  * The work that a Node member does for its machine, as boards do in firmware/node/machine/. As the leader it stamps the time on
- * commands, runs timers, and proposes the switch to the next machine. As any member it takes a snapshot after that switch.
+ * commands, runs timers, proposes the switch to the next machine, and pads a young log for new members.
+ * As any member it takes a snapshot after that switch.
  */
 
 import { reasonOf } from "../base/fs-errors.js";
+import { Append, Header, MessageKind } from "../core/abi.js";
 import { BusyError } from "../node/errors.js";
 import type { RaftNode } from "../node/raft-node.js";
 import type { Notice } from "../transport/notice.js";
+import { messageKindOf } from "../transport/udp/identity.js";
 import type { UdpTransport } from "../transport/udp/udp.js";
 import { envelop, stamped } from "../wasm-machine/envelope.js";
-import { CallCode } from "../wasm-machine/program.js";
-import type { Applied, BoardMachine } from "./board-machine.js";
+import { CallCode, type WasmProgram } from "../wasm-machine/program.js";
+import { type Applied, type BoardMachine, switchEntry } from "./board-machine.js";
 import type { ClusterClock } from "./cluster-clock.js";
+import { BOARD_CAPACITY } from "./plan.js";
 
 /** ms between two looks at the peers and the date, while a switch or a timer is ahead. */
 const POLL_MS = 100;
@@ -29,9 +33,11 @@ export interface MachineDutiesOptions {
 export class MachineDuties {
   readonly #options: MachineDutiesOptions;
   /** The last rehearsal that failed. */
-  #failure: { readonly index: number; readonly at: number } | undefined;
+  #failure: { readonly next: WasmProgram; readonly index: number; readonly at: number } | undefined;
   /** The term in which this leader has applied all entries of earlier leaders. */
   #readyTerm = 0;
+  /** Whether a new member waits for the log's first entry to leave the core's window. */
+  #padsLog = false;
   #proposals = 0;
   #timer: NodeJS.Timeout | undefined;
   #work: Promise<void> | undefined;
@@ -56,6 +62,18 @@ export class MachineDuties {
     this.#options.clock.advance();
     // Not at once: the node may be in the middle of a step.
     queueMicrotask(() => this.#tick());
+  }
+
+  /** Whether a message would begin a new member's log before a switch. firmware/node/machine/duties.c has the reason. */
+  withholds(message: Uint8Array): boolean {
+    const { machine, node } = this.#options;
+    if (machine.running.file.version === 1 || messageKindOf(message) !== MessageKind.APPEND) return false;
+    const body = new DataView(message.buffer, message.byteOffset + Header.size);
+    if (body.getBigUint64(Append.prevIndex, true) !== 0n || body.getUint32(Append.count, true) === 0) return false;
+    if (machine.switchIndex === 0 && node.status.snapshotIndex === 0) return false;
+    this.#padsLog = true;
+    this.wake();
+    return true;
   }
 
   /** A later file lacks the code for the entries before the switch, so they must not be replayed. */
@@ -99,6 +117,7 @@ export class MachineDuties {
     if (this.#needsSnapshot()) return this.snapshotAfterSwitch();
     if (!node.isLeader) return undefined;
     if (!this.#isReady()) return this.#catchUp();
+    if (this.#padsLog && lastIndex <= BOARD_CAPACITY.windowEntries) return this.#pad();
     if (this.#isSwitchDue()) return applied === lastIndex && this.#proposals === 0 ? this.#switch(applied) : undefined;
     return machine.due <= clock.now() ? this.#runTimer() : undefined;
   }
@@ -114,23 +133,31 @@ export class MachineDuties {
     const { next } = machine.names;
     if (next === undefined || !node.isLeader) return false;
     const { applied, id } = node.status;
-    const failure = this.#failure;
+    const failure = this.#failure?.next === machine.next ? this.#failure : undefined;
     if (failure && (applied === failure.index || performance.now() < failure.at + REHEARSAL_INTERVAL_MS)) return false;
     return node.members().every((member) => member.id === id || peers.peerHasMachine(member.id, next));
   }
 
   async #switch(applied: number): Promise<void> {
     const { machine, node, onNotice } = this.#options;
+    const { next } = machine;
+    if (next === undefined) return;
     let entry: Uint8Array;
     try {
-      entry = machine.rehearse(applied + 1);
+      entry = machine.rehearse(applied + 1, next);
     } catch (error) {
       const message = `the migration fails, and the old machine stays: ${reasonOf(error)}`;
-      if (this.#failure === undefined) onNotice({ kind: "machine", message });
-      this.#failure = { index: applied, at: performance.now() };
+      if (this.#failure?.next !== next) onNotice({ kind: "machine", message });
+      this.#failure = { next, index: applied, at: performance.now() };
       return;
     }
     await node.propose(entry);
+  }
+
+  /** Proposes a switch that is valid at no index. */
+  async #pad(): Promise<void> {
+    const { machine, node } = this.#options;
+    await node.propose(switchEntry(Number.MAX_SAFE_INTEGER, machine.running.sha256));
   }
 
   async #runTimer(): Promise<void> {

@@ -30,7 +30,7 @@ export type NoticeKind =
   | "silent"
   /** More connections arrived than are accepted. */
   | "too-many-connections"
-  /** Among boards: the migration of the machine has failed, or the command of a timer. */
+  /** Among boards: a migration or the command of a timer has failed, or a deployment needs attention. */
   | "machine"
   /** The listening socket reported an error. */
   | "listen-failed";

@@ -45,7 +45,7 @@ export interface EmulatedBoardOptions {
   readonly interpreter?: Interpreter;
   /** ms; the board's own unless stated. */
   readonly electionTimeout?: number;
-  /** File of the key with which datagrams are encrypted; without one they are not. Its path has no blanks. */
+  /** File of the key with which datagrams are encrypted; without one they are not. Its {@link keyPath} has no blanks. */
   readonly datagramKey?: string;
   /** File of a .wasm machine, in place of the key-value store. Its name has no blanks. */
   readonly machine?: string;
@@ -100,6 +100,11 @@ function quote(value: string): string {
   return value.replaceAll(",", ",,");
 }
 
+/** The path by which a board opens its key. An emulator runs in the directory of its machine. */
+export function keyPath(key: string, machine: string | undefined): string {
+  return machine !== undefined && resolve(dirname(key)) === resolve(dirname(machine)) ? basename(key) : resolve(key);
+}
+
 /** The emulator's arguments. */
 function emulatorArguments(options: EmulatedBoardOptions): string[] {
   const { cluster, datagramKey, electionTimeout, flash, id, interpreter, members, port } = options;
@@ -107,7 +112,7 @@ function emulatorArguments(options: EmulatedBoardOptions): string[] {
   if (members !== undefined) settings.push("--members", members);
   if (electionTimeout !== undefined) settings.push("--election-timeout", `${electionTimeout}`);
   if (options.machine !== undefined) settings.push("--machine", basename(options.machine));
-  if (datagramKey !== undefined) settings.push("--datagram-key", resolve(datagramKey));
+  if (datagramKey !== undefined) settings.push("--datagram-key", keyPath(datagramKey, options.machine));
   const semihosting = ["enable=on", "target=native", ...settings.map((word) => `arg=${quote(word)}`)].join();
   return [
     ...["-M", "virt", "-m", "16M", "-cpu", "lowrisc-ibex", "-bios", "none", "-display", "none", "-monitor", "none"],

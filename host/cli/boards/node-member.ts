@@ -75,7 +75,7 @@ export async function startMachineMember(
   return {
     address,
     hasLeader: () => member.node.status.leader !== 0,
-    ask: (line) => consoleLine(member, machine.program.file.calls, line).catch(failureLine),
+    ask: (line) => consoleLine(member, member.calls, line).catch(failureLine),
     stop: () => member.stop(),
   };
 }

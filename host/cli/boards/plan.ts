@@ -4,7 +4,8 @@
  *   boards.json    the cluster's id, and the ports, which are in the boards' logs and so stay; and where the key for
  *                  datagrams is, if there is one
  *   board-N.flash  the flash of board N
- *   machine.wasm   the machine that they run, unless that is the key-value store
+ *   machine.wasm   the machine in their image, unless that is the key-value store. They keep deployed ones in their flash
+ *   datagram.key   their key, if they began with a machine and were given no key
  *   server/        the storage of the server that shows the boards over HTTP, and server.log
  */
 
@@ -13,6 +14,7 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "nod
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
+import { deployedFile } from "../../boards/deployment/machine-files.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
 import { KeyFile } from "../../transport/udp/aead/keys.js";
 import { readMachineFile } from "../../wasm-machine/file.js";
@@ -20,8 +22,10 @@ import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { readPlanFile } from "../cluster/plan-file.js";
 import { UsageError } from "../process/output.js";
 import { findFreePorts, isFree, isUdpFree } from "../process/ports.js";
+import { keyPath } from "./emulated-board.js";
 
 const MACHINE_FILE = "machine.wasm";
+const KEY_FILE = "datagram.key";
 const BOARDS = 3;
 const FIRST_HTTP_PORT = 8101;
 const FIRST_UDP_PORT = 7401;
@@ -60,7 +64,9 @@ export function hasBoards(directory: string): boolean {
 }
 
 export async function savePlan(directory: string, plan: BoardsPlan): Promise<void> {
-  await replaceFile(planFile(directory), `${JSON.stringify(plan, undefined, 2)}\n`);
+  // The directory's own key moves with it.
+  const datagramKey = plan.datagramKey === resolve(directory, KEY_FILE) ? KEY_FILE : plan.datagramKey;
+  await replaceFile(planFile(directory), `${JSON.stringify({ ...plan, datagramKey }, undefined, 2)}\n`);
 }
 
 /** The members with which a board begins, as its firmware takes them; undefined for one that was switched on later, and waits to be
@@ -90,17 +96,25 @@ export async function settleBoards(
   settleMachine(directory, machine, found === undefined);
   const before = found ?? (await newPlan(httpPort));
   if (found !== undefined) await expectPorts(directory, found, httpPort);
-  const plan = datagramKey === undefined ? before : { ...before, datagramKey: resolve(datagramKey) };
-  if (plan.datagramKey !== undefined) expectKey(plan.datagramKey);
+  const key = datagramKey ?? (found === undefined && machine !== undefined ? makeKey(directory) : undefined);
+  const plan = key === undefined ? before : { ...before, datagramKey: resolve(key) };
+  if (plan.datagramKey !== undefined) expectKey(plan.datagramKey, machineFile(directory));
   if (plan !== found) await savePlan(directory, plan);
   return plan;
+}
+
+/** Deployments need a key. */
+function makeKey(directory: string): string {
+  const file = join(directory, KEY_FILE);
+  if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString("hex")}\n`, { mode: 0o600, flush: true });
+  return file;
 }
 
 function settleMachine(directory: string, machine: Uint8Array | undefined, isNew: boolean): void {
   const file = join(directory, MACHINE_FILE);
   if (isNew && machine === undefined) rmSync(file, { force: true });
   if (machine === undefined) return;
-  if (!isNew && !(existsSync(file) && shareMachine(readFileSync(file), machine))) {
+  if (!isNew && !(existsSync(file) && shareMachine(directory, readFileSync(file), machine))) {
     throw new UsageError(
       `the boards in ${directory} run another machine: give another --data, delete the directory, or build it with --previous`,
     );
@@ -110,17 +124,18 @@ function settleMachine(directory: string, machine: Uint8Array | undefined, isNew
 }
 
 /** Whether boards may go from one file to the other. They know whether they have switched, and check the rest. */
-function shareMachine(one: Uint8Array, other: Uint8Array): boolean {
+function shareMachine(directory: string, one: Uint8Array, other: Uint8Array): boolean {
   const machinesOf = (bytes: Uint8Array) => {
     const { previous, sha256 } = readMachineFile(bytes);
     return [sha256, previous?.sha256 ?? sha256];
   };
-  return machinesOf(one).some((sha256) => machinesOf(other).includes(sha256));
+  const wasDeployed = (sha256: string) => existsSync(deployedFile(memberDirectory(directory), sha256));
+  return machinesOf(other).some((sha256) => machinesOf(one).includes(sha256) || wasDeployed(sha256));
 }
 
 /** The boards could only say later what is wrong with the file. */
-function expectKey(file: string): void {
-  if (/\s/.test(file)) {
+function expectKey(file: string, machine: string | undefined): void {
+  if (/\s/.test(keyPath(file, machine))) {
     throw new UsageError(`the emulator cannot be told of ${file}, because of the blank: put the key in another place`);
   }
   try {
@@ -169,5 +184,6 @@ export async function freeUdpPorts(first: number, count: number): Promise<number
 }
 
 function readPlan(directory: string): BoardsPlan | undefined {
-  return readPlanFile(planFile(directory), planSchema, "it says which cluster the boards belong to");
+  const plan = readPlanFile(planFile(directory), planSchema, "it says which cluster the boards belong to");
+  return plan?.datagramKey === undefined ? plan : { ...plan, datagramKey: resolve(directory, plan.datagramKey) };
 }

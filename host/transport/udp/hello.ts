@@ -6,6 +6,7 @@
  *   | u16 identity | u16 digest of the initial ids, 0 from Node | SHA-256 of the machine's name | 1 if the sender keeps an identity |
  *
  * With a `.wasm` machine, | u64 clock | u64 date | follows, and before a switch the SHA-256 of the next machine's name.
+ * With a key, that or zeros, and then the member's files (host/boards/deployment/files-format.ts).
  */
 
 import { createHash } from "node:crypto";
@@ -17,11 +18,12 @@ import {
   decodeResponse,
   encodeRequest,
   encodeResponse,
+  isFetch,
   isRpc,
   RpcKind,
   type RpcRequest,
 } from "./rpc-format.js";
-import type { HelloMachine, MachineNames } from "./udp-options.js";
+import type { HelloMachine, MachineNames, PeerStanding } from "./udp-options.js";
 
 /** METALRAFT_STORE_NAME of the firmware. */
 const STORE_NAME = "kv";
@@ -29,7 +31,12 @@ const ORIGIN_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** The shortest hello. */
 const HELLO_BYTES = ORIGIN_BYTES + DIGEST_BYTES;
-const HelloAt = { CLOCK: HELLO_BYTES + 1, DATE: HELLO_BYTES + 9, NEXT: HELLO_BYTES + 17 } as const;
+const HelloAt = {
+  CLOCK: HELLO_BYTES + 1,
+  DATE: HELLO_BYTES + 9,
+  NEXT: HELLO_BYTES + 17,
+  FILES: HELLO_BYTES + 49,
+} as const;
 /** Far more than a board's members: the oldest peer gives way, and is asked for its hello again. */
 const MAX_PEERS = 64;
 /** The firmware has these six too, with their reasons. */
@@ -62,6 +69,8 @@ interface Hello extends PeerIdentity {
   /** Digests of the machines' names, in hexadecimal. `next` is empty if there is none. */
   readonly machine: string;
   readonly next: string;
+  /** Whether one of the two nodes is fetching the other's machine. */
+  readonly isCatchingUp?: boolean | undefined;
 }
 
 interface Peer {
@@ -128,6 +137,8 @@ export class Hellos {
 
   /** Whether a message may go to a peer. Sends a hello ahead of it if one is due. */
   maySend(to: NodeId, message: Uint8Array): boolean {
+    if (isFetch(message)) return true;
+    if (this.#wasmMachine?.withholds?.(message)) return false;
     const identity = this.#identity;
     const peer = this.#peer(to);
     const { hello } = peer;
@@ -147,7 +158,7 @@ export class Hellos {
     const { next } = this.#names;
     const isAwaited = next !== undefined && !this.hasMachine(to, next);
     const needsRefresh = isAwaited || this.#wasmMachine?.isTimeSource();
-    if (isDue || (needsRefresh && ++peer.sentToRefresh % REFRESH_INTERVAL === 0)) this.#sendHello(to);
+    if (isDue || (needsRefresh && ++peer.sentToRefresh % REFRESH_INTERVAL === 0)) this.greet(to);
     return true;
   }
 
@@ -155,6 +166,8 @@ export class Hellos {
   receive(from: NodeId, message: Uint8Array): boolean {
     if (!isRpc(new DataView(message.buffer, message.byteOffset, message.length)))
       return this.#admitsMessage(from, message);
+    // A member with an older machine needs the file in order to be admitted.
+    if (isFetch(message)) return this.#wasmMachine?.files !== undefined;
     const request = decodeRequest(message);
     const rpc = request ?? decodeResponse(message);
     if (rpc?.kind !== RpcKind.HELLO) return this.#admitsRpc(from, rpc?.kind);
@@ -169,6 +182,7 @@ export class Hellos {
     const view = new DataView(payload.buffer, payload.byteOffset);
     const identity = view.getUint16(0, true);
     const peer = this.#peer(from);
+    const files = payload.subarray(HelloAt.FILES);
     peer.dropped = 0;
     peer.hello = {
       kind: keepsIdentity ? "keeps-identity" : "keeps-none",
@@ -176,6 +190,7 @@ export class Hellos {
       term,
       machine: Buffer.from(payload.subarray(ORIGIN_BYTES, HELLO_BYTES)).toString("hex"),
       next: Buffer.from(payload.subarray(HelloAt.NEXT, HelloAt.NEXT + DIGEST_BYTES)).toString("hex"),
+      isCatchingUp: this.#wasmMachine?.files?.receive(from, files, this.#standingOf(identity)),
     };
     if (this.#matches(from, peer.hello) && payload.length >= HelloAt.NEXT) {
       const timeAt = (at: number) => Number(view.getBigUint64(at, true));
@@ -183,6 +198,13 @@ export class Hellos {
     }
     const own = isRequest ? this.#own() : undefined;
     if (own !== undefined) this.#options.send(from, encodeResponse(rpc, this.#options.id, own));
+  }
+
+  #standingOf(identity: number): PeerStanding {
+    const own = this.#identity?.current ?? 0;
+    if (!isFinal(identity)) return "unfounded";
+    if (!isFinal(own)) return "founded";
+    return own === identity ? "same-cluster" : "foreign";
   }
 
   #admitsMessage(from: NodeId, message: Uint8Array): boolean {
@@ -252,7 +274,7 @@ export class Hellos {
     const own = this.#identity?.current ?? 0;
     if (sharesMachine && (own === hello.identity || !isFinal(own & hello.identity))) return true;
     const reason = sharesMachine ? FOUNDED_APART : `it runs another machine than this node's, "${this.#names.name}"`;
-    this.#options.onRefused(id, `node ${id} is refused: ${reason}`);
+    if (!hello.isCatchingUp) this.#options.onRefused(id, `node ${id} is refused: ${reason}`);
     return false;
   }
 
@@ -263,16 +285,20 @@ export class Hellos {
     if (shown === undefined) return undefined;
     const origin = Buffer.alloc(ORIGIN_BYTES);
     origin.writeUInt16LE(shown.identity);
+    // Before the names, which it brings up to date.
+    const files = this.#wasmMachine?.files?.show();
     const { name, next } = this.#names;
     const parts = [origin, Buffer.from(this.#digestOf(name), "hex")];
     if (identity !== undefined) parts.push(Buffer.of(1));
     const times = identity && this.#wasmMachine?.times();
     if (times !== undefined) parts.push(encodeTime(times.clock), encodeTime(times.date));
     if (times !== undefined && next !== undefined) parts.push(Buffer.from(this.#digestOf(next), "hex"));
-    return { term: shown.term, payload: Buffer.concat(parts) };
+    const head = Buffer.concat(parts, files && HelloAt.FILES);
+    return { term: shown.term, payload: files === undefined ? head : Buffer.concat([head, files]) };
   }
 
-  #sendHello(to: NodeId): void {
+  /** Sends a hello, to which the peer responds with its own. */
+  greet(to: NodeId): void {
     const { cluster, id, send } = this.#options;
     const own = this.#own();
     if (own === undefined) return;
@@ -281,7 +307,7 @@ export class Hellos {
 
   /** Asks a peer for its hello in place of a message. */
   #drop(peer: NodeId): false {
-    this.#sendHello(peer);
+    this.greet(peer);
     return false;
   }
 }

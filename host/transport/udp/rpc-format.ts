@@ -33,6 +33,8 @@ export const RpcKind = {
   DISCOVER: 6,
   /** Payload: the requester's address, perhaps with {@link LEARNER_SUFFIX}. A follower responds with the leader's. */
   JOIN: 7,
+  /** Payload: the SHA-256 of a machine's file. The number is an offset; the response has a chunk, and the length as its index. */
+  FETCH: 8,
 } as const;
 export type RpcKind = (typeof RpcKind)[keyof typeof RpcKind];
 
@@ -117,6 +119,12 @@ export function encodeResponse(request: RpcRequest, from: number, result: RpcRes
 /** Whether a message with a complete header is a request or a response, and not a message of the core. */
 export function isRpc(message: DataView): boolean {
   return message.getUint16(Header.magic, true) === MAGIC;
+}
+
+/** Whether a message with a complete header asks for a chunk of a machine's file, or has one. */
+export function isFetch(message: Uint8Array): boolean {
+  const view = new DataView(message.buffer, message.byteOffset, message.length);
+  return message.length > Header.kind && isRpc(view) && (view.getUint8(Header.kind) & ~RESPONSE) === RpcKind.FETCH;
 }
 
 function decode(message: Uint8Array, flag: number, headBytes: number): RpcRequest | undefined {

@@ -22,6 +22,19 @@ export interface HelloTimes {
   readonly date: number;
 }
 
+/**
+ * A peer's cluster, by the two identities. "unfounded": the peer has no final one. "founded": only the peer has one, so this node
+ * may be about to join it.
+ */
+export type PeerStanding = "foreign" | "unfounded" | "founded" | "same-cluster";
+
+/** The part of a hello that serves deployments. */
+export interface HelloFiles {
+  show(): Uint8Array;
+  /** @returns whether the older of the two nodes is about to get the other's file, so that their refusal ends by itself */
+  receive(peer: NodeId, files: Uint8Array, standing: PeerStanding): boolean;
+}
+
 /** A `.wasm` machine's part in the hellos among boards. */
 export interface HelloMachine {
   names(): MachineNames;
@@ -29,6 +42,10 @@ export interface HelloMachine {
   isTimeSource(): boolean;
   times(): HelloTimes;
   onTimes(peer: NodeId, times: HelloTimes): void;
+  /** Whether a message of the core must not go out. */
+  withholds?(message: Uint8Array): boolean;
+  /** Only with a key. */
+  readonly files?: HelloFiles | undefined;
 }
 
 export interface UdpTransportOptions {

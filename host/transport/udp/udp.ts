@@ -154,6 +154,11 @@ export class UdpTransport implements Transport {
     return this.#hellos.hasMachine(peer, name);
   }
 
+  /** @internal Exchanges hellos with a peer. */
+  greet(peer: NodeId): void {
+    this.#hellos.greet(peer);
+  }
+
   /** A copy of the counters as they are now. */
   get stats(): Readonly<UdpStats> {
     return { ...this.#stats };

@@ -1,0 +1,68 @@
+/** The progress of a deployment, for programs and in words. */
+
+import type { NodeId } from "../../traits/transport.js";
+
+const MEANINGS = {
+  unreachable: "does not respond: switch it on, or remove it",
+  waiting: "has not begun",
+  fetching: "fetches the file",
+  ready: "has the file",
+  switched: "has switched",
+  "needs-flashing": "has no slots, no key, the engine wasm2c or older firmware: flash it with the file",
+  "too-large": "refuses the file, which is larger than its slot",
+  "no-room": "refuses the file, for which it has too little RAM",
+  invalid: "refuses the file, which it cannot load",
+  "flash-failed": "cannot store the file",
+} as const;
+
+export interface MemberProgress {
+  readonly id: NodeId;
+  /** The last four are refusals. */
+  readonly state:
+    | "unreachable"
+    | "waiting"
+    | "fetching"
+    | "ready"
+    | "switched"
+    | "needs-flashing"
+    | "too-large"
+    | "no-room"
+    | "invalid"
+    | "flash-failed";
+  readonly receivedBytes: number;
+}
+
+export interface DeploymentProgress {
+  /** The file's identity, version and length. */
+  readonly sha256: string;
+  readonly version: number;
+  readonly bytes: number;
+  /** A sentence for each call that changes or goes. C code that makes such a call has to be flashed again. */
+  readonly warnings: readonly string[];
+  readonly members: readonly MemberProgress[];
+}
+
+/** A deployment has not led to its switch. */
+export class DeploymentError extends Error {
+  override readonly name = "DeploymentError";
+
+  /** @param code only after "pending" may the switch still come */
+  constructor(
+    readonly code: "no-key" | "refused" | "replaced" | "pending",
+    message: string,
+    readonly progress?: DeploymentProgress,
+  ) {
+    super(message);
+  }
+}
+
+export const isRefusal = ({ state }: MemberProgress) =>
+  ["too-large", "no-room", "invalid", "flash-failed"].includes(state);
+
+/** A line for each member. */
+export function describeProgress({ bytes, members }: Pick<DeploymentProgress, "bytes" | "members">): string[] {
+  return members.map(({ id, receivedBytes, state }) => {
+    const share = state === "fetching" ? `: ${Math.floor((100 * receivedBytes) / bytes)}%` : "";
+    return `node ${id} ${MEANINGS[state]}${share}`;
+  });
+}

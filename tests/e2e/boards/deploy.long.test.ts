@@ -1,0 +1,110 @@
+/** The door on three emulated boards with the engine hybrid. A Node member deploys its next versions, and no board is flashed. */
+
+import { randomBytes } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { startBoardMember } from "../../../host/boards/board-member.js";
+import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
+import { EmulatedBoard, whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { buildMachine } from "../../../host/wasm-machine/compile.js";
+import { readMachineFile } from "../../../host/wasm-machine/file.js";
+import { loadMachine, type TypedMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { freePorts } from "../../support/processes/ports.js";
+
+const DOOR = "build/firmware/machines/door.wasm";
+/** A bound on hanging, in ms. */
+const TIMEOUT_MS = 600_000;
+const patient = { timeout: TIMEOUT_MS };
+const GATEWAY = 4;
+
+/** The door with one more query, which returns this number. */
+async function nextDoor(edition: number, previous: Uint8Array): Promise<Uint8Array> {
+  const source = join(temporaryDirectory(), "door.ts");
+  const query = `/** @query */\nexport function edition(): u8 {\n  return ${edition};\n}\n`;
+  writeFileSync(source, `${readFileSync("firmware/examples/door.ts", "utf8")}\n${query}`);
+  return (await buildMachine(source, readMachineFile(previous))).bytes;
+}
+
+/** Boards 1 to 3 found the cluster, and board 5 may join it. All have the first door in their image. */
+async function startDoors() {
+  const directory = temporaryDirectory();
+  const keyFile = join(directory, "key");
+  writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
+  const ports = await freePorts(5);
+  const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
+  const members = [1, 2, 3].map((id) => `${id}=${address(id)}`).join();
+  const boardOf = (id: number) => {
+    const board = new EmulatedBoard({
+      id,
+      cluster: 1n,
+      port: ports[id - 1] ?? 0,
+      flash: join(directory, `${id}.flash`),
+      interpreter: "hybrid",
+      machine: DOOR,
+      datagramKey: keyFile,
+      ...(id < GATEWAY && { members }),
+    });
+    onTestFinished(() => board.kill());
+    return board;
+  };
+  const boards = [boardOf(1), boardOf(2), boardOf(3), boardOf(5)] as const;
+  await Promise.all(boards.slice(0, 3).map((board) => board.start()));
+  const options = {
+    id: GATEWAY,
+    listen: address(GATEWAY),
+    join: address(1),
+    data: join(directory, "gateway"),
+    keyFile,
+  };
+  const gateway = await startBoardMember(await loadMachine<TypedMachine>(DOOR), {
+    ...options,
+    onNotice: () => undefined,
+  });
+  onTestFinished(() => gateway.stop());
+  return { address, boards, gateway };
+}
+
+const says = (board: EmulatedBoard, line: string, expected: RegExp) =>
+  eventually(`${expected} of board ${board.id}`, async () => expected.test(await board.ask(line)) || undefined);
+
+it.skipIf(whyNoBoards("hybrid") !== undefined)(
+  "the door is deployed twice while a board is off, and a board joins with the first image",
+  async () => {
+    const { address, boards, gateway } = await startDoors();
+    const [one, two, three, joiner] = boards;
+    await gateway.commands["enrol"]?.({ uid: 7n, holder: "Ada", role: 2 }, patient);
+
+    let file: Uint8Array = readFileSync(DOOR);
+    for (const [version, off] of [[2, three] as const, [3, two] as const]) {
+      file = await nextDoor(version, file);
+      await off.kill();
+      let progress: DeploymentProgress | undefined;
+      const deployed = gateway.deploy(file, { ...patient, onProgress: (latest) => (progress = latest) });
+      const isAsExpected = () =>
+        progress?.members.every(({ id, state }) => state === (id === off.id ? "unreachable" : "ready"));
+      await eventually("all but the board that is off", () => isAsExpected() || undefined);
+      await gateway.commands["swipe"]?.({ uid: 7n }, patient);
+      expect(gateway.version).toBe(version - 1);
+      await off.start();
+      await deployed;
+      expect(await gateway.queries["edition"]?.(undefined, patient)).toBe(version);
+      for (const board of [one, two, three]) await says(board, "local edition", new RegExp(`^value ${version}$`));
+    }
+
+    // A board that has lost its power finds the file in its slot.
+    await one.kill();
+    await one.start();
+    await says(one, "local edition", /^value 3$/);
+    await joiner.start();
+    await says(joiner, `join ${address(2)}`, /^ok|has members already/);
+    await says(joiner, "badge 7", /holder="Ada"/);
+    await says(joiner, "count", /^value 2$/);
+    await eventually("equal digests", async () => {
+      const statuses = await Promise.all(boards.map((board) => board.ask("status")));
+      return statuses.every((status) => status.includes(`"digest":"${gateway.digest}"`)) || undefined;
+    });
+  },
+  TIMEOUT_MS,
+);

@@ -1,0 +1,99 @@
+/** Deployment among Node members in the boards' protocol. */
+
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, expect, it, onTestFinished } from "vitest";
+import { type BoardMember, startBoardMember } from "../../../host/boards/board-member.js";
+import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
+import { buildMachine } from "../../../host/wasm-machine/compile.js";
+import { readMachineFile } from "../../../host/wasm-machine/file.js";
+import { wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { ignorePauses } from "../../support/clocks.js";
+import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { freePorts } from "../../support/processes/ports.js";
+import { COMPILE_TIMEOUT, type Tally } from "../wasm-machine/sources.js";
+
+const patient = { timeout: 120_000 };
+let [first, second, third, sibling]: Uint8Array[] = [];
+
+beforeAll(async () => {
+  const build = async (name: string, previous?: Uint8Array) =>
+    (await buildMachine(`firmware/wasm/test/tally-${name}.ts`, previous && readMachineFile(previous))).bytes;
+  first = await build("1");
+  second = await build("2", first);
+  third = await build("3", second);
+  sibling = await build("large", first);
+}, COMPILE_TIMEOUT);
+
+/** Members 1 to 3 found the cluster, and 4 joins it. All are started with the first file. */
+async function cluster(hasKey = true) {
+  ignorePauses();
+  const directory = temporaryDirectory();
+  const keyFile = join(directory, "key");
+  writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
+  const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const members = Object.fromEntries(addresses.slice(0, 3).map((address, at) => [at + 1, address]));
+  const start = async (id: number): Promise<BoardMember<Tally>> => {
+    const member = await startBoardMember(wasmMachine<Tally>(first as Uint8Array), {
+      id,
+      listen: addresses[id - 1] ?? "",
+      data: join(directory, `${id}`),
+      electionTimeout: 300,
+      onNotice: () => undefined,
+      ...(id === 4 ? { join: addresses[0] ?? "" } : { members }),
+      ...(hasKey && { keyFile }),
+    });
+    onTestFinished(() => member.stop());
+    return member;
+  };
+  return start;
+}
+
+it("refuses a file without a key", async () => {
+  const member = await (await cluster(false))(1);
+  await expect(member.deploy(second as Uint8Array)).rejects.toMatchObject({ name: "DeploymentError", code: "no-key" });
+});
+
+it("refuses bad files, waits for a member that is off, and serves one that joins with the first file", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const [v1, v2, v3, other] = [first, second, third, sibling] as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
+  const start = await cluster();
+  let [one, two] = [await start(1), await start(2)];
+  await one.commands.add({ amount: 13 }, patient);
+
+  await expect(one.deploy(v2.subarray(0, -100))).rejects.toMatchObject({ name: "MachineFileError" });
+  await expect(one.deploy("no such file.wasm")).rejects.toThrow("no such file.wasm");
+  await expect(one.deploy(v3, patient)).rejects.toThrow("not built from the running machine");
+  await expect(one.deploy(v2, patient)).rejects.toThrow(/13 is unlucky.*The old machine runs on/);
+  await one.commands.add({ amount: 1 }, patient);
+
+  const reports: DeploymentProgress[] = [];
+  const statesOf = (progress?: DeploymentProgress) => progress?.members.map(({ state }) => state).join();
+  const replaced = one.deploy(other, { ...patient, onProgress: (each) => reports.push(each) }).catch((error) => error);
+  await eventually("the wait for 3", () => statesOf(reports.at(-1)) === "ready,ready,unreachable" || undefined);
+  expect(reports[0]?.warnings.join()).toContain("arm");
+  const aborted = new AbortController();
+  const left = two.deploy(v2, { signal: aborted.signal }).catch((error) => error);
+  expect(await replaced).toMatchObject({ code: "replaced" });
+  aborted.abort();
+  expect(await left).toMatchObject({ name: "AbortError" });
+
+  // The deployment outlasts its caller, a snapshot and a restart.
+  for (const member of [one, two]) await member.node.snapshot();
+  await Promise.all([one.stop(), two.stop()]);
+  [one, two] = [await start(1), await start(2)];
+  expect(one.version).toBe(1);
+  const three = await start(3);
+  await eventually("the switch", () => [one, two, three].every(({ version }) => version === 2) || undefined);
+  expect(await three.queries.migrated(undefined, patient)).toBe(1);
+  await expect(one.deploy(v1, patient)).rejects.toMatchObject({ code: "refused" });
+
+  expect(await three.deploy(v3, patient)).toMatchObject({ version: 3 });
+  await two.stop();
+  two = await start(2);
+  const all = [one, two, three, await start(4)];
+  for (const member of all) expect(await member.queries.total(undefined, patient)).toBe(14);
+  expect(new Set(all.map(({ digest, version }) => `${version} ${digest}`))).toEqual(new Set([`3 ${one.digest}`]));
+});
