@@ -48,6 +48,7 @@ export type {
   Past,
   ProgramContext,
   SimulateOptions,
+  StepContext,
 } from "./simulate/api.js";
 export { MachineFailure, simulate } from "./simulate/simulate.js";
 export type { SimulationSummary } from "./simulate/summary.js";

@@ -42,13 +42,15 @@ export type GivenCallerOf<S> = [S] extends [InputSchema<infer Input, unknown>]
     : Input
   : unknown;
 
-/** Handlers as their callers see them: each handler with a schema takes the schema's input. */
+/** Handlers as their callers see them: each handler with a schema takes the schema's input. `~types` exists only in the type, for `simulate`. */
 export type WithInputs<Handlers, I> = [keyof I] extends [never]
   ? Handlers
   : {
       readonly [Name in keyof Handlers]: Name extends keyof I
         ? Handlers[Name] extends (state: infer State, input: never, ...rest: infer Rest) => infer Result
-          ? (state: State, input: InputOf<I[Name]>, ...rest: Rest) => Result
+          ? ((state: State, input: InputOf<I[Name]>, ...rest: Rest) => Result) & {
+              readonly "~types"?: { readonly output: OutputOf<I, Name> };
+            }
           : never
         : Handlers[Name];
     };

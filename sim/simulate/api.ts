@@ -2,6 +2,7 @@
 
 import type { Machine } from "../../host/machine/machine.js";
 import type { Replica } from "../../host/replica/api.js";
+import type { KeySettings } from "../../host/replica/state/deduplication.js";
 import type { Random } from "../base/random.js";
 import type { Setting } from "./environment/environment.js";
 
@@ -11,6 +12,12 @@ type InputOf<Handler> = Handler extends (state: never, ...rest: infer Rest) => u
     ? unknown
     : Rest[0]
   : never;
+/** The output of the handler's schema, if it has one. */
+type ValidInputOf<Handler> = "~types" extends keyof Handler
+  ? NonNullable<Handler["~types"]> extends { readonly output: infer Output }
+    ? Output
+    : never
+  : InputOf<Handler>;
 type ResultOf<Handler> = Handler extends (...args: never) => infer Result ? Awaited<Result> : never;
 
 /** An arbitrary of fast-check. */
@@ -39,16 +46,15 @@ export interface Past<Handlers = AnyHandlers> {
 
 /** As a rest parameter, `past` is never undefined in a generator, which is still a {@link Generator}. */
 type Generators<Handlers, All> = {
-  readonly [Name in keyof Handlers]?:
-    | ((random: Random, ...past: Past<All>[]) => InputOf<Handlers[Name]>)
-    | Arbitrary<InputOf<Handlers[Name]>>;
+  readonly [Name in keyof Handlers]?: GeneratorWithPast<InputOf<Handlers[Name]>, All>;
 };
+type GeneratorWithPast<Value, All> = ((random: Random, ...past: Past<All>[]) => Value) | Arbitrary<Value>;
 
 /** The command or query that has just run. Its `name` narrows the other fields. */
 export type MachineStep<Handlers = AnyHandlers> = {
   [Name in keyof Handlers & string]: {
     readonly name: Name;
-    readonly input: InputOf<Handlers[Name]>;
+    readonly input: ValidInputOf<Handlers[Name]>;
     /** Undefined if it threw. */
     readonly result: ResultOf<Handlers[Name]> | undefined;
     readonly error: unknown;
@@ -57,13 +63,23 @@ export type MachineStep<Handlers = AnyHandlers> = {
   };
 }[keyof Handlers & string];
 
+export interface StepContext<State = unknown, Caller = unknown> {
+  /** The state before the call. It costs nothing unless a condition reads it. */
+  readonly before: State;
+  /** As the machine's schema `caller` returned it. */
+  readonly caller: Caller | undefined;
+}
+
 /** `step` is undefined for the first state, and for a migrated one. */
-type Conditions<State, Step> = Readonly<Record<string, (state: State, step?: Step) => unknown>>;
+type Conditions<State, C, Q, Caller> = Readonly<
+  Record<string, (state: State, step?: (MachineStep<C> | MachineStep<Q>) & StepContext<State, Caller>) => unknown>
+>;
 
 /** One call of an example. The fields after `input` give its context. */
 export interface ExampleCall {
   readonly name: string;
   readonly input?: unknown;
+  readonly caller?: unknown;
   /** An ISO 8601 time. Default: that of the call before, and at first 2030-01-01. */
   readonly now?: string;
   /** Default: one more than that of the step before. */
@@ -95,18 +111,22 @@ export interface ProgramContext<Outside = unknown> {
 }
 
 /** Options that have generators. For others, use `Partial<SimulateOptions>`. */
-export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown>
-  extends GivenOptions<State, C, Q, Outside> {
+export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown>
+  extends GivenOptions<State, C, Q, Outside, Caller> {
   readonly generate: Generators<C, C & Q> & Generators<Q, C & Q>;
 }
 
-export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown> {
-  /** The inputs, by name of the command or query. Only those that are named here are called. A typed `.wasm` machine has a default. */
+export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown> {
+  /** The inputs, by name of the command or query. Only those that are named here are called. Default: see `fromSchemas`. */
   readonly generate?: (Generators<C, C & Q> & Generators<Q, C & Q>) | undefined;
+  /** Whether all calls get inputs from their schemas, beside those of `generate`. Default: true without `generate` and `program`. */
+  readonly fromSchemas?: boolean | undefined;
+  /** The callers, for a machine that declares `caller`. Default: they come from that schema. */
+  readonly caller?: GeneratorWithPast<Caller | undefined, C & Q> | undefined;
   /** Conditions by name. Each must hold at first and after every call. It fails by returning false or by throwing. */
-  readonly invariants?: Conditions<State, MachineStep<C> | MachineStep<Q>>;
+  readonly invariants?: Conditions<State, C, Q, Caller>;
   /** Conditions by name. Each must be true at least once in all runs, which shows that the generators reach it. */
-  readonly sometimes?: Conditions<State, MachineStep<C> | MachineStep<Q>>;
+  readonly sometimes?: Conditions<State, C, Q, Caller>;
   /** Runs that failures have printed. They come first. */
   readonly examples?: readonly Example[];
   /** Makes the world that all processes of a cluster run share. */
@@ -136,6 +156,8 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly members?: number;
   /** "all", "none", or names with commas between, each perhaps with a factor: "power,partition:3". Default "all". */
   readonly faults?: string | readonly string[];
+  /** The option of your real members. With it, a program's idempotency keys expire. Default: they never do. */
+  readonly keys?: KeySettings | undefined;
   /** Settings that your real members all share, so that the simulated ones do too. */
   readonly alike?: readonly Setting[];
   /** The module that exports the machine. Members also load it each in a thread, so they differ in a value that a module keeps. */

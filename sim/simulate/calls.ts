@@ -10,19 +10,25 @@ export interface Recipe {
   readonly draws: readonly number[];
   /** The ids of the earlier calls whose results or inputs it took. */
   readonly links: readonly number[];
+  /** For each link of a schema's input: the value that it took, and its place in the earlier call. */
+  readonly reused: readonly ({ readonly path: string; readonly value: unknown } | undefined)[];
   /** Set for an arbitrary, which lists simpler values itself: the ones that were taken, and the number that it now offers. */
   readonly shrinks?: { readonly path: readonly number[]; readonly offered: number } | undefined;
   /** The input must be made again when the call runs: it depends on the past, or the recipe was edited. */
   readonly isOpen: boolean;
 }
 
-export interface Call {
+export interface Arguments {
+  readonly input: unknown;
+  readonly caller?: unknown;
+}
+
+/** Its arguments are those before the machine's schemas have seen them. */
+export interface Call extends Arguments {
   readonly kind: "command" | "query";
   /** Unique in a run. */
   readonly id: number;
   readonly name: string;
-  /** Before the machine's schema has seen it. */
-  readonly input: unknown;
   /** 32 bits. It seeds `context.random()`, so the call draws the same numbers when others are removed. */
   readonly seed: number;
   /** Undefined for the calls of timers, programs and examples. */

@@ -13,7 +13,7 @@ import { EPOCH } from "./environment/environment.js";
 import type { Simulation } from "./options.js";
 import { SETUP_INDEX, type SoloStep } from "./solo/steps.js";
 
-const FIELDS = ["name", "input", "now", "index", "seed", "kind"];
+const FIELDS = ["name", "input", "caller", "now", "index", "seed", "kind"];
 const HINT = "give an entry that a failure has printed";
 
 /** @throws {TypeError | RangeError} that names the entry */
@@ -53,7 +53,8 @@ function readExample(what: string, example: Example, simulation: Simulation): So
     if (call.index !== undefined) expectWhole(`${where}.index`, call.index, index + 1, Number.MAX_SAFE_INTEGER);
     expectWhole(`${where}.seed`, seed, 0, 2 ** 32 - 1);
     [now, index] = [time, call.index ?? index + 1];
-    return { kind, id, name, input: copyValue(call.input, where), seed, now, index, isTimer: call.kind === "timer" };
+    const [input, caller] = [call.input, call.caller].map((value) => copyValue(value, where));
+    return { kind, id, name, input, caller, seed, now, index, isTimer: call.kind === "timer" };
   });
 }
 
@@ -71,6 +72,7 @@ export function printExample(
     return {
       name: step.name,
       ...(step.input !== undefined && { input: step.input }),
+      ...(step.caller !== undefined && { caller: step.caller }),
       ...(isLater && { now: new Date(now).toISOString() }),
       ...(step.index !== (steps[at - 1]?.index ?? SETUP_INDEX) + 1 && { index: step.index }),
       ...(step.seed !== at && usesSeed(step) && { seed: step.seed }),

@@ -3,13 +3,14 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { codeOf, reasonOf } from "../../host/base/fs-errors.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
 import { readExamples } from "./examples.js";
+import { importModule } from "./import-module.js";
 import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
 
-const FORM = "export machine and generate, and perhaps invariants, from a JavaScript module";
+const FORM = "export machine, and perhaps invariants and generate, from a module";
 /** Other exports are ignored, so with one of these slips every run would pass unchecked. */
 const SLIPS = { invariant: "invariants", sometime: "sometimes", atend: "atEnd" };
 
@@ -24,12 +25,13 @@ export async function loadSimulation(
   if (!existsSync(file)) throw new Error(`there is no file ${file}: ${FORM}`);
   try {
     const url = pathToFileURL(resolve(file)).href;
-    const module = await import(url);
-    const exported =
-      module.default?.openStore === undefined
-        ? { ...module.default, ...module }
-        : { machine: module.default, ...module };
-    if (exported.machine === undefined) throw new Error(FORM);
+    const module = await importModule(url);
+    const main = module["default"] as Partial<Machine> | undefined;
+    const exported: Record<string, unknown> = {
+      ...(main?.openStore === undefined ? main : { machine: main }),
+      ...module,
+    };
+    if (exported["machine"] === undefined) throw new Error(FORM);
     for (const [slip, name] of Object.entries(SLIPS)) {
       if (exported[name] === undefined && typeof exported[slip] === "object")
         throw new Error(`the export ${slip} would be ignored: rename it to ${name}`);
@@ -37,12 +39,10 @@ export async function loadSimulation(
     const options = Object.fromEntries(
       TEST_FIELDS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );
-    const simulation = checkSimulation(exported.machine as Machine, { ...options, ...overrides } as SimulateOptions);
+    const simulation = checkSimulation(exported["machine"] as Machine, { ...options, ...overrides } as SimulateOptions);
     readExamples(simulation);
     return { ...simulation, machineFile: { url, isImplied: true } };
   } catch (error) {
-    const reason =
-      codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);
-    throw new Error(`${file}: ${reason}`, { cause: error });
+    throw new Error(`${file}: ${reasonOf(error)}`, { cause: error });
   }
 }

@@ -2,13 +2,16 @@
 
 import { expectFunction, expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../host/machine/machine.js";
+import { checkKeySettings } from "../../host/replica/start/start.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
 import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js";
-import type { Example, GivenOptions, MachineStep, SimulateOptions } from "./api.js";
+import type { Example, GivenOptions, SimulateOptions } from "./api.js";
 import type { Call } from "./calls.js";
+import type { Step } from "./checks/conditions.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
+import { type Sources, sourcesOf } from "./inputs/sources.js";
 import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
 
 /** These destroy data that a quorum has acknowledged, which no machine survives. */
@@ -30,11 +33,11 @@ export type Condition<Argument> = readonly [name: string, holds: (state: unknown
 export interface Simulation extends Variation {
   readonly machine: Machine;
   readonly previous: Machine | undefined;
-  readonly generate: SimulateOptions["generate"];
-  /** The commands and queries that have a generator. */
+  readonly sources: Sources;
+  /** The commands and queries that have a source. */
   readonly generated: readonly Pick<Call, "kind" | "name">[];
-  readonly invariants: readonly Condition<MachineStep | undefined>[];
-  readonly sometimes: readonly Condition<MachineStep | undefined>[];
+  readonly invariants: readonly Condition<Step | undefined>[];
+  readonly sometimes: readonly Condition<Step | undefined>[];
   readonly atEnd: readonly Condition<unknown>[];
   readonly examples: readonly Example[];
   readonly outside: SimulateOptions["outside"];
@@ -44,6 +47,7 @@ export interface Simulation extends Variation {
   readonly view: ((state: unknown) => unknown) | undefined;
   readonly members: number | undefined;
   readonly faults: FaultMix<MachineFault>;
+  readonly keys: SimulateOptions["keys"];
   readonly machineFile: MachineFile | undefined;
   readonly harmlessReads: readonly string[];
   /** In replays: an object that no state may hold; see shared-objects.ts. */
@@ -54,6 +58,8 @@ export const MAX_MEMBERS = 7;
 /** The options that describe a test, as opposed to its file, seed and budget. */
 export const TEST_FIELDS = [
   "generate",
+  "fromSchemas",
+  "caller",
   "invariants",
   "sometimes",
   "examples",
@@ -63,6 +69,7 @@ export const TEST_FIELDS = [
   "view",
   "members",
   "faults",
+  "keys",
   "alike",
   "harmlessReads",
   "upgradeFrom",
@@ -90,23 +97,20 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
   if (seconds !== undefined && !(typeof seconds === "number" && seconds > 0)) {
     throw new RangeError(`seconds is ${kindOf(seconds)}: give a number above 0`);
   }
+  checkKeySettings(options.keys);
   // A typed .wasm file carries the machine that it replaces.
   const carried = machine.previous?.generate === undefined ? undefined : machine.previous;
   const previous = checkPrevious(machine, (options.upgradeFrom as Machine | undefined) ?? carried);
-  const generate = checkGenerators(machine, options.generate ?? machine.generate ?? {});
-  const generated = Object.keys(generate).flatMap((name) =>
+  const sources = sourcesOf(machine, options);
+  const generated = [...sources.calls.keys()].flatMap((name) =>
     (["command", "query"] as const)
       .filter((kind) => Object.hasOwn(handlersOf(machine, kind), name))
       .map((kind) => ({ kind, name })),
   );
-  if (!generated.some(({ kind }) => kind === "command") && program === undefined && examples.length === 0) {
-    const names = Object.keys(machine.commands).filter((name) => machine.due?.[name] === undefined);
-    if (names.length > 0) throw new TypeError(`generate names no command: give the inputs of ${names.join(" or ")}`);
-  }
   return {
     machine,
     previous,
-    generate,
+    sources,
     generated,
     invariants: listConditions("invariants", options.invariants),
     sometimes: listConditions("sometimes", options.sometimes),
@@ -114,10 +118,11 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     examples,
     outside,
     program,
-    coverage: openGoals(Object.keys(options.sometimes ?? {}), Object.keys(generate), Object.keys(machine.due ?? {})),
+    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, Object.keys(machine.due ?? {})),
     view,
     members,
     faults: parseFaults(faults),
+    keys: options.keys,
     alike,
     machineFile: checkMachineFile(options.machineFile),
     harmlessReads: checkHarmlessReads(options.harmlessReads),
@@ -137,21 +142,6 @@ function listConditions<Holds>(option: string, conditions: Readonly<Record<strin
   expectObject(option, conditions);
   for (const [name, holds] of Object.entries(conditions)) expectFunction(`"${name}" of ${option}`, holds ?? null);
   return Object.entries(conditions);
-}
-
-function checkGenerators({ commands, name, queries }: Machine, generate: object): Simulation["generate"] {
-  expectObject("generate", generate);
-  const known = [...Object.keys(commands), ...Object.keys(queries)];
-  for (const [key, generator] of Object.entries(generate)) {
-    if (!known.includes(key))
-      throw new TypeError(`generate.${key} is no command or query of "${name}": there are ${known.join(", ")}`);
-    if (typeof generator !== "function" && typeof generator?.generate !== "function") {
-      throw new TypeError(
-        `generate.${key} is ${kindOf(generator)}: give a function such as (random) => random.below(10), or an arbitrary`,
-      );
-    }
-  }
-  return generate as Simulation["generate"];
 }
 
 function checkPrevious({ name, version }: Machine, previous: Machine | undefined): Machine | undefined {

@@ -113,10 +113,11 @@ function showState(state: unknown): string {
 }
 
 export function callText(
-  { input, isTimer, name }: Pick<Call, "name" | "input" | "isTimer">,
+  { caller, input, isTimer, name }: Pick<Call, "name" | "input" | "caller" | "isTimer">,
   outcome: Outcome | undefined,
 ): string {
-  const call = `${isTimer === true ? "timer " : ""}${name}(${input === undefined ? "" : show(input)})`;
+  const by = caller === undefined ? "" : ` by ${show(caller)}`;
+  const call = `${isTimer === true ? "timer " : ""}${name}(${input === undefined ? "" : show(input)})${by}`;
   return outcome === undefined ? call : `${call} → ${showOutcome(outcome)}`;
 }
 

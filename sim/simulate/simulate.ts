@@ -41,19 +41,18 @@ export class MachineFailure extends Error {
 /**
  * Tests a machine. Solo runs first try many commands on one copy, to find bugs of logic. Cluster runs then start replicas in virtual time,
  * under faults of the network, the disks, the processes and the clocks. They check that all members agree, and that every call is
- * linearizable and takes effect once. The invariants must hold in both.
+ * linearizable and takes effect once. The invariants must hold in both. Inputs come from the machine's schemas, or from `generate`.
  * @returns what the runs have done
  * @throws {MachineFailure} that explains the smallest failing run it found
  * @example
  * test("no money is lost", () =>
  *   simulate(bank, {
- *     generate: { transfer: (random) => ({ from: random.pick(NAMES), to: random.pick(NAMES), amount: random.below(500) }) },
  *     invariants: { "money is conserved": (state) => sum(state.accounts.values()) === 1000 },
  *   }));
  */
-export async function simulate<State, C, Q, Outside = undefined>(
-  machine: Machine<State, C, Q>,
-  options: GivenOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside> = {},
+export async function simulate<State, C, Q, Outside = undefined, Caller = unknown>(
+  machine: Machine<State, C, Q, Caller>,
+  options: GivenOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside, NoInfer<Caller>> = {},
 ): Promise<SimulationSummary> {
   const untyped = options as unknown as SimulateOptions;
   const simulation = checkSimulation(machine as Machine, untyped);

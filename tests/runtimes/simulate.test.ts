@@ -6,7 +6,7 @@ import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.
 import { projectWithPrograms, run } from "./programs.js";
 
 const PACKAGES = Object.fromEntries(
-  ["better-sqlite3", "luxon", "zod"].map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]),
+  ["arktype", "better-sqlite3", "luxon", "zod"].map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]),
 );
 
 it.each([
@@ -14,4 +14,8 @@ it.each([
   { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
 ])("$driver: each cause of a disagreement is named, and a correct machine passes", async ({ driver, program }) => {
   expect(await run(projectWithPrograms(PACKAGES), program, ["simulate.mjs", driver])).toBe("passed");
+});
+
+it("inputs are drawn from the schemas of zod and ArkType", async () => {
+  expect(await run(projectWithPrograms(PACKAGES), process.execPath, ["simulate-schemas.mjs"])).toBe("passed");
 });

@@ -11,6 +11,5 @@ test("no money is lost", async () => {
       balance: (random) => random.pick(NAMES),
     },
     invariants: { "money is conserved": ({ accounts }) => [...accounts.values()].reduce((a, b) => a + b) === 1000 },
-    runs: 3,
   });
 });

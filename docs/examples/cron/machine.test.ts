@@ -3,5 +3,5 @@ import { simulate } from "metalraft/sim";
 import { cron } from "./machine.ts";
 
 test("all members agree on the periods", async () => {
-  await simulate(cron, { generate: { claim: () => undefined, claimed: () => undefined }, runs: 3 });
+  await simulate(cron);
 });

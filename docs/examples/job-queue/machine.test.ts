@@ -11,6 +11,5 @@ test("all members agree on the jobs", async () => {
       count: () => undefined,
     },
     view: (db) => db.prepare("SELECT * FROM jobs ORDER BY id").all(),
-    runs: 3,
   });
 });

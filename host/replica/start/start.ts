@@ -206,7 +206,7 @@ function checkOptions(options: ReplicaOptions): void {
   checkKeySettings(options.keys);
 }
 
-function checkKeySettings(keys: KeySettings = {}): void {
+export function checkKeySettings(keys: KeySettings = {}): void {
   expectObject("keys", keys);
   expectKnownFields("keys", keys, ["lifetime", "maxBytes"]);
   if (keys.lifetime !== undefined) expectWhole("keys.lifetime", keys.lifetime, 1, Number.MAX_SAFE_INTEGER);

@@ -46,7 +46,7 @@ export type Decision =
   | { readonly response: Uint8Array }
   | { readonly entry: Entry; readonly keep: (response: Uint8Array | null) => void };
 
-const DEFAULT_KEY_LIFETIME = 86_400_000;
+export const DEFAULT_KEY_LIFETIME = 86_400_000;
 const DEFAULT_KEY_BYTES = 128 << 20;
 /** The memory of a stored key besides its characters and its response. */
 export const BYTES_PER_KEY = 512;

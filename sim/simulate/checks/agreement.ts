@@ -4,6 +4,7 @@ import type { Machine } from "../../../host/machine/machine.js";
 import { decodeOutcome, encodeError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { type Difference, findStateDifference, show } from "./difference.js";
 import type { Finding } from "./finding.js";
+import { withVariables } from "./wasm-state.js";
 
 /** A copy of the machine: a member's process, or the model. */
 export interface Runner {
@@ -33,7 +34,9 @@ export function runnerOf(id: number): Runner {
 
 /** @param subject such as `command "push"` */
 export function checkAgreement(subject: string, first: Execution, second: Execution): Finding | undefined {
-  const inState = first.state === undefined ? undefined : findStateDifference(first.state, second.state);
+  const inBytes = first.state === undefined ? undefined : findStateDifference(first.state, second.state);
+  const named = ({ code, state }: Execution) => withVariables(code, state);
+  const inState = inBytes && (findStateDifference(named(first), named(second)) ?? inBytes);
   const difference = inState ?? differenceOfOutcomes(first.outcome, second.outcome);
   if (difference === undefined) return undefined;
   const effect = inState === undefined ? "gives different results" : "leaves different states";

@@ -3,8 +3,8 @@
 import { reasonOf } from "../../../host/base/fs-errors.js";
 import { isPromise, type MaybePromise } from "../../../host/machine/machine.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
-import type { MachineStep } from "../api.js";
-import { resultOf } from "../calls.js";
+import type { MachineStep, StepContext } from "../api.js";
+import { type Arguments, resultOf } from "../calls.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Condition, Simulation } from "../options.js";
 import { show } from "./difference.js";
@@ -17,25 +17,52 @@ export interface Breach {
   readonly isAsync?: boolean;
 }
 
-export function stepOf(name: string, input: unknown, outcome: Outcome, now: number): MachineStep {
-  return { name, input, result: resultOf(outcome), error: "error" in outcome ? outcome.error : undefined, now };
+/** Ends a condition that reads `step.before` where that is not known. The condition counts as not evaluated. */
+export const NO_STATE_BEFORE = Symbol("no state before");
+
+/** `before` is no field, so a condition can print or spread a step without its cost. */
+export class Step implements MachineStep, StepContext {
+  readonly input: unknown;
+  readonly caller: unknown;
+  readonly result: unknown;
+  readonly error: unknown;
+  readonly #before: () => unknown;
+
+  constructor(
+    readonly name: string,
+    { caller, input }: Arguments,
+    outcome: Outcome,
+    readonly now: number,
+    before: () => unknown,
+  ) {
+    this.input = input;
+    this.caller = caller;
+    this.result = resultOf(outcome);
+    this.error = "error" in outcome ? outcome.error : undefined;
+    this.#before = before;
+  }
+
+  get before(): unknown {
+    return this.#before();
+  }
 }
 
 /** Notes the `sometimes` that are true, and checks the invariants. Only a durable machine's conditions may be async. */
 export function checkConditions(
   simulation: Simulation,
   state: unknown,
-  step: MachineStep | undefined,
+  step: Step | undefined,
   isDurable: boolean,
 ): MaybePromise<Breach | undefined> {
   const { coverage, invariants, sometimes } = simulation;
   if (coverage.sometimes.size === 0) return findBreach(invariants, state, step, isDurable);
-  const note = ([name, isTrue]: Condition<MachineStep | undefined>) =>
+  const note = ([name, isTrue]: Condition<Step | undefined>) =>
     settle(
       () => isTrue(state, step),
       (outcome) => {
         if (resultOf(outcome)) coverage.sometimes.delete(name);
-        else if ("error" in outcome && step !== undefined) coverage.sometimes.set(name, reasonOf(outcome.error));
+        else if ("error" in outcome && outcome.error !== NO_STATE_BEFORE && step !== undefined)
+          coverage.sometimes.set(name, reasonOf(outcome.error));
       },
     );
   const noted = sometimes
@@ -57,7 +84,8 @@ export function findBreach<Argument>(
   const evaluated = settle(
     () => holds(state, argument),
     (outcome): Breach | undefined => {
-      if ("error" in outcome) return { name, reason: reasonOf(outcome.error) };
+      if ("error" in outcome)
+        return outcome.error === NO_STATE_BEFORE ? undefined : { name, reason: reasonOf(outcome.error) };
       return outcome.result === undefined || outcome.result ? undefined : { name, reason: undefined };
     },
   );

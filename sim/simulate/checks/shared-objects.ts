@@ -33,6 +33,24 @@ export function checkSharing(state: unknown, shared: object, where: string): Fin
   };
 }
 
+/** `users[name].count++` changes one of these if the name is "__proto__" or "constructor". */
+const BUILT_INS = Object.entries({ "Object.prototype": Object.prototype, Object }).map(
+  ([name, object]) => [name, object, new Set(Object.keys(object))] as const,
+);
+
+/** It also undoes the change, which would break the simulator and the other tests of the process. */
+export function checkBuiltIns(subject: () => string): Finding | undefined {
+  let finding: Finding | undefined;
+  for (const [name, object, known] of BUILT_INS) {
+    for (const key of Object.keys(object)) {
+      if (known.has(key) || !Reflect.deleteProperty(object, key)) continue;
+      const text = `${subject()} sets ${name}${propertyStep(key)}, which no snapshot holds: keep keys from an input in a Map.`;
+      finding = { rule: SHARING_RULE, text };
+    }
+  }
+  return finding;
+}
+
 /** Every object of a state, with the first wanted path to it. */
 export function pathsOf(state: unknown, isWanted: (path: string) => boolean = () => true): Map<object, string> {
   const paths = new Map<object, string>(isObject(state) && isWanted("state") ? [[state, "state"]] : []);

@@ -1,11 +1,16 @@
 /** The rules for one state, and its copies. */
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
+import type { Machine } from "../../../host/machine/machine.js";
 import { checkState } from "../../../host/machine/state-codec.js";
+import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { type Call, subjectOf } from "../calls.js";
 import type { Simulation } from "../options.js";
+import { showOutcome } from "./agreement.js";
+import { type Coverage, noteWarning } from "./coverage.js";
 import { changeLine, findStateDifference } from "./difference.js";
 import type { Finding } from "./finding.js";
+import { withVariables } from "./wasm-state.js";
 
 /** @param where such as `after command "push"` */
 export function checkPlainData(state: unknown, where: string): Finding | undefined {
@@ -26,6 +31,21 @@ export function checkUnchanged(query: Call, before: unknown, after: unknown): Fi
   };
 }
 
+/** Warns if a command has changed the state before it threw. Its caller will assume that nothing has happened. */
+export function noteChangeBeforeThrow(
+  coverage: Coverage,
+  call: Call,
+  outcome: Outcome,
+  before: unknown,
+  after: unknown,
+): void {
+  const difference = "error" in outcome && before !== undefined ? findStateDifference(before, after) : undefined;
+  if (difference === undefined) return;
+  const text = `${subjectOf(call)} changes the state, and then ${showOutcome(outcome)}. The change stays.\n${changeLine(difference)}`;
+  const hint = "Check before you change anything. If the change is meant, return a result in place of the error.";
+  noteWarning(coverage, "changed-then-threw", call.name, `${text}\n  ${hint}`);
+}
+
 /** A state that is not plain data cannot be copied, and is reported. */
 export function copyState(state: unknown): unknown {
   try {
@@ -39,8 +59,9 @@ export function copyState(state: unknown): unknown {
  * A state as a failure shows it. A state in memory is compared whole, and its view only shows it.
  * @param compared of a durable machine, the view already
  */
-export function shownState({ view }: Simulation, compared: unknown, isDurable: boolean): unknown {
-  if (isDurable || view === undefined || compared === undefined) return compared;
+export function shownState({ view }: Simulation, code: Machine, compared: unknown, isDurable: boolean): unknown {
+  if (isDurable || compared === undefined) return compared;
+  if (view === undefined) return withVariables(code, compared);
   try {
     return view(copyState(compared));
   } catch (error) {

@@ -10,6 +10,7 @@ import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
 import type { Call } from "../calls.js";
 import { differenceOfOutcomes } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
+import type { Simulation } from "../options.js";
 import { seal } from "./envelope.js";
 import type { Completion, History } from "./history.js";
 import type { ClientCall } from "./plan.js";
@@ -40,6 +41,7 @@ export class Clients {
 
   /** @param padding see `Plan.padding` */
   constructor(
+    private readonly simulation: Simulation,
     private readonly world: ReplicaWorld,
     private readonly history: History,
     private readonly report: (finding: Finding) => void,
@@ -61,7 +63,9 @@ export class Clients {
 
   /** @returns undefined if there was no response */
   async call(call: ClientCall): Promise<Outcome | undefined> {
-    const key = call.kind === "command" && call.seed % KEYED_CALLS === 0 ? `simulated call ${call.id}` : undefined;
+    // A key that can expire would not always prevent a second effect.
+    const isKeyed = call.kind === "command" && call.seed % KEYED_CALLS === 0 && this.simulation.keys === undefined;
+    const key = isKeyed ? `simulated call ${call.id}` : undefined;
     this.#open++;
     const first = await this.#attempt(call, call.member, key);
     const repeat = key === undefined ? first : await this.#attempt(call, call.member + 1, key, first.floor);
@@ -78,11 +82,14 @@ export class Clients {
     const host = up()[member % up().length];
     const floor = firstFloor ?? this.#seen;
     // An older version may lack it.
-    const caller = host?.up?.[call.kind === "command" ? "commands" : "queries"][call.name];
-    if (host === undefined || caller === undefined) return { floor, outcome: undefined };
+    const submit = host?.up?.[call.kind === "command" ? "commands" : "queries"][call.name];
+    if (host === undefined || submit === undefined) return { floor, outcome: undefined };
     if (!this.members.has(call)) this.members.set(call, host.id);
     const envelope = seal(call, call.input, call.kind === "command" ? this.#padding : undefined);
-    const responded = caller(envelope, key === undefined ? undefined : { key }).then(
+    const { machine, previous = machine } = this.simulation;
+    const hasCaller = call.caller !== undefined && (host.isUpgraded ? machine : previous).caller !== undefined;
+    const options = { ...(key !== undefined && { key }), ...(hasCaller && { caller: call.caller }) };
+    const responded = submit(envelope, options).then(
       (result) => ({ result }),
       (error: unknown) => ({ error }),
     );

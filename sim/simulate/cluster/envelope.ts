@@ -5,7 +5,7 @@
 
 import { validateInput } from "../../../host/machine/inputs.js";
 import type { Machine } from "../../../host/machine/machine.js";
-import type { InputSchema, Inputs, SchemaResult } from "../../../host/machine/schema.js";
+import type { InputSchema, SchemaResult } from "../../../host/machine/schema.js";
 import type { Call } from "../calls.js";
 import { andThen } from "../maybe-async.js";
 
@@ -22,13 +22,13 @@ export function unseal(value: unknown): { readonly id: number | undefined; reado
 }
 
 /**
- * A machine's schemas, made to look inside an envelope.
+ * A machine's schemas, made to look inside an envelope. A caller has none.
  * @param around runs each validation
  */
 export function schemasForEnvelopes(
   machine: Machine,
   around: <Result>(id: number | undefined, validate: () => Result) => Result,
-): Inputs | undefined {
+): Pick<Machine, "inputs" | "caller"> {
   const wrap = (name: string, schema: InputSchema): InputSchema => {
     const validate = (value: unknown) => {
       if (!isEnvelope(value)) return around(undefined, () => schema["~standard"].validate(value));
@@ -38,8 +38,11 @@ export function schemasForEnvelopes(
     };
     return { "~standard": { version: 1, vendor: schema["~standard"].vendor, validate } };
   };
-  const { inputs } = machine;
-  return inputs && Object.fromEntries(Object.entries(inputs).map(([name, schema]) => [name, wrap(name, schema)]));
+  const { caller, inputs } = machine;
+  return {
+    inputs: inputs && Object.fromEntries(Object.entries(inputs).map(([name, schema]) => [name, wrap(name, schema)])),
+    caller: caller && wrap("", caller),
+  };
 }
 
 function isEnvelope(value: unknown): value is Envelope {

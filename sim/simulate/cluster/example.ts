@@ -8,7 +8,7 @@ import type { ClusterExample } from "../api.js";
 import { copyValue } from "../calls.js";
 import { handlersOf } from "../environment/invoke.js";
 import { MAX_MEMBERS } from "../options.js";
-import { capacityOf, isCall, KEYS, OVERTIMES, type Plan, type Step, seedOfCall } from "./plan.js";
+import { capacityOf, isCall, OVERTIMES, type Plan, type Step, seedOfCall } from "./plan.js";
 
 const NUMBERS = ["duration", "chaos", "snapshotEntries", "keepEntries", "maxMessage", "padding"] as const;
 const OTHER_STEPS = ["aimed", "clock", "upgrade"];
@@ -21,8 +21,16 @@ export function exampleOfPlan({ duration, injections, padding, settings, steps }
   const faults = formatHostFaults(settings.faults);
   const listed = steps.map((step) => {
     if (!isCall(step)) return step;
-    const { at, id, input, kind, member, name } = step;
-    return { kind, name, ...(input !== undefined && { input }), at, member, id };
+    const { at, caller, id, input, kind, member, name } = step;
+    return {
+      kind,
+      name,
+      ...(input !== undefined && { input }),
+      ...(caller !== undefined && { caller }),
+      at,
+      member,
+      id,
+    };
   });
   return {
     steps: [...listed, ...injections.map(({ what: _, ...injection }) => injection)],
@@ -56,7 +64,7 @@ export function planOfExample(what: string, example: ClusterExample, machine: Ma
   const capacity = { ...capacityOf(maxMessage), keepEntries };
   const faults = parseHostFaults(String(cluster.faults));
   return {
-    settings: { seed, members, faults, chaos, snapshotEntries, keys: KEYS, capacity },
+    settings: { seed, members, faults, chaos, snapshotEntries, capacity },
     duration,
     padding,
     overtimes: OVERTIMES,

@@ -3,15 +3,15 @@
  * first member to apply a command writes it down. Every later one is compared with that, also after a restart or a snapshot.
  */
 
-import { type Call, subjectOf } from "../calls.js";
+import { type Arguments, type Call, subjectOf } from "../calls.js";
 import { checkAgreement, describe, type Execution, type Runner } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 
 /** A call, as a runner ran it. The outcome is a copy. */
 export interface Executed extends Execution {
   readonly call: Call;
-  /** A copy of the input that the handler got. */
-  readonly input: unknown;
+  /** As the machine's schemas returned them. */
+  readonly given: Arguments;
 }
 
 /** A command. */

@@ -98,11 +98,11 @@ class Model {
 
   /** The observed machine takes note of the outcome, and draws the call's own random numbers. */
   #repeat(executed: Applied | Completion): MaybePromise<void> {
-    const { call, input } = executed;
+    const { call, given } = executed;
     const handler = handlersOf(this.#observed.machine, call.kind)[call.name];
     const context = "index" in executed ? { index: executed.index, now: executed.now, random: () => 0 } : undefined;
     return settle(
-      () => handler?.(this.#store.state, seal(call, input), context),
+      () => handler?.(this.#store.state, seal(call, given.input), { ...context, caller: given.caller }),
       (outcome) => {
         if ("error" in outcome && context !== undefined && this.#observed.machine.isAtomic === true)
           this.#store.undoCommand();

@@ -6,19 +6,19 @@ import {
   isPromise,
   type Machine,
   type MaybePromise,
+  type QueryContext,
   type StateStore,
 } from "../../../host/machine/machine.js";
 import { isSqliteError } from "../../../host/machine/store-errors.js";
 import { decodeOutcome, encodeError, encodeResult, type Outcome } from "../../../host/replica/state/outcome.js";
-import type { MachineStep } from "../api.js";
-import { type Call, copyValue, lazyRandom, subjectOf } from "../calls.js";
+import { type Arguments, type Call, copyValue, lazyRandom, subjectOf } from "../calls.js";
 import { causeOf, describe, line, type Runner } from "../checks/agreement.js";
-import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
+import { brokenInvariant, checkConditions, NO_STATE_BEFORE, Step } from "../checks/conditions.js";
 import { findStateDifference } from "../checks/difference.js";
 import type { Finding } from "../checks/finding.js";
 import { checkOutcome, returnsNoData, returnsPromise } from "../checks/outcomes.js";
 import { checkSharing } from "../checks/shared-objects.js";
-import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
+import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, type Read, within } from "../environment/environment.js";
 import { invoke } from "../environment/invoke.js";
@@ -53,7 +53,7 @@ export interface MachineProcess {
 /** The event that has led to a state. */
 interface Arrival {
   readonly code: Machine;
-  readonly step: MachineStep | undefined;
+  readonly step: Step | undefined;
   /** Such as `after command "push"`. */
   readonly where: string;
 }
@@ -105,7 +105,9 @@ export class ObservedMachine {
     const after = isMigration ? `the migration to version ${version}` : `command "${last?.call.name}"`;
     const where = last === undefined ? "before the first command" : `after ${after}`;
     const step =
-      last === undefined || isMigration ? undefined : stepOf(last.call.name, last.input, last.outcome, last.now);
+      last === undefined || isMigration
+        ? undefined
+        : new Step(last.call.name, last.given, last.outcome, last.now, this.#stateAt(position - 1, version));
     const compare = (view: unknown) => {
       const known = history.checkpoint(position, version);
       const difference = known && findStateDifference(known.state, view);
@@ -131,12 +133,12 @@ export class ObservedMachine {
       commands: byName(
         code.commands,
         (name) => (_: unknown, sealed: unknown, context: CommandContext) =>
-          andThen(this.#takeReplacing(), () => this.#execute(code, name, sealed, context)),
+          andThen(this.#takeReplacing(), () => this.#execute(code, name, sealed, context, context.caller)),
       ),
       queries: byName(
         code.queries,
-        (name) => (_: unknown, sealed: unknown) =>
-          this.process.isAlive() ? track(this.#execute(code, name, sealed, undefined)) : undefined,
+        (name) => (_: unknown, sealed: unknown, context?: QueryContext) =>
+          this.process.isAlive() ? track(this.#execute(code, name, sealed, undefined, context?.caller)) : undefined,
       ),
       due:
         due &&
@@ -145,7 +147,7 @@ export class ObservedMachine {
           (name) => (state: unknown) =>
             calls.mayRunTimers && this.process.isAlive() ? track(due[name]?.(state)) : undefined,
         ),
-      inputs: schemasForEnvelopes(code, (id, validate) => {
+      ...schemasForEnvelopes(code, (id, validate) => {
         const occasion = {
           member: 1,
           caller: "a schema",
@@ -161,6 +163,15 @@ export class ObservedMachine {
   /** `context.now` of this member's last command. */
   get #time(): number {
     return this.run.history.commands[this.#position - 1]?.now ?? EPOCH;
+  }
+
+  /** For `step.before`. Of a durable store, the history has only the view. */
+  #stateAt(position: number, version: number): () => unknown {
+    return () => {
+      const known = this.isDurable ? undefined : this.run.history.checkpoint(position, version);
+      if (known === undefined) throw NO_STATE_BEFORE;
+      return copyState(known.state);
+    };
   }
 
   #takeReplacing(): unknown {
@@ -201,7 +212,7 @@ export class ObservedMachine {
    * Runs a handler and then its checks, and ends as the handler did.
    * @param given undefined for a query
    */
-  #execute(code: Machine, name: string, sealed: unknown, given: CommandContext | undefined): unknown {
+  #execute(code: Machine, name: string, sealed: unknown, given: CommandContext | undefined, caller: unknown): unknown {
     const { calls, report, simulation } = this.run;
     const { durability, state } = this.#store as StateStore;
     const { id, input } = unseal(sealed);
@@ -215,19 +226,26 @@ export class ObservedMachine {
       onRead: (read: Read) => noteRead(simulation, read),
     };
     const environment = new CallEnvironment(simulation, occasion);
-    const ending = invoke(code, call, environment, [state, copyValue(input), context]);
+    const ending = invoke(code, call, environment, state, { input, caller }, context);
     if (isPromise(ending) && !this.isDurable) report(returnsPromise(call));
     const check = (outcome: Outcome) => {
       if (!this.process.isAlive() || (given && "error" in outcome && durability?.isFatal(outcome.error) === true))
         return;
       if (code === simulation.machine) report(checkOutcome(simulation.coverage, call, outcome));
-      const executed = { call, code, input, outcome: this.#copyOf(call, outcome), runner: this.#runner };
+      const executed = {
+        call,
+        code,
+        given: { input, caller },
+        outcome: this.#copyOf(call, outcome),
+        runner: this.#runner,
+      };
       // The step has the error itself, so that a condition can test its class.
-      const step = stepOf(
+      const step = new Step(
         name,
-        copyValue(input),
+        copyValue(executed.given) as Arguments,
         "error" in outcome ? outcome : this.#copyOf(call, outcome),
         occasion.now,
+        this.#stateAt(this.#position, code.version),
       );
       const arrival = { code, step, where: `after ${subjectOf(call)}` };
       return context === undefined ? this.#queried(executed, arrival) : this.#applied(executed, arrival, context);
@@ -244,9 +262,13 @@ export class ObservedMachine {
 
   #applied(executed: Executed, arrival: Arrival, { index, now }: CommandContext): unknown {
     const from = this.#position++;
-    return this.#observe(arrival, `applies "${executed.call.name}" at index ${index}`, (view) =>
-      this.run.history.apply(from, { ...executed, index, now }, view),
-    );
+    const { history, simulation } = this.run;
+    const { call, code, outcome } = executed;
+    return this.#observe(arrival, `applies "${call.name}" at index ${index}`, (view) => {
+      const before = code === simulation.machine ? history.checkpoint(from, code.version)?.state : undefined;
+      if (from === history.commands.length) noteChangeBeforeThrow(simulation.coverage, call, outcome, before, view);
+      history.apply(from, { ...executed, index, now }, view);
+    });
   }
 
   #queried(executed: Executed, arrival: Arrival): unknown {
@@ -258,7 +280,7 @@ export class ObservedMachine {
       const known = this.run.history.checkpoint(position, code.version);
       const finding = known && checkUnchanged(call, known.state, view);
       if (finding === undefined) return this.process.id === 0 ? undefined : this.#checkConditions(arrival, view);
-      this.#record(position, `runs the query "${call.name}"`, copyState(view));
+      this.#record(code, position, `runs the query "${call.name}"`, copyState(view));
       return this.run.report(finding);
     });
   }
@@ -286,16 +308,16 @@ export class ObservedMachine {
         return { state: copyState(view), code, runner };
       });
       const differs = !isFirst && this.run.isBroken();
-      this.#record(position, text, differs ? copyState(view) : history.checkpoint(position, code.version)?.state);
+      this.#record(code, position, text, differs ? copyState(view) : history.checkpoint(position, code.version)?.state);
       // Without a view, nothing shows that the other members have the same state.
       return isFirst || view === undefined ? this.#checkConditions(arrival, view) : undefined;
     });
   }
 
   /** @param state a copy that nothing changes */
-  #record(position: number, text: string, state: unknown): void {
+  #record(code: Machine, position: number, text: string, state: unknown): void {
     const { isDurable, process, run } = this;
-    const shown = () => shownState(run.simulation, state, isDurable);
+    const shown = () => shownState(run.simulation, code, state, isDurable);
     run.observed({ member: process.id, position, text, shown }, isDurable ? undefined : this.#store?.state);
   }
 
@@ -306,7 +328,7 @@ export class ObservedMachine {
     const [isDurable, runner] = [this.isDurable, this.#runner];
     return andThen(checkConditions(simulation, this.stateForConditions(), step, isDurable), (breach) => {
       const who = isDurable && runner.origin !== undefined ? `: ${causeOf(runner, runner)}` : "";
-      this.run.report(breach && brokenInvariant(breach, where + who, shownState(simulation, view, isDurable)));
+      this.run.report(breach && brokenInvariant(breach, where + who, shownState(simulation, code, view, isDurable)));
     });
   }
 

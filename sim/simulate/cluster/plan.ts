@@ -8,7 +8,7 @@ import type { ReplicaWorldSettings } from "../../host-world/replicas/context.js"
 import { HOST_CAPACITY } from "../../host-world/settings.js";
 import type { Call } from "../calls.js";
 import { EPOCH } from "../environment/environment.js";
-import { Inputs } from "../inputs.js";
+import { Inputs } from "../inputs/inputs.js";
 import type { Simulation } from "../options.js";
 import { AIMED_FAULTS, type Aim, aimOf, drawFaultMix, focusOf, needsLongWrites } from "./focus.js";
 
@@ -84,8 +84,6 @@ const LONG_PADDING = 2000;
 const ENVELOPE_BYTES = 1024;
 /** The room for an input that is not known before the run. */
 const OPEN_INPUT_BYTES = 12_000;
-/** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
-export const KEYS = { lifetime: 3650 * 864e5 };
 const MAX_AIMED_FAULTS = 10;
 /** Long enough for the others to elect a leader, and for that to act. */
 const PAUSES = [600, 800, 1000, 2500];
@@ -139,7 +137,6 @@ export function drawPlan(simulation: Simulation, seed: number): Plan {
     faults,
     chaos: focus === undefined ? random.pick(CHAOS_INTERVALS) : FOCUSED_CHAOS_INTERVAL,
     snapshotEntries: simulation.faults.has("snapshot") ? random.pick(SNAPSHOT_ENTRIES) : 0,
-    keys: KEYS,
     capacity: { ...capacityFor(simulation, calls, padding), keepEntries: random.pick(KEPT_ENTRIES) },
   };
   steps.push(...drawAimedFaults(simulation, aim, random, moment));

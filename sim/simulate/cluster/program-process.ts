@@ -23,7 +23,7 @@ import { unseal } from "./envelope.js";
 
 export type AwaitPoint = "call" | "response" | "sleep";
 
-export interface ProgramCall extends Pick<Call, "kind" | "name" | "input"> {
+export interface ProgramCall extends Pick<Call, "kind" | "name" | "input" | "caller"> {
   readonly at: number;
   readonly member: number;
   /** As the program got it. */
@@ -42,6 +42,7 @@ export interface ProgramWorld {
    */
   strike(replica: RunningReplica, point: AwaitPoint, isCommand: boolean): boolean;
   kill(id: number): void;
+  usesKey(name: string, key: string): void;
 }
 
 interface Parts {
@@ -220,9 +221,12 @@ export class ProgramProcess implements Environment {
     const { member, replica } = this.parts;
     const callers = (kind: Call["kind"], real: object) =>
       Object.fromEntries(
-        Object.entries(real).map(([name, caller]) => [
+        Object.entries(real).map(([name, submit]) => [
           name,
-          (input: unknown, options: unknown) => this.#call({ kind, name, input }, (copy) => caller(copy, options)),
+          (input: unknown, options?: { readonly key?: unknown; readonly caller?: unknown }) => {
+            if (typeof options?.key === "string") this.programs.usesKey(name, options.key);
+            return this.#call({ kind, name, input, caller: options?.caller }, (copy) => submit(copy, options));
+          },
         ]),
       );
     const refuse = (name: string) => () => {
@@ -266,7 +270,7 @@ export class ProgramProcess implements Environment {
     return watched;
   }
 
-  #call(made: Pick<Call, "kind" | "name" | "input">, submit: (input: unknown) => Promise<unknown>): Promise<unknown> {
+  #call(made: Omit<ProgramCall, "at" | "member">, submit: (input: unknown) => Promise<unknown>): Promise<unknown> {
     const { programs } = this;
     const { replica, runtime } = this.parts;
     const wait = (ms: number) => new Promise<void>((resolve) => runtime.after(ms, resolve));

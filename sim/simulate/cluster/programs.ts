@@ -2,9 +2,11 @@
 
 import type { MemberRuntime } from "../../../host/member/runtime.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
+import { DEFAULT_KEY_LIFETIME } from "../../../host/replica/state/deduplication.js";
 import { Random } from "../../base/random.js";
 import type { MemberProcess } from "../../host-world/replicas/context.js";
 import type { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
+import { noteWarning } from "../checks/coverage.js";
 import { formatDuration } from "../failure-file.js";
 import type { Simulation } from "../options.js";
 import type { Listed } from "../report.js";
@@ -37,6 +39,10 @@ export class Programs implements ProgramWorld {
   readonly #processes: ProgramProcess[] = [];
   /** Each with the number of chances that it still lets pass. */
   readonly #armed = new Map<AimedFault, number>();
+  /** The time of each idempotency key's first use. */
+  readonly #keys = new Map<string, number>();
+  /** The skipped time that every program has asked for. It leaves out faults, which no program can avoid. */
+  #sleptMs = 0;
   #pausedId = 0;
   #pausedUntil = -1;
 
@@ -121,6 +127,16 @@ export class Programs implements ProgramWorld {
     this.#host(id)?.end("kill");
   }
 
+  usesKey(name: string, key: string): void {
+    const { coverage, keys: { lifetime = DEFAULT_KEY_LIFETIME } = {} } = this.simulation;
+    const now = this.world.milliseconds + this.#sleptMs;
+    const first = this.#keys.get(key) ?? now;
+    this.#keys.set(key, first);
+    if (now - first < lifetime) return;
+    const text = `a program repeats the key ${JSON.stringify(key)} of "${name}" after ${formatDuration(now - first)}, but keys expire after ${formatDuration(lifetime)}, and the command then runs again: raise keys.lifetime, here and on the real members`;
+    noteWarning(coverage, "key-expired", name, text);
+  }
+
   #waitsForSleeper(until: number): boolean {
     const woken = this.#processes.reduce((sum, { longSleeps }) => sum + longSleeps, 0);
     return woken < MAX_LONG_SLEEPS && this.#processes.some((process) => process.wakesBefore(until));
@@ -154,6 +170,7 @@ export class Programs implements ProgramWorld {
       const times = running.map(({ idleMs }) => idleMs).filter((ms) => ms <= MAX_SKIP);
       if (times.length === 0 || Math.min(...times) < SKIP_INTERVAL) continue;
       const ms = Math.floor(wakesAll && world.faults.on ? Math.max(...times) : Math.min(...times));
+      if (!this.#isPaused) this.#sleptMs += Math.min(...times);
       this.skips.push({
         at: world.milliseconds,
         kind: "fault",

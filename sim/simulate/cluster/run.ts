@@ -7,10 +7,11 @@ import type { MemberProcess, Program } from "../../host-world/replicas/context.j
 import { ReplicaWorld } from "../../host-world/replicas/replica-world.js";
 import type { Call } from "../calls.js";
 import { findBreach } from "../checks/conditions.js";
+import { noteWarning } from "../checks/coverage.js";
 import { show } from "../checks/difference.js";
 import type { Finding } from "../checks/finding.js";
 import { EPOCH } from "../environment/environment.js";
-import { GeneratorError, Inputs } from "../inputs.js";
+import { GeneratorError, Inputs } from "../inputs/inputs.js";
 import type { Simulation } from "../options.js";
 import type { Moment } from "../report.js";
 import { CallTable } from "./call-table.js";
@@ -54,6 +55,8 @@ const OVERTIME_CLOCK_RATE = 3600;
 /** Overtime ends after so many commands, or after so many ms without one. */
 const MAX_OVERTIME_COMMANDS = 500;
 const MAX_IDLE_OVERTIME = 8000;
+/** Longer than all jumps of the clocks together: no program could be correct if its keys expired between two attempts. */
+const LASTING_KEYS = { lifetime: 3650 * 864e5 };
 /** The notices of a member that are the machine's fault, with their rules. */
 const ALARMS: Readonly<Record<string, string>> = { corrupt: "agreement", "migration-failed": "machines run" };
 
@@ -86,8 +89,12 @@ class Run {
     const report = (finding: Finding | undefined) => finding && this.#world.violate(finding.rule, finding.text);
     const history = new History(report);
     this.#script = new Script(injections && { injections, end: { steps: 0, at: duration * MICROSECONDS } });
-    this.#world = new ReplicaWorld(settings, (process) => this.#programOf(process), this.#script);
-    this.#clients = new Clients(this.#world, history, report, plan.padding);
+    this.#world = new ReplicaWorld(
+      { ...settings, keys: simulation.keys ?? LASTING_KEYS },
+      (process) => this.#programOf(process),
+      this.#script,
+    );
+    this.#clients = new Clients(simulation, this.#world, history, report, plan.padding);
     this.#calls = new CallTable(settings.seed, this.#world);
     this.#inputs = new Inputs(simulation);
     this.#programs = new Programs(simulation, this.#world);
@@ -205,6 +212,9 @@ class Run {
       replica.on("notice", ({ kind, message }) => {
         const rule = ALARMS[kind];
         if (rule !== undefined && process.isAlive()) this.#world.violate(rule, message);
+        // Solo runs find the timers that generated calls leave stuck.
+        const { coverage, generated } = this.simulation;
+        if (kind === "due-stuck" && generated.length === 0) noteWarning(coverage, kind, "", message);
       });
       // The program is written for the present machine.
       if (previous === undefined || process.isUpgraded) this.#programs.start(process, replica, runtime);

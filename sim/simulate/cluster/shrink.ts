@@ -11,7 +11,7 @@ import type { Finding } from "../checks/finding.js";
 import { findSharedObject, SHARING_RULE } from "../checks/shared-objects.js";
 import { EPOCH } from "../environment/environment.js";
 import { sourceOf } from "../examples.js";
-import { InputShrinker } from "../input-shrinker.js";
+import { InputShrinker } from "../inputs/shrinker.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
 import { audit, explainSolo } from "../solo/shrink.js";

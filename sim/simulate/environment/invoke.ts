@@ -1,13 +1,13 @@
 /** Runs a function of a machine in a member's environment. */
 
-import type { CommandContext, Machine, MaybePromise } from "../../../host/machine/machine.js";
+import type { CommandContext, Machine, MaybePromise, QueryContext } from "../../../host/machine/machine.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
-import type { Call } from "../calls.js";
+import { type Arguments, type Call, copyValue } from "../calls.js";
 import { settle } from "../maybe-async.js";
 import { type Environment, within, withinAsync } from "./environment.js";
 import { isConnection, overrideFunctions, setRowOrder } from "./sqlite.js";
 
-type Handler = (state: unknown, input: unknown, context?: CommandContext) => unknown;
+type Handler = (state: unknown, input: unknown, context?: CommandContext | QueryContext) => unknown;
 
 export function handlersOf(machine: Machine, kind: Call["kind"]): Readonly<Record<string, Handler>> {
   return (kind === "command" ? machine.commands : machine.queries) as Record<string, Handler>;
@@ -22,16 +22,19 @@ export function enterFor(code: object): typeof within {
   return isAsync(code) ? withinAsync : within;
 }
 
-/** Runs a command or a query that the machine has. The outcome is no copy. */
+/** Runs a command or a query that the machine has. It gets copies of its arguments, and the outcome is no copy. */
 export function invoke(
   machine: Machine,
   { kind, name }: Pick<Call, "kind" | "name">,
   environment: Environment,
-  args: Parameters<Handler>,
+  state: unknown,
+  { caller, input }: Arguments,
+  context: CommandContext | undefined,
 ): MaybePromise<Outcome> {
   const handlers = handlersOf(machine, kind);
   const handler = handlers[name] as Handler;
-  const [state] = args;
+  const third = machine.caller === undefined ? context : { ...context, caller: copyValue(caller) };
+  const args: Parameters<Handler> = [state, copyValue(input), third];
   const db = isConnection(state) ? state : undefined;
   if (db !== undefined) overrideFunctions(db);
   const resetRowOrder = db && setRowOrder(db, environment);

@@ -2,7 +2,7 @@
 
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
 import { detachError, type Outcome } from "../../../host/replica/state/outcome.js";
-import { copyValue, lazyRandom, subjectOf } from "../calls.js";
+import { type Arguments, copyValue, lazyRandom, subjectOf } from "../calls.js";
 import { type Runner, runnerOf } from "../checks/agreement.js";
 import type { Finding } from "../checks/finding.js";
 import { returnsNoData, returnsPromise } from "../checks/outcomes.js";
@@ -19,7 +19,7 @@ import { dumpTables, isConnection } from "../environment/sqlite.js";
 import { LoneStore } from "../lone-store.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
-import { SETUP_INDEX, type SoloCall, type Upgrade } from "./steps.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep, type Upgrade } from "./steps.js";
 
 /** The effects of a step, apart from the state. */
 export interface Effect {
@@ -102,8 +102,14 @@ export class SoloMember {
     return effectIn(environment);
   }
 
-  /** @param input as the machine's schema returned it */
-  call(call: SoloCall, input: unknown): MaybePromise<Effect> {
+  /** @param step undefined for `initial` */
+  take(step: SoloStep | undefined, given: Arguments): MaybePromise<Effect> {
+    if (step === undefined) return this.start();
+    return step.kind === "upgrade" ? this.upgrade(step) : this.call(step, given);
+  }
+
+  /** @param given as the machine's schemas returned them */
+  call(call: SoloCall, given: Arguments): MaybePromise<Effect> {
     const { code, store } = this;
     const { index, kind, now, seed } = call;
     const environment = this.#environment(subjectOf(call), now, seed);
@@ -113,7 +119,7 @@ export class SoloMember {
     });
     const run = () => {
       const context = kind === "command" ? { index, now, random } : undefined;
-      const ending = invoke(code, call, environment, [store.state, copyValue(input), context]);
+      const ending = invoke(code, call, environment, store.state, given, context);
       if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
       effect.finding = returnsPromise(call);
     };

@@ -16,12 +16,13 @@ export function describeSolo(
   const { dissenter, isDurable, steps, taken } = result;
   const { machine, previous } = simulation;
   const start = steps[0]?.now ?? EPOCH;
-  const shown = (state: unknown) => shownState(simulation, state, isDurable);
-  const momentAt = (position: number, member = 1, state = taken[position]?.state): Moment[] => {
+  const shown = (position: number, state = taken[position]?.state) =>
+    shownState(simulation, taken[position]?.code ?? machine, state, isDurable);
+  const momentAt = (position: number, member = 1, state?: unknown): Moment[] => {
     const one = taken[position];
     if (one === undefined) return [];
     const at = (one.step?.now ?? start) - start;
-    return [{ at, member, position, text: `after ${subjectOfStep(one)}`, shown: () => shown(state) }];
+    return [{ at, member, position, text: `after ${subjectOfStep(one)}`, shown: () => shown(position, state) }];
   };
   const target = previous?.version === machine.version ? "the edited code" : `version ${machine.version}`;
   const list = (step: SoloStep, position: number): Listed[] => {
@@ -48,8 +49,8 @@ export function describeSolo(
     ],
     change: {
       subject: taken[last]?.step?.kind === "upgrade" ? "The upgrade" : "The last command",
-      before: shown(taken[last - 1]?.state),
-      after: shown(taken[last]?.state),
+      before: shown(last - 1),
+      after: shown(last),
     },
     example: printExample(steps, machine, (step) => drawing.has(step)),
   };

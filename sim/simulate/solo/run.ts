@@ -5,23 +5,24 @@
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
 import { hashOf } from "../../../host/machine/equality.js";
-import { validateInput } from "../../../host/machine/inputs.js";
+import { validateCaller, validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
-import { copyValue, subjectOf } from "../calls.js";
+import { type Arguments, copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
 import { checkStoredReads } from "../checks/cause.js";
-import { brokenInvariant, checkConditions, stepOf } from "../checks/conditions.js";
+import { brokenInvariant, checkConditions, Step } from "../checks/conditions.js";
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
 import { checkOutcome } from "../checks/outcomes.js";
-import { checkSharing } from "../checks/shared-objects.js";
-import { checkPlainData, checkUnchanged, copyState, shownState } from "../checks/states.js";
+import { checkBuiltIns, checkSharing } from "../checks/shared-objects.js";
+import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, within } from "../environment/environment.js";
 import { framesOf } from "../environment/frames.js";
 import { handlersOf } from "../environment/invoke.js";
-import { GeneratorError, Inputs } from "../inputs.js";
+import { GeneratorError, Inputs } from "../inputs/inputs.js";
+import { CALLER } from "../inputs/sources.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import {
@@ -33,6 +34,7 @@ import {
   versionsOf,
 } from "./member.js";
 import type { StepSource } from "./sources.js";
+import { StateBefore } from "./state-before.js";
 import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 /**
@@ -47,8 +49,8 @@ export type Mode = "fast" | "compared" | "audit";
 export interface Taken {
   /** Undefined for `initial`. */
   readonly step: SoloStep | undefined;
-  /** As the machine's schema returned it. */
-  readonly input: unknown;
+  /** As the machine's schemas returned them. */
+  readonly given: Arguments;
   readonly effect: Effect;
   readonly code: Machine;
   /** A copy of the state afterwards, if one was made. */
@@ -77,10 +79,17 @@ const MAX_DEBT = 5000;
 const QUERIES_PER_CHECK = 64;
 /** Its clock is so far ahead that no other time in a store equals one that it has read. */
 const FUTURE_MEMBER = 3;
+const NO_ARGUMENTS: Arguments = { input: undefined };
 const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
 
-export function runSolo(simulation: Simulation, source: StepSource, mode: Mode): Promise<SoloResult> {
-  return new SoloRun(simulation, source, mode).execute();
+/** @param watched the ids of calls around which the state is copied in any case */
+export function runSolo(
+  simulation: Simulation,
+  source: StepSource,
+  mode: Mode,
+  watched?: ReadonlySet<number>,
+): Promise<SoloResult> {
+  return new SoloRun(simulation, source, mode, watched).execute();
 }
 
 /** Such as `command "push"`. */
@@ -97,6 +106,7 @@ class SoloRun {
   readonly #first: SoloMember;
   readonly #inputs: Inputs;
   readonly #taken: Taken[] = [];
+  readonly #before: StateBefore;
   readonly #liveStates: unknown[] = [];
   /** By member, all that its durable store holds at the end. */
   readonly #contents = new Map<number, unknown>();
@@ -112,16 +122,19 @@ class SoloRun {
     private readonly simulation: Simulation,
     private readonly source: StepSource,
     private readonly mode: Mode,
+    private readonly watched: ReadonlySet<number> | undefined,
   ) {
     const { machine, previous = machine } = simulation;
     const onRead = (read: Read) => noteRead(simulation, read);
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
+    this.#before = new StateBefore(simulation, this.#taken);
   }
 
   async execute(): Promise<SoloResult> {
     const { code, store } = this.#first;
-    await this.#use(this.#first, () => this.#lead());
+    await this.#use(this.#first, () => this.#lead()).finally(() => this.#before.member?.store.discard());
+    if (this.#before.member !== undefined) this.#cost *= 2;
     // A disagreement may be the cause of a broken condition or an error, and then replaces it.
     const isSymptom = this.#finding === undefined || /^(invariant|errors)/.test(this.#finding.rule);
     for (const member of this.#comparesMembers && isSymptom ? this.#others(code) : [])
@@ -163,7 +176,7 @@ class SoloRun {
     const member = this.#first;
     const started = await member.start();
     if (this.#comparesMembers && !member.store.isDurable) this.#finding = checkInitial(member.code);
-    await this.#record(undefined, undefined, started);
+    await this.#record(undefined, NO_ARGUMENTS, started);
     const take = (step: SoloStep | undefined) => this.#take(step);
     while (this.#finding === undefined && !this.source.isOver(member)) {
       const taking = andThen(this.source.next(member, this.#inputs), take);
@@ -185,17 +198,41 @@ class SoloRun {
   #take(step: SoloStep | undefined): unknown {
     const member = this.#first;
     this.#inFlight = step;
-    if (step?.kind === "upgrade") return member.upgrade(step).then((effect) => this.#record(step, undefined, effect));
+    if (step?.kind === "upgrade")
+      return member.upgrade(step).then((effect) => this.#record(step, NO_ARGUMENTS, effect));
     // An older version may lack it.
     if (step === undefined || !Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return this.#skip();
-    if (member.code.inputs === undefined || step.isTimer === true) return this.#call(step, step.input);
-    const { name, now, seed } = step;
-    const environment = new CallEnvironment(this.simulation, { member: 1, caller: `inputs.${name}`, now, seed });
+    const { code } = member;
+    if ((code.inputs ?? code.caller) === undefined || step.isTimer === true)
+      return this.#call(step, { input: step.input });
+    return this.#validate(
+      step,
+      CALLER,
+      () => validateCaller(code, step.caller),
+      (caller) =>
+        this.#validate(
+          step,
+          step.name,
+          () => validateInput(code, step.name, step.input),
+          (input) => this.#call(step, { input, caller }),
+        ),
+    );
+  }
+
+  /** Skips the call if a schema refuses it. */
+  #validate(call: SoloCall, name: string, validate: () => unknown, next: (value: unknown) => unknown): unknown {
+    const { coverage } = this.simulation;
+    const { now, seed } = call;
+    const environment = new CallEnvironment(this.simulation, { member: 1, caller: "a schema", now, seed });
     return settle(
-      () => within(environment, () => validateInput(member.code, name, step.input)),
+      () => within(environment, validate),
       (validation) => {
-        if ("result" in validation) return this.#call(step, validation.result);
-        checkOutcome(this.simulation.coverage, step, validation);
+        if ("result" in validation) {
+          if (name !== CALLER || call.caller !== undefined) coverage.unmet.delete(name);
+          return next(validation.result);
+        }
+        if (coverage.unmet.has(name)) coverage.unmet.set(name, reasonOf(validation.error));
+        checkOutcome(coverage, call, validation);
         return this.#skip();
       },
     );
@@ -206,30 +243,33 @@ class SoloRun {
     this.#cost += COSTS.inMemory.step;
   }
 
-  #call(call: SoloCall, input: unknown): unknown {
+  #call(call: SoloCall, given: Arguments): unknown {
     const { coverage, machine } = this.simulation;
     if (call.kind === "command") this.#lastCommandTime = call.now;
-    if (this.#isSampled(call)) this.#capture(this.#taken.at(-1) as Taken);
-    return andThen(this.#first.call(call, input), (effect) => {
-      this.#inputs.completed(call, effect.outcome);
-      // The errors of the machine before an upgrade are history.
-      this.#finding ??=
-        effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
-      return this.#record(call, input, effect);
-    });
-  }
-
-  #isSampled(step: SoloStep | undefined): boolean {
-    return (
-      step?.kind === "query" &&
-      step.seed % QUERIES_PER_CHECK === 0 &&
-      this.mode === "fast" &&
-      !this.#first.store.isDurable
+    const last = this.#taken.at(-1) as Taken;
+    const captured = this.#isSampled(call) && last.state === undefined ? this.#capture(last) : undefined;
+    return andThen(
+      andThen(captured, () => this.#first.call(call, given)),
+      (effect) => {
+        // Only a schema brings up the texts that reach built-in objects unasked.
+        if (this.#inputs.hasSchemas) this.#finding ??= checkBuiltIns(() => subjectOf(call));
+        this.#inputs.completed(call, effect.outcome);
+        // The errors of the machine before an upgrade are history.
+        this.#finding ??=
+          effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
+        return this.#record(call, given, effect);
+      },
     );
   }
 
-  #record(step: SoloStep | undefined, input: unknown, effect: Effect): unknown {
-    const taken: Taken = { step, input, effect, code: this.#first.code, state: undefined };
+  #isSampled(step: SoloStep | undefined): boolean {
+    if (step?.kind === "command") return this.watched?.has(step.id) === true;
+    const isCheap = this.mode === "fast" && !this.#first.store.isDurable;
+    return step?.kind === "query" && step.seed % QUERIES_PER_CHECK === 0 && isCheap;
+  }
+
+  #record(step: SoloStep | undefined, given: Arguments, effect: Effect): unknown {
+    const taken: Taken = { step, given, effect, code: this.#first.code, state: undefined };
     this.#taken.push(taken);
     this.#inFlight = undefined;
     const { code, store } = this.#first;
@@ -248,24 +288,26 @@ class SoloRun {
 
   #check(taken: Taken): unknown {
     const { effect, step } = taken;
-    if (this.mode === "audit" || this.#isSampled(step))
-      return andThen(this.#capture(taken), () => this.#checkConditions(taken));
-    if (this.mode === "fast") return this.#checkConditions(taken);
+    const isCaptured = this.mode === "audit" || this.#isSampled(step);
+    if (this.mode !== "compared")
+      return andThen(isCaptured ? this.#capture(taken) : undefined, () => this.#checkConditions(taken));
     this.#credit += WORDS_PER_STEP;
     const isAffordable = this.#credit >= (effect.reads.length > 0 ? -MAX_DEBT : 0);
-    return isAffordable || step?.kind === "upgrade" ? this.#capture(taken) : undefined;
+    return isCaptured || isAffordable || step?.kind === "upgrade" ? this.#capture(taken) : undefined;
   }
 
   /** Checks the state after the last step, and keeps a copy. */
   #capture(taken: Taken): unknown {
     return andThen(this.#first.view(), (view) => {
       if (view === undefined) return;
-      const { sharedObject } = this.simulation;
+      const { coverage, machine, sharedObject } = this.simulation;
       const before = this.#taken.at(-2)?.state;
       this.#finding ??= checkPlainData(view, whereOf(taken));
       this.#finding ??= sharedObject && checkSharing(view, sharedObject, whereOf(taken));
       if (taken.step?.kind === "query" && before !== undefined)
         this.#finding ??= checkUnchanged(taken.step, before, view);
+      if (taken.step?.kind === "command" && taken.code === machine)
+        noteChangeBeforeThrow(coverage, taken.step, taken.effect.outcome, before, view);
       taken.state = copyState(view);
       const { words } = hashOf(taken.state);
       this.#credit -= words;
@@ -275,19 +317,30 @@ class SoloRun {
 
   #checkConditions(taken: Taken): unknown {
     const { simulation } = this;
-    const { code, effect, input, step } = taken;
     const { isDurable, state } = this.#first.store;
-    if (this.#finding !== undefined || code !== simulation.machine) return undefined;
-    const last =
-      step === undefined || step.kind === "upgrade"
-        ? undefined
-        : stepOf(step.name, input, effect.outcome, this.#lastCommandTime ?? step.now);
-    const isFast = this.mode === "fast";
-    const given = isDurable || isFast ? state : copyState(state);
-    const givenStep = isFast ? last : last && { ...last, input: copyValue(input), result: copyValue(last.result) };
-    return andThen(checkConditions(simulation, given, givenStep, isDurable), (breach) => {
-      this.#finding = breach && brokenInvariant(breach, whereOf(taken), shownState(simulation, taken.state, isDurable));
+    if (this.#finding !== undefined || taken.code !== simulation.machine) return undefined;
+    const protect = isDurable || this.mode === "fast" ? undefined : copyState;
+    const checking = andThen(this.#before.catchUp(), () =>
+      checkConditions(simulation, protect ? protect(state) : state, this.#stepOf(taken, protect), isDurable),
+    );
+    return andThen(checking, (breach) => {
+      if (breach === undefined) return this.#before.isMissed ? this.#checkConditions(taken) : undefined;
+      this.#finding = brokenInvariant(
+        breach,
+        whereOf(taken),
+        shownState(simulation, taken.code, taken.state, isDurable),
+      );
+      return undefined;
     });
+  }
+
+  /** @param protect copies the state before the step */
+  #stepOf({ effect: { outcome }, given, step }: Taken, protect?: (state: unknown) => unknown): Step | undefined {
+    if (step === undefined || step.kind === "upgrade") return undefined;
+    const [now, { read }] = [this.#lastCommandTime ?? step.now, this.#before];
+    if (this.mode === "fast") return new Step(step.name, given, outcome, now, read);
+    const copy = "error" in outcome ? outcome : { result: copyValue(outcome.result) };
+    return new Step(step.name, copyValue(given) as Arguments, copy, now, protect ? () => protect(read()) : read);
   }
 
   /** Without a read, one more member is enough. */
@@ -331,17 +384,16 @@ class SoloRun {
 
   /** @param reads receives those of the step */
   #repeat(member: SoloMember, taken: Taken, reads: Read[]): MaybePromise<Finding | undefined> {
-    const { code, input, step } = taken;
+    const { code, given, step } = taken;
     const compare = (effect: Effect) => {
       reads.push(...effect.reads);
       return this.#compare(member, taken, effect);
     };
-    if (step === undefined) return member.start().then(compare);
-    if (step.kind === "upgrade") return member.upgrade(step).then(compare);
+    if (step === undefined || step.kind === "upgrade") return andThen(member.take(step, given), compare);
     // Queries are not in the log, so new code may answer them differently.
     if (step.kind === "query" && member.code !== code) return undefined;
     if (!Object.hasOwn(handlersOf(member.code, step.kind), step.name)) return lacksCommand(step.name);
-    return andThen(member.call(step, input), compare);
+    return andThen(member.call(step, given), compare);
   }
 
   #compare(member: SoloMember, taken: Taken, { outcome }: Effect): MaybePromise<Finding | undefined> {

@@ -1,6 +1,7 @@
 /** Draws solo runs within a budget, and decides which of them are worth a comparison of members. */
 
 import { Random } from "../../base/random.js";
+import { showOutcome } from "../checks/agreement.js";
 import { startStopwatch } from "../environment/real-time.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
@@ -18,6 +19,11 @@ const COMPARED_SHARE = 0.4;
 /** The first run may exceed the time limit by this factor, so that the seed of a failure repeats it on a slower computer. */
 const FIRST_RUN_GRACE = 5;
 
+/** The first errors of each kind are checked for a change of the state, and later ones ever more rarely. */
+const WATCHED_ERRORS = 4;
+/** With more kinds, the messages probably differ only in their inputs. */
+const MAX_ERROR_KINDS = 16;
+
 export interface SoloTotals {
   soloRuns: number;
   soloCommands: number;
@@ -27,6 +33,8 @@ export interface SoloTotals {
 export class SoloSearch {
   /** Each caller, with each source that it has read. */
   readonly #knownReads = new Set<string>();
+  /** How often each kind of error was thrown. */
+  readonly #errors = new Map<string, number>();
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #isolated: IsolatedMembers | undefined;
@@ -78,9 +86,11 @@ export class SoloSearch {
     this.#isolated?.add(seed, result);
     totals.soloRuns++;
     for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
-    if (result.finding === undefined && (mode === "compared" || (mode === "fast" && this.#isWorthComparing(result)))) {
+    const watched = mode === "fast" ? this.#errorsToWatch(result) : undefined;
+    const isRepeated = mode === "compared" || (mode === "fast" && (this.#isWorthComparing(result) || watched?.size));
+    if (result.finding === undefined && isRepeated) {
       mode = mode === "fast" ? "compared" : "fast";
-      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode);
+      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode, watched);
       this.#charge(result, mode);
     }
     if (result.finding === undefined) return undefined;
@@ -92,6 +102,21 @@ export class SoloSearch {
   #charge({ cost }: SoloResult, mode: Mode): void {
     this.#cost += cost;
     if (mode === "compared") this.#comparedCost += cost;
+  }
+
+  /** A fast run does not know the state before a command that throws, so its replay looks at some of them. */
+  #errorsToWatch({ taken }: SoloResult): Set<number> {
+    const watched = new Set<number>();
+    if (this.#errors.size > MAX_ERROR_KINDS && this.#comparedCost > COMPARED_SHARE * this.#cost) return watched;
+    for (const { effect, step } of taken) {
+      if (step?.kind !== "command" || "result" in effect.outcome) continue;
+      // The rest of a message may quote the input.
+      const kind = `${step.name} ${showOutcome(effect.outcome).replace(/\d+/g, "").split(" ", 4).join()}`;
+      const count = (this.#errors.get(kind) ?? 0) + 1;
+      this.#errors.set(kind, count);
+      if (count <= WATCHED_ERRORS || Number.isInteger(Math.log2(count) / 2)) watched.add(step.id);
+    }
+    return watched;
   }
 
   /** Members can differ after a read or an upgrade. A read on a rare path is always worth it. */

@@ -7,13 +7,14 @@ import type { Finding } from "../checks/finding.js";
 import { findSharedObject, SHARING_RULE } from "../checks/shared-objects.js";
 import { EPOCH } from "../environment/environment.js";
 import { startStopwatch } from "../environment/real-time.js";
-import { InputShrinker } from "../input-shrinker.js";
+import { formatDuration } from "../failure-file.js";
+import { InputShrinker } from "../inputs/shrinker.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
 import { PACES } from "./pace.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
-import { ListedSteps } from "./sources.js";
+import { ListedSteps, PunctualSteps } from "./sources.js";
 import { SETUP_INDEX, type SoloStep } from "./steps.js";
 
 /** For all replays together. The time only bounds a slow machine. */
@@ -57,7 +58,19 @@ export async function explainSolo(
 
 export async function reportSolo(simulation: Simulation, failed: SoloResult, isCutShort = false): Promise<FailedRun> {
   const finding = await findCause(simulation, failed.finding as Finding, (varied) => audit(varied, failed.steps));
-  return { ...describeSolo(simulation, failed), finding, isCutShort };
+  const text = finding.text + (await noteOfLateTimer(simulation, failed));
+  return { ...describeSolo(simulation, failed), finding: { ...finding, text }, isCutShort };
+}
+
+/** A failure may show only that timers can be late. */
+async function noteOfLateTimer(simulation: Simulation, { finding, steps }: SoloResult): Promise<string> {
+  if (simulation.machine.due === undefined || !/^(invariant|errors)/.test(finding?.rule ?? "")) return "";
+  const punctual = new PunctualSteps(steps);
+  const replay = await runSolo(simulation, punctual, "audit").catch(() => undefined);
+  if (replay === undefined || replay.finding !== undefined || punctual.late === undefined) return "";
+  const { ms, name } = punctual.late;
+  const lateness = ms === 0 ? "is due, and a call comes first" : `is ${formatDuration(ms)} late`;
+  return `\n  The timer "${name}" ${lateness}. That can happen, as during an election. With punctual timers, these calls pass.`;
 }
 
 async function shrink(simulation: Simulation, failed: SoloResult, mode: Mode) {

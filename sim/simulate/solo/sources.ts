@@ -6,13 +6,14 @@
 import { type DueCommand, dueTime, nextDue } from "../../../host/machine/due.js";
 import type { MaybePromise } from "../../../host/machine/machine.js";
 import { Random } from "../../base/random.js";
-import type { Inputs } from "../inputs.js";
+import { noteWarning } from "../checks/coverage.js";
+import type { Inputs } from "../inputs/inputs.js";
+import { SkewedRandom } from "../inputs/skewed-random.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
-import { SkewedRandom } from "./choices.js";
 import type { SoloMember } from "./member.js";
 import { drawStart, Pace } from "./pace.js";
-import { SETUP_INDEX, type SoloStep } from "./steps.js";
+import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 export interface StepSource {
   readonly hasUpgrade: boolean;
@@ -43,6 +44,45 @@ export class ListedSteps implements StepSource {
   }
 }
 
+/** The same calls, but each timer runs exactly when it is due. */
+export class PunctualSteps implements StepSource {
+  readonly hasUpgrade: boolean;
+  /** The first timer that the listed steps delay, and by how many ms. */
+  late: { readonly name: string; readonly ms: number } | undefined;
+  #position = 0;
+  #timers = 0;
+  #now = 0;
+
+  constructor(private readonly steps: readonly SoloStep[]) {
+    this.hasUpgrade = steps.some(({ kind }) => kind === "upgrade");
+  }
+
+  isOver(): boolean {
+    return this.#position === this.steps.length;
+  }
+
+  next({ code, store }: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {
+    const step = this.steps[this.#position] as SoloStep;
+    this.#now ||= step.now;
+    return andThen(nextDue(code, store.state), (due) => {
+      if (due === undefined || due.time > step.now || ++this.#timers > MAX_STAYS) {
+        this.#position++;
+        this.#now = step.now;
+        if (step.kind === "upgrade") return step;
+        return step.isTimer === true ? undefined : inputs.resolve(step, step.now);
+      }
+      this.#now = Math.max(this.#now, Math.ceil(due.time));
+      if (step.now > this.#now || step.kind === "upgrade" || step.isTimer !== true)
+        this.late ??= { name: due.name, ms: step.now - this.#now };
+      return timerStep(due, -1 - this.#timers, this.#timers, this.#now, step.index);
+    });
+  }
+}
+
+function timerStep({ name }: DueCommand, id: number, seed: number, now: number, index: number): SoloCall {
+  return { kind: "command", id, name, input: undefined, seed, now, index, isTimer: true };
+}
+
 /** The choices of a run, each as likely as it is frequent here. A run has up to twice its length. */
 const LENGTHS = [30, 30, 30, 30, 30, 30, 30, 30, 60, 60, 60, 60, 120, 120, 120, 300, 300, 300, 800, 2500];
 const WEIGHTS = [0, 1, 1, 1, 3, 10];
@@ -50,8 +90,11 @@ const WEIGHTS = [0, 1, 1, 1, 3, 10];
 const PHASES = [1, 1, 2, 4];
 /** Calls of a durable store are slow, and the budget should hold many runs. */
 const MAX_DURABLE_LENGTH = 1200;
-/** A timer may stay due. */
+/** A periodic timer may have months to catch up with. */
 const MAX_TIMERS_IN_A_ROW = 8;
+/** A timer whose time does not move may be working through equal deadlines. It is stuck after so many runs, and some more for each call. */
+const MAX_STAYS = 500;
+const STAYS_PER_CALL = 4;
 /** Steps between two looks at the budget. */
 const STEPS_PER_LOOK = 64;
 
@@ -69,6 +112,11 @@ export class DrawnSteps implements StepSource {
   #mix: Simulation["generated"] = [];
   #count = 0;
   #timersInARow = 0;
+  /** The step before, if it was a timer. */
+  #lastTimer: DueCommand | undefined;
+  /** The runs of that timer in a row that have not moved its time. */
+  #stays = 0;
+  #isStuck = false;
   #index = SETUP_INDEX;
   #now: number;
 
@@ -91,6 +139,7 @@ export class DrawnSteps implements StepSource {
 
   isOver({ store }: SoloMember): boolean {
     const count = this.#count;
+    if (this.#isStuck || this.#stays > 0) return this.#isStuck;
     if (count >= this.#length || (store.isDurable && count >= MAX_DURABLE_LENGTH)) return true;
     return count > 0 && count % STEPS_PER_LOOK === 0 && this.isOutOfTime();
   }
@@ -115,15 +164,33 @@ export class DrawnSteps implements StepSource {
   }
 
   #timerOrCall(id: number, time: number, due: DueCommand | undefined, inputs: Inputs): SoloStep | undefined {
-    const random = this.#random;
+    const [random, last] = [this.#random, this.#lastTimer];
+    // As for a real leader, a time that only follows the clock has not moved.
+    const stays = due !== undefined && due.name === last?.name && (due.time <= last.time || due.time === this.#now);
+    this.#stays = stays ? this.#stays + 1 : 0;
+    this.#lastTimer = undefined;
+    if (stays) return this.#repeatTimer(id, due);
     if (due === undefined || due.time > time || this.#timersInARow >= MAX_TIMERS_IN_A_ROW)
       return this.#call(id, time, inputs);
     const now = this.#hasLateTimers && random.oneIn(2) ? time : Math.max(this.#now, Math.ceil(due.time));
     if (this.#hasLateTimers && random.oneIn(2)) return this.#call(id, now, inputs);
     this.#timersInARow++;
+    return this.#timer(id, due, now);
+  }
+
+  /** It runs a millisecond later, because a command that compares times with `<` needs that. */
+  #repeatTimer(id: number, due: DueCommand): SoloStep | undefined {
+    this.#isStuck = this.#stays > MAX_STAYS + STAYS_PER_CALL * (id - this.#stays);
+    if (!this.#isStuck) return this.#timer(id, due, this.#now + 1);
+    const text = `the timer "${due.name}" stays due however often it runs, so a leader would run it for ever: let it handle everything that due.${due.name} counts, up to context.now`;
+    noteWarning(this.simulation.coverage, "due-stuck", due.name, text);
+    return undefined;
+  }
+
+  #timer(id: number, due: DueCommand, now: number): SoloStep {
+    this.#lastTimer = due;
     this.#now = now;
-    const seed = random.next();
-    return { kind: "command", id, name: due.name, input: undefined, seed, now, index: this.#index, isTimer: true };
+    return timerStep(due, id, this.#random.next(), now, this.#index);
   }
 
   #call(id: number, now: number, inputs: Inputs): SoloStep | undefined {
@@ -135,7 +202,8 @@ export class DrawnSteps implements StepSource {
     this.#skewed?.beginInput();
     const drawn = inputs.draw(name, this.#skewed ?? random, now);
     if (drawn === undefined) return undefined;
-    return { kind, id, name, input: drawn.input, seed: random.next(), recipe: drawn.recipe, now, index: this.#index };
+    const { caller, input, recipe } = drawn;
+    return { kind, id, name, input, caller, seed: random.next(), recipe, now, index: this.#index };
   }
 
   #drawMix(): Simulation["generated"] {

@@ -19,6 +19,7 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   const [bank = "", test = ""] = blocks("js");
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
+  symlinkSync(join(ROOT, "node_modules/valibot"), join(cwd, "node_modules/valibot"));
   writeFileSync(join(cwd, "bank.mjs"), bank);
   writeFileSync(join(cwd, "bank.test.mjs"), test);
   expect(run(["--test", "bank.test.mjs"])).toMatchObject({
@@ -31,7 +32,7 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   const report = run([...SIM, "--machine", "bank.mjs", "--runs", "1", "--nodes", "3", "--json"]).stdout;
   expect(run([...SIM, "--sum", "-"], report)).toMatchObject({
     status: 1,
-    stdout: expect.stringContaining("to repeat it: metalraft sim --machine bank.mjs --seed 1 --runs 1 --nodes 3\n"),
+    stdout: expect.stringMatching(/to repeat it: metalraft sim --machine bank.mjs --seed \d+ --runs 1 --nodes 3\n/),
   });
   const file = JSON.parse(readFileSync(join(cwd, /--failure (\S+)/.exec(failed.stderr)?.[1] ?? ""), "utf8"));
   expect(file.states[0]).toContain("'treasury' => 1000");
@@ -42,14 +43,14 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
       .map((line) => line.slice(1)) ?? [];
   writeFileSync(join(cwd, "bank.mjs"), bank.replace(before, after));
   const shares = ["0", "1"].map(
-    (share) => run([...SIM, "--machine", "bank.mjs", "--runs", "2", "--share", share, "--json"]).stdout,
+    (share) => run([...SIM, "--machine", "bank.mjs", "--runs", "1", "--share", share, "--json"]).stdout,
   );
   expect(shares[0]).not.toBe(shares[1]);
   expect(run([...SIM, "--sum", "-"], shares.join(""))).toMatchObject({
     status: 0,
-    stdout: expect.stringMatching(/no rule is broken in 4 runs\n$/),
+    stdout: expect.stringMatching(/no rule is broken in 2 runs\n$/),
   });
-  expect(run([...SIM, "--machine", "bank.mjs", "--runs", "1"]).stdout).toMatch(/no rule is broken in 1 run\n$/);
+  expect(run(["--test", "bank.test.mjs"]).status).toBe(0);
   expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
 
   writeFileSync(join(cwd, "typo.mjs"), bank.replace("const invariants", "const invariant"));

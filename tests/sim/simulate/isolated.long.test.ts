@@ -92,7 +92,7 @@ it("the command line warns of a file that loads only once", () => {
 it.each([
   ["absent.mjs", "absent.mjs does not exist"],
   ["empty.mjs", 'it exports no version 1 of "kept"'],
-  ["empty.tsx", "give the compiled JavaScript"],
+  ["empty.tsx", "install tsx or give the compiled JavaScript"],
   ["test.mjs", "move the machine to a module of its own"],
 ])("%s is refused as machineFile", (file, reason) => {
   expect(outputOf(inMemory("", "1"), ["test.mjs", file])).toContain(reason);

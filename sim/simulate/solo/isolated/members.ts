@@ -5,10 +5,11 @@
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { codeOf, reasonOf } from "../../../../host/base/fs-errors.js";
-import { subjectOf } from "../../calls.js";
+import { reasonOf } from "../../../../host/base/fs-errors.js";
+import { type Arguments, subjectOf } from "../../calls.js";
 import { checkAgreement, runnerOf } from "../../checks/agreement.js";
 import { findCause, placeOf } from "../../checks/cause.js";
+import { noteWarning } from "../../checks/coverage.js";
 import type { Finding } from "../../checks/finding.js";
 import { noteRead } from "../../checks/unchecked-reads.js";
 import { PROFILE_COUNT } from "../../environment/environment.js";
@@ -29,8 +30,8 @@ const TAILS = [1, 2, 4, 16, Number.POSITIVE_INFINITY];
 
 interface Run {
   readonly seed: number;
-  /** Each with its input as the schema returned it. */
-  readonly calls: readonly { readonly call: SoloCall; readonly input: unknown }[];
+  /** Each with its arguments as the schemas returned them. */
+  readonly calls: readonly { readonly call: SoloCall; readonly given: Arguments }[];
 }
 
 export interface Disagreement {
@@ -58,8 +59,8 @@ export class IsolatedMembers {
     const hasNewRead = coverage.reads.size > this.#places;
     const limit = coverage.reads.size > 0 ? MAX_CALLS.withReads : MAX_CALLS.withoutReads;
     if (!hasNewRead && (!this.#isDue || this.#calls >= limit)) return;
-    const calls = taken.flatMap(({ code, input, step }) =>
-      code !== machine || step === undefined || step.kind === "upgrade" ? [] : { call: step, input },
+    const calls = taken.flatMap(({ code, given, step }) =>
+      code !== machine || step === undefined || step.kind === "upgrade" ? [] : { call: step, given },
     );
     this.#isDue = true;
     this.#places = coverage.reads.size;
@@ -75,7 +76,8 @@ export class IsolatedMembers {
       return await this.#compare(this.#runs.splice(0));
     } catch (error) {
       if (!this.file.isImplied) throw error;
-      this.simulation.coverage.isolationWarning = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
+      const text = `a value that a module keeps may go unseen, because ${reasonOf(error)}`;
+      noteWarning(this.simulation.coverage, "unchecked-read", "isolation", text);
       return undefined;
     }
   }
@@ -155,7 +157,7 @@ export class IsolatedMembers {
       version: machine.version,
       alike,
       member,
-      runs: runs.map(({ calls }) => calls.map(({ call, input }) => ({ ...call, input, recipe: undefined }))),
+      runs: runs.map(({ calls }) => calls.map(({ call, given }) => ({ ...call, ...given, recipe: undefined }))),
       withSnapshots: this.#withSnapshots,
       stateInterval,
       varied,
@@ -169,9 +171,7 @@ export class IsolatedMembers {
           .on("exit", () => reject(new Error("it ends the thread")));
       });
     } catch (error) {
-      const isUncompiled = /^ERR_(UNKNOWN_FILE_EXTENSION|MODULE_NOT_FOUND|UNSUPPORTED)/.test(codeOf(error) ?? "");
-      const advice = isUncompiled ? ". Node itself must load it: give the compiled JavaScript" : "";
-      throw new Error(`${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}${advice}`, {
+      throw new Error(`${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}`, {
         cause: error,
       });
     } finally {

@@ -9,14 +9,15 @@ import { CallEnvironment, EPOCH, type Read, stopFollowingAwaits, withinAsync } f
 import { captureTrace } from "../../environment/frames.js";
 import { intercepted } from "../../environment/sources.js";
 import { isConnection } from "../../environment/sqlite.js";
+import { importModule } from "../../import-module.js";
 import { SoloMember } from "../member.js";
 import type { MemberReport, MemberTask } from "./task.js";
 
 const LOADING = "a module that is loading";
 
 async function loadMachine({ machineFile, name, version }: MemberTask): Promise<Machine> {
-  const module = await import(machineFile);
-  const exported: Record<string, Partial<Machine> | undefined> = { ...module.default, ...module };
+  const module: { default?: Partial<Machine> & { default?: Machine } } = await importModule(machineFile);
+  const exported = { ...module.default, ...module } as Record<string, Partial<Machine> | undefined>;
   const matches = (one?: Partial<Machine>): one is Machine => one?.name === name && one.version === version;
   const found = [exported["machine"], module.default, module.default?.default].find(matches);
   const [only, second] = new Set(found ? [found] : Object.values(exported).filter(matches));
@@ -63,7 +64,7 @@ async function replay(task: MemberTask): Promise<MemberReport> {
         hasRead ||= effect.reads.length > 0;
         const call = calls[at];
         if (call === undefined) break;
-        const calling = member.call(call, call.input);
+        const calling = member.call(call, call);
         effect = isPromise(calling) ? await calling : calling;
       }
     } finally {

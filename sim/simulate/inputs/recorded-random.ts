@@ -1,6 +1,6 @@
 /** The randomness of generators. Their choices are recorded, and a lower choice means a simpler input. */
 
-import { Random } from "../base/random.js";
+import { Random } from "../../base/random.js";
 
 const WORD = 2 ** 32;
 

@@ -1,7 +1,7 @@
 /** Delta debugging for traces of calls. It also simplifies their inputs, by lowering the choices of their generators. */
 
-import { DeltaDebugging, type Search } from "../base/delta-debugging.js";
-import type { Call, Recipe } from "./calls.js";
+import { DeltaDebugging, type Search } from "../../base/delta-debugging.js";
+import type { Call, Recipe } from "../calls.js";
 
 /** The most choices that one item of a generated list is assumed to take. */
 const MAX_ITEM_DRAWS = 4;

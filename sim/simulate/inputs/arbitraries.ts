@@ -1,7 +1,7 @@
 /** Draws from the arbitraries of fast-check, and follows their own shrinking, without depending on that library. */
 
-import type { Random } from "../base/random.js";
-import type { Arbitrary } from "./api.js";
+import type { Random } from "../../base/random.js";
+import type { Arbitrary } from "../api.js";
 
 /** An arbitrary prefers its edge cases in one draw of so many. */
 const BIAS = 3;

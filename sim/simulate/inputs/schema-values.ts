@@ -1,0 +1,225 @@
+/**
+ * Draws a value for a JSON Schema. Most values are small, so that calls meet the same keys, or come from earlier calls, as ids do. Some are
+ * bounds or odd texts. A lower choice gives a simpler value, which is how shrinking works.
+ */
+
+import type { Random } from "../../base/random.js";
+import { isIdKey } from "./earlier-calls.js";
+import { type FlatSchema, flatten, type JsonSchema, merge } from "./json-schema.js";
+import { drawMatch, matches } from "./patterns.js";
+
+export interface DrawContext {
+  readonly random: Random;
+  now(): number;
+  /**
+   * Call it once for each text and number, so that each keeps its link when another is shrunk.
+   * @returns a value of an earlier call with the type of `fresh`; or else `fresh`
+   */
+  reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value;
+}
+
+/** After so many values or levels, a value gets only the parts that its schema requires. */
+const MAX_VALUES = 128;
+const MAX_FREE_DEPTH = 6;
+const MAX_DEPTH = 24;
+const ANY_TYPES = ["integer", "string", "boolean", "null", "array", "object"];
+const EXTRA_ITEMS = [0, 1, 1, 2, 2, 3, 5, "bound"] as const;
+
+/** The end of a range that has none. Larger numbers would make sums inexact, which few machines promise to avoid. */
+const OPEN_END = 2 ** 31;
+const SPANS = [4, 4, 4, 10, 10, 10, 10, 100, 100, 1000, 1e5, "whole", "whole", "whole", "below", "bound"] as const;
+const FRACTIONS = [1, 1, 1, 1, 1, 1, 0.1, 0.01];
+const TIME_KEY = /(^(at|time|timestamp|date|until|deadline|due|expires|expiry)|At|_at|Time|Date|Until|Deadline)$/;
+const TIME_STEPS = [1000, 6e4, 36e5, 864e5, 1, -1000];
+
+const WORDS = ["a", "b", "c"];
+/** Texts that a comparison may confuse with those. */
+const SIMILAR_WORDS = ["A", "B", "ab", "a "];
+const TEXT_KINDS = [
+  ...Array<"usual">(8).fill("usual"),
+  "new",
+  "new",
+  "new",
+  "new",
+  "similar",
+  "odd",
+  "odd",
+  "long",
+] as const;
+const ODD_WORDS = ["", " ", "0", "42", "a b", "a/b", "a:b", "'", "%", "é", "😀", "\n", "constructor", "__proto__"];
+/** Longer texts are not drawn for `maxLength`, nor reused: a command that appends would double its text at each call. */
+const MAX_TEXT = { bound: 2048, reused: 256 };
+/** By format, texts to try for a number and a time. */
+const FORMATS: Readonly<Record<string, (n: number, time: () => string) => string[]>> = {
+  email: (n) => [`u${n}@example.com`],
+  uri: (n) => [`https://example.com/${n}`],
+  hostname: (n) => [`h${n}.example.com`],
+  uuid: (n) => [`00000000-0000-4000-8000-${String(n).padStart(12, "0")}`],
+  ipv4: (n) => [`192.0.2.${n % 256}`],
+  ipv6: (n) => [`2001:db8::${n}`],
+  duration: (n) => [`PT${n}S`],
+  json_string: (n) => [`{"n":${n}}`],
+  "date-time": (_, time) =>
+    [time()].flatMap((iso) => [iso, `${iso.slice(0, 19)}Z`, iso.slice(0, 19), iso.slice(0, 16)]),
+  date: (_, time) => [time().slice(0, 10)],
+  time: (_, time) => [time().slice(11, 19)],
+};
+
+/** @throws if the schema has no finite value, or cannot be read */
+export function drawValue(root: JsonSchema, context: DrawContext): unknown {
+  const { random } = context;
+  let count = 0;
+
+  /** @param key the name of the nearest property */
+  function draw(given: JsonSchema | boolean, key: string, depth: number): unknown {
+    if (depth > MAX_DEPTH) throw new RangeError("the schema is nested too deeply");
+    const isFull = ++count > MAX_VALUES || depth > MAX_FREE_DEPTH;
+    const schema = chooseOptions(flatten(given, root), isFull);
+    if (schema.enum !== undefined) return random.pick(schema.enum);
+    if ("const" in schema) return schema.const;
+    if (schema.examples?.length && random.oneIn(2)) return random.pick(schema.examples);
+    const { type = schema.required?.length ? "object" : ANY_TYPES } = schema;
+    const items = () => drawItems(schema, key, depth + 1, isFull);
+    switch (typeof type === "string" ? type : random.pick(type)) {
+      case "null":
+        return null;
+      case "boolean":
+        return random.below(2) === 1;
+      case "integer":
+        return drawNumber(schema, key, true, context);
+      case "number":
+        return drawNumber(schema, key, false, context);
+      case "bigint":
+        return BigInt(drawNumber(schema, key, true, context));
+      case "date":
+        return drawDate(schema, context);
+      case "string":
+        return drawText(schema, key, context);
+      case "bytes":
+        return Uint8Array.from({ length: sizeOf(schema.minLength, schema.maxLength, isFull) }, () => random.below(256));
+      case "array":
+        return schema.uniqueItems === true ? [...new Set(items())] : items();
+      case "set":
+        return new Set(items());
+      case "map":
+        return new Map(items() as [unknown, unknown][]);
+      case "object":
+        return drawObject(schema, depth + 1, isFull);
+      default:
+        return undefined;
+    }
+  }
+
+  function chooseOptions(schema: FlatSchema, isFull: boolean): FlatSchema {
+    const [union, ...unions] = schema.unions;
+    if (union === undefined) return schema;
+    const finite = isFull ? union.filter((option) => !hasReference(option)) : [];
+    const option = flatten(random.pick(finite.length > 0 ? finite : union), root);
+    return chooseOptions(merge({ ...schema, unions }, option), isFull);
+  }
+
+  function sizeOf(min = 0, max = Number.POSITIVE_INFINITY, isFull = false): number {
+    const extra = isFull ? 0 : random.pick(EXTRA_ITEMS);
+    if (extra === "bound") return max <= MAX_VALUES ? max : min + random.below(12);
+    return Math.min(min + extra, max);
+  }
+
+  function drawItems(schema: FlatSchema, key: string, depth: number, isFull: boolean): unknown[] {
+    const { prefixItems = [], items = prefixItems.length === 0, minItems, maxItems } = schema;
+    const length = sizeOf(minItems, items === false ? prefixItems.length : maxItems, isFull);
+    return Array.from({ length }, (_, at) => draw(prefixItems[at] ?? items, key, depth));
+  }
+
+  function drawObject(schema: FlatSchema, depth: number, isFull: boolean): object {
+    const { additionalProperties = false, properties = {}, propertyNames = true, required = [] } = schema;
+    const entries: [unknown, unknown][] = [];
+    for (const key of new Set([...Object.keys(properties), ...required]))
+      if (required.includes(key) || (!isFull && random.below(2) === 1))
+        entries.push([key, draw(properties[key] ?? additionalProperties, key, depth)]);
+    const [byPattern] = Object.entries(schema.patternProperties ?? {});
+    const [names, values] = byPattern
+      ? [{ pattern: byPattern[0] }, byPattern[1]]
+      : [propertyNames, additionalProperties];
+    // An object that merely tolerates further keys is no record.
+    if (values !== false && (entries.length === 0 || Object.keys(values).length > 0)) {
+      for (let left = sizeOf(schema.minProperties, schema.maxProperties, isFull) - entries.length; left > 0; left--)
+        entries.unshift([draw({ type: "string", ...Object(names) }, "", depth), draw(values, "value", depth)]);
+    }
+    return Object.fromEntries(entries);
+  }
+
+  return draw(root, "", 0);
+}
+
+function hasReference(part: unknown): boolean {
+  return typeof part === "object" && part !== null && ("$ref" in part || Object.values(part).some(hasReference));
+}
+
+function drawTime({ now, random }: DrawContext): number {
+  return now() + random.pick(TIME_STEPS) * random.below(10);
+}
+
+function drawDate({ maximum = Infinity, minimum = -Infinity }: FlatSchema, context: DrawContext): Date {
+  const time = drawTime(context);
+  const offset = Math.abs(time - context.now());
+  return new Date(time < minimum ? minimum + offset : time > maximum ? maximum - offset : time);
+}
+
+function drawNumber(schema: FlatSchema, key: string, isWhole: boolean, context: DrawContext): number {
+  const { random } = context;
+  const { exclusiveMinimum = -Infinity, exclusiveMaximum = Infinity, multipleOf } = schema;
+  const { minimum = exclusiveMinimum, maximum = exclusiveMaximum } = schema;
+  const isAllowed = (value: number) =>
+    value >= minimum && value <= maximum && value > exclusiveMinimum && value < exclusiveMaximum;
+  // Libraries give every integer the bounds of a safe one.
+  const [hasLow, hasHigh] = [minimum > Number.MIN_SAFE_INTEGER, maximum < Number.MAX_SAFE_INTEGER];
+  const from = hasLow ? minimum : Math.min(0, maximum) - OPEN_END;
+  const to = hasHigh ? maximum : Math.max(0, minimum) + OPEN_END;
+  // The value is a whole number of units.
+  const narrow = Math.min(1, 10 ** Math.floor(Math.log10((to - from || 1) / 4)));
+  const unit = multipleOf ?? (isWhole ? 1 : narrow * random.pick(FRACTIONS));
+  const inUnits = (units: number) =>
+    (Number.isInteger(unit) ? units * unit : Number((units * unit).toPrecision(15))) + 0;
+  let [low, high] = [Math.ceil(from / unit), Math.floor(to / unit)];
+  if (!isAllowed(inUnits(low))) low++;
+  if (!isAllowed(inUnits(high))) high--;
+  const origin = Math.max(low, Math.min(0, high));
+  const span = origin === high ? "below" : random.pick(SPANS);
+  let units = origin;
+  if (span === "bound") units = random.pick([low, high, Math.min(low + 1, high), Math.max(low, high - 1)]);
+  else if (span === "below") units -= random.below(Math.min(origin - low + 1, hasLow ? Infinity : 10));
+  else units += random.below(Math.min(high - origin + 1, span !== "whole" ? span : hasHigh ? Infinity : 30));
+
+  const isTime = TIME_KEY.test(key) && !hasHigh && random.below(2) === 1;
+  // Without the limit, a command that returns a sum would double it at each call.
+  const fits = (value: number) =>
+    isAllowed(value) && Number.isInteger(value / unit) && (isId || (value >= from && value <= to));
+  const isId = isIdKey(key);
+  const isReused = random.below(4) > (isId || key === "" ? 0 : 2) && (isId || high - low > 20);
+  return context.reuse(isTime ? drawTime(context) : inUnits(units), key, isReused ? fits : undefined);
+}
+
+function drawText(schema: FlatSchema, key: string, context: DrawContext): string {
+  const { random } = context;
+  const { format = "", minLength = 0, maxLength = Number.POSITIVE_INFINITY, patterns } = schema;
+  const fits = (text: string) =>
+    text.length >= minLength && text.length <= maxLength && patterns.every((pattern) => matches(pattern, text));
+  const kind = random.pick(TEXT_KINDS);
+  const words = kind === "usual" ? WORDS : kind === "similar" ? SIMILAR_WORDS : ODD_WORDS;
+  const n = random.below(kind === "new" ? 1000 : words.length);
+  const length = maxLength <= MAX_TEXT.bound ? Math.max(0, maxLength - (n % 2)) : n * 8;
+  const word = kind === "new" ? `k${n}` : kind === "long" ? "x".repeat(length) : (words[n] as string);
+  const padded = word.padEnd(minLength, "x");
+  const fitted = padded.length > maxLength ? [...padded].slice(0, maxLength).join("") : padded;
+  const formatted = FORMATS[format]?.(n, () => new Date(drawTime(context)).toISOString());
+  const texts = formatted?.map((text) => (kind === "similar" ? text.toUpperCase() : text)) ?? [fitted];
+  // Of several patterns, each may describe a part of the text, or the whole.
+  const matching = () => {
+    const parts = patterns.map((pattern) => drawMatch(pattern, random, kind === "long" ? 64 : 4 + minLength));
+    const filled = parts.map((part, at) => (patterns[at]?.endsWith("$") ? part : part + word));
+    return [...filled, filled.join(""), ...parts].find(fits) ?? parts.join("");
+  };
+  const fresh = texts.find(fits) ?? (patterns.length > 0 ? matching() : fitted);
+  const isReused = random.below(4) > (isIdKey(key) || key === "" ? 0 : 1);
+  return context.reuse(fresh, key, isReused ? (text) => text.length <= MAX_TEXT.reused && fits(text) : undefined);
+}

@@ -1,0 +1,36 @@
+/** A typed `.wasm` machine under `simulate`: its default inputs, and its state in a failure. */
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { compileMachine } from "../../../host/wasm-machine/compile.js";
+import { type TypedMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { simulate } from "../../../sim/index.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+import { failureOf } from "./support.js";
+
+const SOURCE = `
+enum Source { Rain = 3, Well = 70000 }
+class Zone { level: i16 = 0; isOpen: bool = false; }
+const zones = [new Zone(), new Zone()];
+const totals = new StaticArray<f64>(2);
+let label = "none";
+
+export function fill(amount: u32, share: f64, source: Source): bool {
+  if (amount < 1_000_000_000 || amount > 1_500_000_000 || share > -1e100 || source != Source.Well) return false;
+  zones[1].level = -7;
+  totals[1] = 0.5;
+  label = "full";
+  return true;
+}`;
+
+it("inputs come from the whole range of their types, and a failure names variables", { timeout: 120_000 }, async () => {
+  const file = join(temporaryDirectory(), "tank.ts");
+  writeFileSync(file, SOURCE);
+  const machine = wasmMachine<TypedMachine>(await compileMachine(file));
+  const { message } = await failureOf(simulate(machine, { invariants: { empty: (_, step) => !step?.result } }));
+  expect(message).toContain("state.zones[1].level: 0 before, -7 after");
+  expect(message).toContain("state.totals[1]: 0 before, 0.5 after");
+  expect(message).toContain("state.label: 'none' before, 'full' after");
+  expect(message).not.toContain("memory");
+});
