@@ -36,6 +36,8 @@ export class ServeCluster extends SimCluster {
   readonly #members = new Map<ServerHost, Member>();
   /** The machines whose flags found a cluster of one. */
   readonly #loneFounders = new Set<ServerHost>();
+  /** The ids that the operator has begun to remove. Their machines stay wanted until they are retired. */
+  readonly #leaving = new Set<number>();
   /** `--moved`, until the cluster has the new addresses. */
   #moved: readonly Member[] | undefined;
   /** The members of the cluster that the next restore replaces. They have kept their volumes. */
@@ -53,7 +55,8 @@ export class ServeCluster extends SimCluster {
     if (late !== undefined) this.world.spawn(this.world.sleep(random.below(MAX_LATE_MS)).then(() => late.start()));
     const joiners = Array.from({ length: size - members.length }, () => this.#join(false));
     // The command may outlast the next task, and must not undo its removals or its move.
-    const isWanted = ({ raft }: NewMember) => this.wanted.some((host) => this.#members.get(host)?.raft === raft);
+    const isWanted = ({ id, raft }: NewMember) =>
+      !this.#leaving.has(id) && this.wanted.some((host) => this.#members.get(host)?.raft === raft);
     if (joiners.length > 0)
       this.world.spawn(this.#reconcile(() => (found) => present(joiners.filter(isWanted))(found)));
   }
@@ -72,6 +75,7 @@ export class ServeCluster extends SimCluster {
     }
     const host = wanted[random.below(wanted.length)] as ServerHost;
     const { id, witness } = this.#members.get(host) as Member;
+    this.#leaving.add(id);
     const successor = witness ? undefined : this.#join(false);
     await this.#reconcile(() => (successor === undefined ? absent([id]) : replaced(id, successor)));
     world.probe("members replaced");
