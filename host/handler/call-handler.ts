@@ -12,7 +12,7 @@ import { expectKnownFields } from "../machine/machine.js";
 import type { ReplicaMembers } from "../replica/api.js";
 import { CallProtocol } from "./call-protocol.js";
 import type { CallTarget } from "./call-target.js";
-import { type CallHandlerOptions, checkHandlerOptions } from "./options.js";
+import { type CallHandlerOptions, checkHandlerOptions, type KnownCalls } from "./options.js";
 import { expectReplica, replicaTarget } from "./replica-target.js";
 import { routeOf } from "./requests.js";
 
@@ -38,9 +38,9 @@ export interface CallHandler {
  * const handler = callHandler(replica, { calls: ["write", "mine"], authorize: (request) => userOf(request.headers.get("cookie")) });
  * createServer(handler.node).listen(8080);
  */
-export function callHandler<C, Q, Caller>(
+export function callHandler<C, Q, Caller, Name extends string = string>(
   replica: ReplicaMembers<C, Q, Caller>,
-  options: CallHandlerOptions<NoInfer<Caller>>,
+  options: CallHandlerOptions<NoInfer<Caller>> & KnownCalls<Name, C, Q>,
 ): CallHandler {
   expectReplica("callHandler", replica);
   expectObject("the options object of callHandler", options);

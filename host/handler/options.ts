@@ -29,6 +29,14 @@ export interface CallHandlerOptions<Caller = unknown> {
 }
 
 /**
+ * Refuses a name in `calls` that is neither among the commands `C` nor among the queries `Q`. A list of the type `string[]` is checked
+ * only when the program runs.
+ */
+export type KnownCalls<Name extends string, C, Q> = CallList<Name> &
+  NoInfer<string extends Name ? unknown : CallList<keyof C | keyof Q>>;
+type CallList<Name> = { readonly calls?: boolean | readonly Name[] | undefined };
+
+/**
  * @param known the names of the machine's commands and queries
  * @throws {TypeError}
  */

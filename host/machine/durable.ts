@@ -8,6 +8,7 @@ import {
   type CommandsFor,
   checkDefinition,
   isPromise,
+  type KnownNames,
   type Machine,
   type MaybePromise,
   type Queries,
@@ -49,6 +50,7 @@ export function defineDurableMachine<
   Q extends Queries<Store, never> = Record<never, never>,
   I extends Inputs = NoInputs,
   S extends InputSchema | undefined = undefined,
+  D extends string = string,
 >(
   definition: DurableDefinition<
     Store,
@@ -56,7 +58,8 @@ export function defineDurableMachine<
     Q & QueriesFor<Store, NoInfer<I>, NoInfer<S>>,
     I,
     S
-  >,
+  > &
+    KnownNames<D, I, C, Q>,
 ): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
   definition: DurableDefinition<Store, C, Q>,

@@ -54,6 +54,18 @@ export type QueriesFor<State, I, S = undefined> = {
     : "queryWithCaller"];
 };
 
+/**
+ * Refuses the names of a definition's `due` (`D`) and `inputs` (`I`) that are no handlers. A name of the type `string` is checked only
+ * when the program runs.
+ */
+export interface KnownNames<D extends string, I, C, Q> {
+  readonly due?: { readonly [Name in D]?: unknown } & NoInfer<Without<D, keyof C>>;
+  readonly inputs?: NoInfer<Without<keyof I, keyof C | keyof Q>>;
+}
+type Without<Names extends PropertyKey, Known> = string extends Names
+  ? unknown
+  : { readonly [Name in Exclude<Names, Known>]?: never };
+
 /** The fields that the definitions of all kinds share. */
 export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema> {
   /** Members with another name refuse each other. */

@@ -9,12 +9,14 @@ import {
   type Commands,
   type CommandsFor,
   checkDefinition,
+  type KnownNames,
   type Machine,
   type Queries,
   type QueriesFor,
   type StateStore,
   type Undo,
 } from "./machine.js";
+import type { WithNewFields } from "./new-fields.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { checkState, decodeState, encodeState } from "./state-codec.js";
 
@@ -47,21 +49,23 @@ export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine 
  */
 export function defineMachine<
   State,
-  C extends Commands<State, never, never>,
-  Q extends Queries<State, never> = Record<never, never>,
+  C extends Commands<WithNewFields<State, Initial>, never, never>,
+  Q extends Queries<WithNewFields<State, Initial>, never> = Record<never, never>,
   I extends Inputs = NoInputs,
   P extends Machine = Machine,
   S extends InputSchema | undefined = undefined,
+  Initial = unknown,
+  D extends string = string,
 >(
   definition: MachineDefinition<
-    State,
-    C & CommandsFor<State, NoInfer<I>, NoInfer<S>>,
-    Q & QueriesFor<State, NoInfer<I>, NoInfer<S>>,
+    WithNewFields<State, NoInfer<Initial>>,
+    C & CommandsFor<WithNewFields<State, NoInfer<Initial>>, NoInfer<I>, NoInfer<S>>,
+    Q & QueriesFor<WithNewFields<State, NoInfer<Initial>>, NoInfer<I>, NoInfer<S>>,
     I,
     P,
     S
-  >,
-): Machine<State, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
+  > & { initial(): Initial } & KnownNames<D, I, C, Q>,
+): Machine<WithNewFields<State, Initial>, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
   definition: MachineDefinition<State, C, Q>,
 ): Machine<State, C, Q> {

@@ -1,5 +1,6 @@
 /** A replica's HTTP port. */
 
+import type { KnownCalls } from "../../handler/options.js";
 import { expectReplica, replicaTarget } from "../../handler/replica-target.js";
 import type { Replica } from "../../replica/api.js";
 import { replicaAdminRoutes } from "./admin.js";
@@ -8,6 +9,8 @@ import type { ServeReplicaOptions } from "./options.js";
 import { type PortTarget, type ServedReplica, servePort } from "./port.js";
 
 export type { ServedReplica };
+
+type AnyNames = Record<string, unknown>;
 
 /**
  * Serves a replica's probes and metrics, and the routes of `metalraft status`, `members`, `remove`, `transfer`, `snapshot` and `backup`.
@@ -18,9 +21,9 @@ export type { ServedReplica };
  * await fetch(`${served.url}/readyz`);
  * await served.stop();
  */
-export async function serveReplica(
-  replica: Pick<Replica, "id" | "node">,
-  options: ServeReplicaOptions,
+export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends string = string>(
+  replica: Pick<Replica, "id" | "node"> & { readonly commands?: C; readonly queries?: Q },
+  options: ServeReplicaOptions & KnownCalls<Name, C, Q>,
 ): Promise<ServedReplica> {
   expectReplica("serveReplica", replica);
   const target: PortTarget = {

@@ -67,6 +67,7 @@ describe("due", () => {
   });
 
   it("must name a command and return a time", () => {
+    // @ts-expect-error: there is no such command
     expect(() => defineMachine({ ...base, due: { c: () => 1 } })).toThrow(/due\.c .* names no command/);
     expect(() => next(Number.NaN, 1)).toThrow(/due\.a returned NaN/);
   });
