@@ -13,6 +13,8 @@ import {
   type TransactionKind,
   type Undo,
 } from "./machine.js";
+import { type Columns, columnsOf } from "./sqlite/columns.js";
+import type { SqliteDatabase } from "./sqlite/driver.js";
 import { isStoreFailure } from "./store-errors.js";
 
 /** A store up to this size is copied into memory for a rehearsal. */
@@ -80,6 +82,24 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store): St
   };
   if (definition.digest !== undefined) store.comparedState = (resume) => readDigest(definition, store.state, resume);
   return store;
+}
+
+/** See `Machine.initialColumns`. */
+export async function initialColumnsOf<Store>(definition: Definition<Store>): Promise<Columns | undefined> {
+  if (definition[ISOLATION] === undefined || definition.initial === undefined) return undefined;
+  let columns: Columns | undefined;
+  let store: StateStore<Store> | undefined;
+  try {
+    store = storeOf(definition, await definition.open({ id: 1, directory: undefined }));
+    await store.rehearse?.(async (db) => {
+      await definition.initial?.(db as Store);
+      columns = columnsOf(db as SqliteDatabase);
+    });
+  } catch {
+    // The result only feeds a warning, and a running cluster does not need `initial`.
+  }
+  await store?.close?.();
+  return columns;
 }
 
 function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): CommandIsolation {

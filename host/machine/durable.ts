@@ -2,7 +2,7 @@
 
 import { kindOf } from "../base/checks.js";
 import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
-import { ISOLATION, storeOf } from "./durable-store.js";
+import { ISOLATION, initialColumnsOf, storeOf } from "./durable-store.js";
 import {
   type Commands,
   type CommandsFor,
@@ -70,6 +70,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     initial: (store) => after(definition.initial?.(store), store),
     isDurable: true,
     isAtomic: checkAtomic(definition),
+    initialColumns: () => initialColumnsOf(definition),
     openStore: async ({ directory, hasLog, id, notice }) =>
       storeOf(definition, await definition.open({ id, directory: await directory(), hasLog, notice })),
   };

@@ -6,6 +6,7 @@
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
+import type { Columns } from "./sqlite/columns.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 
@@ -112,6 +113,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
    * @returns the state from then on
    */
   initial?(state: State): MaybePromise<State>;
+  /** The tables and columns that `initial` makes in a database of its own. Undefined if it fails, or the store is not SQLite. */
+  initialColumns?(): Promise<Columns | undefined>;
   /** Turns the state of an older version into one of this version. */
   migrate?(state: unknown, fromVersion: number): MaybePromise<State>;
   openStore(environment: StoreEnvironment): MaybePromise<StateStore<State>>;

@@ -57,6 +57,7 @@ export type ReplicaNoticeKind =
   | "not-migrated"
   | "fields-missing"
   | "state-needed"
+  | "schema-differs"
   | "digest-failed"
   | "clock-ahead"
   | "clock-behind"

@@ -10,6 +10,7 @@ import { type MachineVersion, versionOf } from "./state/versions.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
 import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous-guard.js";
+import { type EarlierColumns, PreviousSchema } from "./upgrades/previous-schema.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
@@ -19,6 +20,7 @@ export interface GuardsOptions
     Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
+  readonly earlierColumns: EarlierColumns | undefined;
 }
 
 export class ProgramGuards {
@@ -29,6 +31,7 @@ export class ProgramGuards {
   readonly earlierPrograms: EarlierPrograms;
   readonly previous: PreviousGuard;
   readonly stateChecks: StateChecks;
+  readonly #previousSchema: PreviousSchema;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -65,6 +68,7 @@ export class ProgramGuards {
     this.#rehearsals = rehearsals;
     this.edits = edits;
     this.stateChecks = new StateChecks(context);
+    this.#previousSchema = new PreviousSchema(context, options.earlierColumns);
     this.monitor = monitor;
     this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
     this.recovery = new StateRecovery(context, (error) => failedActivations.cancel(error));
@@ -76,11 +80,13 @@ export class ProgramGuards {
   start(): void {
     this.#replayEnd = this.#context.node.status.lastIndex;
     this.previous.start();
+    void this.#previousSchema.check();
     void this.monitor.run(() => {
       this.previous.check();
       this.#clock.check();
       this.#rehearsals.forgetStale();
       this.upgrades.reportWait();
+      void this.#previousSchema.check();
     });
   }
 
@@ -97,6 +103,7 @@ export class ProgramGuards {
     if (before.version > 0 && before.version < this.#context.interpreter.versions.version)
       this.stateChecks.checkFields();
     this.previous.noteActivation(index);
+    void this.#previousSchema.check();
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();
   }

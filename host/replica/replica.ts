@@ -322,6 +322,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
     return new ProgramGuards(this.#context, {
+      earlierColumns: this.#parts.earlierColumns,
       joins: this.#parts.join !== undefined,
       propose,
       versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),

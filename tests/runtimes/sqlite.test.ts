@@ -111,7 +111,7 @@ it("inspect migrates a directory of 0.2.0 by the rules of an upgraded cluster", 
 
 it("the examples of replicas are right by the types of the package", async () => {
   const directory = makeProject({
-    ...installed("better-sqlite3", "@types/better-sqlite3"),
+    ...installed("better-sqlite3", "@types/better-sqlite3", "drizzle-orm"),
     "@types/node": join(ROOT, "node_modules/@types/node"),
   });
   cpSync(join(ROOT, "docs/examples"), join(directory, "examples"), { recursive: true });

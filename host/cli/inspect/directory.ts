@@ -62,7 +62,8 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
   }
   for (const problem of found?.skipped ?? []) tell(problem);
   if (found?.failure !== undefined) tell(found.failure);
-  if ((found?.failure ?? found?.difference) !== undefined) process.exitCode = 1;
+  if (found?.missing !== undefined) tell(found.missing);
+  if ((found?.failure ?? found?.missing ?? found?.difference) !== undefined) process.exitCode = 1;
 }
 
 async function replay(

@@ -22,7 +22,7 @@ import { isFatal } from "./failures.js";
 
 export type { SqliteDatabase };
 
-const FILE = "state.db";
+export const FILE = "state.db";
 const fileSystem = new NodeFileSystem();
 
 export type SqliteStore<Database> = Pick<

@@ -15,6 +15,7 @@ import { fullNameOf } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import { type StateView, viewOf } from "./state-view.js";
+import { findMissingColumns, type VersionSpan } from "./stored-columns.js";
 
 export interface ListedCommand {
   readonly index: number;
@@ -49,6 +50,8 @@ export interface Rehearsal extends StateView {
   readonly skipped: string[];
   upgrade?: { readonly from: number; readonly to: number; readonly ms: number };
   backup?: { readonly file: string; readonly index: number; readonly bytes: number };
+  /** Names the tables and columns that `previous` expects, and that the member's SQLite database lacks. */
+  missing?: string;
   /** Why the rehearsal has ended early. */
   failure?: string;
 }
@@ -99,7 +102,9 @@ export async function rehearse(
       found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reasonOf(error)}`);
     });
   }
+  let span: VersionSpan | undefined;
   await Replay.run(replaying, base, until, async (replay) => {
+    span = { version: replay.version, first: Math.max(base, replay.activatedAt), last: until };
     markSkipped(base, until);
     if (isStateChanged && options.backup !== undefined)
       throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
@@ -107,7 +112,9 @@ export async function rehearse(
   }).catch((error: unknown) => {
     found.failure = reasonOf(error);
   });
-  return found;
+  // The inspection of a member whose database is damaged must go on working.
+  const missing = span && (await findMissingColumns(replaying, span).catch(() => undefined));
+  return missing === undefined ? found : { ...found, missing };
 }
 
 /** @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew */

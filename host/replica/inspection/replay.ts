@@ -43,7 +43,13 @@ class ComparingJournal extends OutcomeJournal {
   }
 }
 
+export async function openScratchStore({ directory, machine, stored }: ReplayOptions): Promise<StateStore> {
+  return machine.openStore({ id: stored.record.id, directory, slicer: new TimeSlicer(PROCESS_RUNTIME.nextTurn) });
+}
+
 export class Replay {
+  /** The activation of the present version; 0 if it lies before the replay. */
+  activatedAt = 0;
   readonly #interpreter: Interpreter;
   readonly #batches: Batches;
 
@@ -61,6 +67,9 @@ export class Replay {
       observer,
       journal,
       failedActivations: options.stored.record.failedActivations,
+      onActivated: (before, index) => {
+        if (before.version !== this.version) this.activatedAt = index;
+      },
       onChange: () => undefined,
     });
     this.#batches = new Batches(this.#interpreter, store, PROCESS_RUNTIME.now);
@@ -76,12 +85,8 @@ export class Replay {
     until: number,
     use?: (replay: Replay) => Promise<void>,
   ): Promise<void> {
-    const { directory, machine, stored } = options;
-    const store = await machine.openStore({
-      id: stored.record.id,
-      directory,
-      slicer: new TimeSlicer(PROCESS_RUNTIME.nextTurn),
-    });
+    const { machine } = options;
+    const store = await openScratchStore(options);
     try {
       if (((await store.durability?.appliedIndex()) ?? 0) > 0) {
         throw new Error(

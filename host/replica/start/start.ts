@@ -25,6 +25,7 @@ import {
 } from "../parts.js";
 import { openReplica } from "../replica.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
+import { readEarlierColumns } from "../upgrades/previous-schema.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
@@ -107,6 +108,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, machine, options);
+  const earlierColumns = await readEarlierColumns(machine);
   const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id, options);
   let connection: Connection;
   try {
@@ -125,6 +127,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     replaces: options.replaces,
     id,
     events,
+    earlierColumns,
     restore,
     writeBackup: platform.writeBackup,
     timers: new RealTimers(),

@@ -1,0 +1,1 @@
+ALTER TABLE `lots` ADD `reserve` integer DEFAULT 0 NOT NULL;

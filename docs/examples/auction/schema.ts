@@ -1,0 +1,7 @@
+import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
+
+export const lots = sqliteTable("lots", {
+  id: integer("id").primaryKey(),
+  title: text("title").notNull(),
+  reserve: integer("reserve").notNull().default(0),
+});

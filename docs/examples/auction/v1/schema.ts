@@ -1,0 +1,6 @@
+import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
+
+export const lots = sqliteTable("lots", {
+  id: integer("id").primaryKey(),
+  title: text("title").notNull(),
+});
