@@ -12,6 +12,7 @@ const LEASE_MS = 60_000;
 export const jobQueue = defineDurableMachine({
   name: "job-queue",
   ...sqliteStore((file) => new Database(file)),
+  atomic: true,
   initial: (db) =>
     db.exec(
       "CREATE TABLE jobs (id INTEGER PRIMARY KEY AUTOINCREMENT, body TEXT NOT NULL, due INTEGER NOT NULL DEFAULT 0)",
