@@ -6,27 +6,13 @@
 import type { Executable, SqliteDatabase, Statement } from "./driver.js";
 import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { QueryScope } from "./query-scope.js";
+import type { Scope, Sql } from "./scope.js";
 import { outline, splitScript } from "./sql-text.js";
 
 /** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
 const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM)\b/i;
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
-
-/** A statement or a script, as the driver gets it. */
-export interface Sql {
-  readonly text: string;
-  /** Whether it may change the schema or the connection. A keyword in a text or a comment counts too. */
-  readonly isStructural: boolean;
-  /** Whether it has a BEGIN that has become a savepoint. */
-  readonly begins: boolean;
-}
-
-/** A transaction or a query. */
-export interface Scope {
-  /** Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled. */
-  run<Result>(sql: Sql, call: () => Result): Result;
-}
 
 export class Connection<Database extends SqliteDatabase> {
   /** The driver's own methods, for the store's statements. */
@@ -206,7 +192,7 @@ export class Connection<Database extends SqliteDatabase> {
     return { text, isStructural: STRUCTURAL.test(text), begins };
   }
 
-  /** Outside of a transaction, each statement of a script is judged by itself. */
+  /** Outside of a transaction, each statement of a script is checked by itself. */
   #runScript(script: string, exec: (text: string) => unknown): unknown {
     const parts = script.includes(";") ? splitScript(script).filter((part) => outline(part) !== "") : [];
     let result: unknown;

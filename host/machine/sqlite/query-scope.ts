@@ -4,9 +4,9 @@
  */
 
 import { sqliteFailureOf } from "../store-errors.js";
-import type { Connection, Scope, Sql } from "./connection.js";
-import { type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
+import { type Executable, selectNumber, selectValue } from "./driver.js";
 import { SavedSettings } from "./pragmas.js";
+import type { Scope, Sql } from "./scope.js";
 import { nameOf, outline, quoteName, quoteText } from "./sql-text.js";
 
 // These match an outline. A temporary trigger is refused, because it could write to any table.
@@ -21,12 +21,18 @@ const WRITES = [
 const TARGET = new RegExp(`^(?:${WRITES.join("|")}) (?:([^ ]+) \\. )?([^ ]+)`, "is");
 const HINT = ": a query may write only to temporary tables that it creates itself. Use a command";
 
+interface ReadOnlyConnection {
+  readonly raw: Executable;
+  setReadOnly(isReadOnly: boolean): void;
+  allowingWrites<Result>(call: () => Result): Result;
+}
+
 export class QueryScope implements Scope {
   #settings: SavedSettings | undefined;
   /** The last temporary object from before the query. Undefined until the query creates one. */
   #lastEarlier: number | undefined;
 
-  constructor(private readonly connection: Connection<SqliteDatabase>) {}
+  constructor(private readonly connection: ReadOnlyConnection) {}
 
   run<Result>(sql: Sql, call: () => Result): Result {
     try {

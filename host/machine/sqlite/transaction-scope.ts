@@ -1,11 +1,12 @@
 /** The rules for the code of one entry. It cannot leave the replica's transaction, or hide a failure of the disk. */
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
-import type { Connection, Scope, Sql } from "./connection.js";
+import type { Connection } from "./connection.js";
 import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
 import { isFatalIfCaught } from "./failures.js";
 import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./foreign-keys.js";
 import { ROLLBACK } from "./nesting.js";
+import type { Scope, Sql } from "./scope.js";
 
 export const BATCH_LOST = "the database has lost the transaction of a batch";
 const SAVEPOINT = "SAVEPOINT metalraft_entry";

@@ -1,0 +1,16 @@
+/** The rules that a connection applies to the calls of the application. */
+
+/** A statement or a script, as the driver gets it. */
+export interface Sql {
+  readonly text: string;
+  /** Whether it may change the schema or the connection. A keyword in a text or a comment counts too. */
+  readonly isStructural: boolean;
+  /** Whether it has a BEGIN that has become a savepoint. */
+  readonly begins: boolean;
+}
+
+/** A transaction or a query. */
+export interface Scope {
+  /** Runs a call that compiles or executes SQL. Some pragmas take effect when they are compiled. */
+  run<Result>(sql: Sql, call: () => Result): Result;
+}
