@@ -165,6 +165,9 @@ static int find_ends(mr_flash_log *log, const flash_header *newest) {
   survey here, before;
   log->stale = header.number;
   int result = look_at(log, &header, &here);
+  /* The live sectors fit the ring. That bounds every loop over their numbers. */
+  const int fits = here.tail != 0 && header.number - here.tail < log->device->sector_count && header.number <= INT32_MAX;
+  if (result == MR_FLASH_OK && !fits) return MR_FLASH_DAMAGED;
   while (result == MR_FLASH_OK) {
     flash_header previous;
     uint32_t number = header.number;

@@ -10,6 +10,7 @@ enum { AT_INCARNATION = 40, AT_LANE = 48, AT_NUMBER = 52, AT_STATUS = 56, AT_COD
 int mr_rpc_is_rpc(const uint8_t *message) { return mr_get_u16(message) == MR_RPC_MAGIC; }
 
 int mr_rpc_decode(const uint8_t *message, uint32_t length, mr_rpc *rpc) {
+  if (length < MR_RPC_REQUEST_BYTES) return 0;
   const uint8_t kind = message[METALRAFT_HEADER_OFFSET_KIND];
   const int is_response = (kind & MR_RPC_RESPONSE) != 0;
   const uint32_t head = is_response ? MR_RPC_RESPONSE_BYTES : MR_RPC_REQUEST_BYTES;

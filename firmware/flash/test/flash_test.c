@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "flash_format.h"
 #include "log_model.h"
 #include "nor_model.h"
 
@@ -267,6 +268,16 @@ static void takes_no_noise_for_an_empty_log(void) {
   EXPECT(open_log() == MR_FLASH_DAMAGED);
 }
 
+static void refuses_live_sectors_beyond_the_ring(void) {
+  flash_header header;
+  uint8_t *bytes = cells + SECTOR + FLASH_MARK_BYTES;
+  fresh();
+  EXPECT(mr_flash_decode_header(bytes, &log_, &header) == FLASH_HEADER_SOUND);
+  header.number += SECTORS;
+  mr_flash_encode_header(bytes, &log_, &header);
+  EXPECT(open_log() == MR_FLASH_DAMAGED);
+}
+
 static int has_label(uint8_t first) {
   uint8_t label[MR_FLASH_LABEL];
   return open_log() == MR_FLASH_OK && mr_flash_log_label(&log_, label) == 1 && label[0] == first;
@@ -322,6 +333,7 @@ int main(void) {
   continues_after_encryption_in_place();
   is_encrypted = 1;
   takes_no_noise_for_an_empty_log();
+  refuses_live_sectors_beyond_the_ring();
   refuses_entries_when_full();
   for (uint64_t seed = 1; seed <= 2; seed++) survives_a_storm(seed);
   printf("flash log: %u bytes of RAM with the pools of this test\n", (unsigned)sizeof log_);
