@@ -18,6 +18,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
                         of our own code; with --all, also those with outside counterparts; with --rest, all but what the last
                         npm test has passed
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
+  fuzz-firmware [target ...]
+                        build, then run libFuzzer on the firmware's parsers; takes --seconds n
   build                 compile the core and the TypeScript and bundle the command, as far as they are stale
   explorer [--pictures] build, then make the explorer's page in build/explorer/, or also take the pictures of its manual
   dashboard             take the picture of the dashboard in docs/guide/operations.md; needs prometheus
@@ -97,6 +99,12 @@ const TASKS = {
     await buildOrThrow();
     const { runNode } = await import("./process.mjs");
     process.exitCode = (await runNode("dist/tests/fuzz/main.js", args)).status;
+  },
+  async "fuzz-firmware"(args) {
+    const { buildOrThrow } = await import("./build.mjs");
+    await buildOrThrow();
+    const { fuzzFirmware } = await import("./firmware/firmware-fuzz.mjs");
+    process.exitCode = (await fuzzFirmware(args)) ? 0 : 1;
   },
   async test(args) {
     const { test } = await import("./testing/test.mjs");
