@@ -1,9 +1,11 @@
 /** A replica's HTTP port. */
 
+import { BoardMember } from "../../boards/board-member.js";
 import type { KnownCalls } from "../../handler/options.js";
 import { expectReplica, replicaTarget } from "../../handler/replica-target.js";
 import type { Replica } from "../../replica/api.js";
 import { replicaAdminRoutes } from "./admin.js";
+import { boardTarget } from "./board-target.js";
 import { observeReplica } from "./metrics.js";
 import type { ServeReplicaOptions } from "./options.js";
 import { type PortTarget, type ServedReplica, servePort } from "./port.js";
@@ -15,6 +17,7 @@ type AnyNames = Record<string, unknown>;
 /**
  * Serves a replica's probes and metrics, and the routes of `metalraft status`, `members`, `remove`, `transfer`, `snapshot` and `backup`.
  * With `calls`, it also serves commands, queries and live queries.
+ * A member among boards gets its probes, metrics and calls, and the routes of `status`, `members` and `machine deploy`.
  * When the replica has stopped, the probes fail, and the port no longer keeps the process alive.
  * @example
  * const served = await serveReplica(replica, { listen: "127.0.0.1:8201" });
@@ -22,9 +25,13 @@ type AnyNames = Record<string, unknown>;
  * await served.stop();
  */
 export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends string = string>(
-  replica: Pick<Replica, "id" | "node"> & { readonly commands?: C; readonly queries?: Q },
+  replica: (Pick<Replica, "id" | "node"> | Pick<BoardMember, "deploy" | "digest">) & {
+    readonly commands?: C;
+    readonly queries?: Q;
+  },
   options: ServeReplicaOptions & KnownCalls<Name, C, Q>,
 ): Promise<ServedReplica> {
+  if (replica instanceof BoardMember) return servePort(boardTarget(replica), options);
   expectReplica("serveReplica", replica);
   const target: PortTarget = {
     id: replica.id,
