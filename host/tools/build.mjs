@@ -49,6 +49,8 @@ const PACKAGES_STEP = {
   afresh: [],
 };
 
+const PAGES = ["sim/explorer/page", "host/cli/machine/page"];
+
 /** @type {readonly BuildStep[]} */
 const BUILD_STEPS = [
   {
@@ -80,15 +82,15 @@ const BUILD_STEPS = [
       const stem = join("dist", source.replace(/\.m?[jt]s$/, ""));
       return [`${stem}.${kind}js`, `${stem}.${kind}js.map`, `${stem}.d.${kind}ts`];
     },
-    // The page's types are those of a browser; it is checked against what the rest is compiled to.
-    command: ["node_modules/typescript-native/bin/tsc", "--build", "sim/explorer/page", "--pretty", "false"],
+    // The pages' types are those of a browser; they are checked against what the rest is compiled to.
+    command: ["node_modules/typescript-native/bin/tsc", "--build", ...PAGES, "--pretty", "false"],
     afresh: ["--force"],
   },
   {
     name: "command",
     title: "bundling the command (esbuild)",
     inputs: ["host", "sim", "host/tools/bundle.mjs", "package-lock.json"],
-    matching: /^(?!tools[/\\]).*\.ts$/,
+    matching: /^(?!tools[/\\]).*\.(ts|css|html)$/,
     outputs: ["build/program/main.js"],
     stamp: "build/program.stamp.json",
     outputsOf: () => [],

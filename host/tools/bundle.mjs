@@ -64,7 +64,7 @@ const required = {
   },
 };
 
-const { outputFiles } = await build({
+const program = await build({
   entryPoints: { main: join(ROOT, "host/cli/command.ts") },
   outdir: DIRECTORY,
   bundle: true,
@@ -79,6 +79,18 @@ const { outputFiles } = await build({
   banner: { js: REQUIRE },
   write: false,
 });
+
+/** The page of `metalraft machine serve`, which the command reads from beside itself. */
+const PAGE = join(ROOT, "host/cli/machine/page");
+const page = await build({
+  entryPoints: ["page.html", "page.ts", "page.css"].map((name) => join(PAGE, name)),
+  outdir: DIRECTORY,
+  bundle: true,
+  format: "esm",
+  loader: { ".html": "copy" },
+  write: false,
+});
+const outputFiles = [...page.outputFiles, ...program.outputFiles];
 
 // A command that starts meanwhile finds whole files: the new ones have other names, and the entry comes last.
 mkdirSync(DIRECTORY, { recursive: true });

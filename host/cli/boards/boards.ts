@@ -57,9 +57,6 @@ export function boardsCommand(): Command {
 async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Promise<void> {
   const problem = whyNoBoards();
   if (problem !== undefined) throw new UsageError(problem);
-  if (file !== undefined && settings.httpPort !== undefined) {
-    throw new UsageError("only the key-value store is served over HTTP: leave out --http-port with --machine");
-  }
   const sha256 = file === undefined ? undefined : await checkMachine(file);
   const directory = data ?? (sha256 === undefined ? DATA : `${DATA}-${sha256.slice(0, 8)}`);
   makeDirectories(resolve(directory));
@@ -74,7 +71,7 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
     const reason =
       data === undefined && file !== undefined ? ": a changed machine keeps the state only with --previous" : "";
     tell(isNew ? `the boards start afresh in ${directory}${reason}` : `the boards continue from ${directory}`);
-    const run = new BoardsRun({ directory, plan, onLog: (board, line) => tell(`board ${board}: ${line}`) });
+    const run = new BoardsRun({ directory, plan, name: file, onLog: (board, line) => tell(`board ${board}: ${line}`) });
     try {
       const signal = await Promise.race([run.start(), stop.requested]);
       if (signal !== undefined) return;
@@ -128,6 +125,7 @@ async function describe(
   const calls = machine === undefined ? [] : readMachineFile(readFileSync(machine)).calls;
   const withMachine = [
     `  node ${server.id}    udp ${LOOPBACK}:${server.port}  runs the same machine in this process`,
+    `  its page is ${http}/, and takes: metalraft machine deploy FILE --node ${LOOPBACK}:${server.http}`,
     calls.length === 0 ? `try:  1 propose COMMAND, and then ${server.id} query` : "try:",
     ...calls.map(({ name, parameters }) =>
       ["  1", name, ...parameters.map((field) => field.name.toUpperCase())].join(" "),

@@ -9,6 +9,7 @@ import { loadMachine, type TypedMachine } from "../../wasm-machine/wasm-machine.
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
+import { serveMachine } from "../machine/serve.js";
 import { UsageError } from "../process/output.js";
 import { formatResult, helpOf, parseArguments } from "./call-line.js";
 import { type BoardsPlan, memberDirectory } from "./plan.js";
@@ -55,7 +56,7 @@ export function startServerMember(directory: string, { cluster, datagramKey, ser
 export async function startMachineMember(
   directory: string,
   plan: BoardsPlan,
-  file: string,
+  { file, name }: { readonly file: string; readonly name: string },
   log: (line: string) => void,
 ): Promise<NodeMember> {
   const { datagramKey, server } = plan;
@@ -72,11 +73,15 @@ export async function startMachineMember(
       if (kind === "refused" || kind === "machine") log(message);
     },
   });
+  const served = await serveMachine(member, name, { listen: `${LOOPBACK}:${server.http}` }).catch(async (error) => {
+    await member.stop();
+    throw error;
+  });
   return {
     address,
     hasLeader: () => member.node.status.leader !== 0,
     ask: (line) => consoleLine(member, member.calls, line).catch(failureLine),
-    stop: () => member.stop(),
+    stop: () => served.stop().finally(() => member.stop()),
   };
 }
 

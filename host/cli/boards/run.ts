@@ -19,6 +19,8 @@ export const INPUT_HELP = [
 export interface BoardsRunOptions {
   readonly directory: string;
   readonly plan: BoardsPlan;
+  /** The file that the user named, for the title of the machine's page. */
+  readonly name?: string | undefined;
   /** Receives the members' log lines. */
   readonly onLog: (board: number, line: string) => void;
 }
@@ -46,7 +48,7 @@ export class BoardsRun {
     this.#member =
       machine === undefined
         ? startServerMember(directory, this.#plan)
-        : await startMachineMember(directory, this.#plan, machine, log);
+        : await startMachineMember(directory, this.#plan, { file: machine, name: this.#options.name ?? machine }, log);
     await this.#addMember(this.#member);
   }
 

@@ -1,4 +1,4 @@
-/** `metalraft machine`: builds and checks state machines as `.wasm` files. */
+/** `metalraft machine`: builds, checks, serves and deploys state machines as `.wasm` files. */
 
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
@@ -12,9 +12,11 @@ import { describeCall, formatCall, formatEnum } from "../../wasm-machine/schema.
 import { verifyMachine } from "../../wasm-machine/verify.js";
 import { say, sayJson, UsageError } from "../process/output.js";
 import { checkComponentDirectory, type WrittenComponent, writeComponent } from "./component.js";
+import { deployCommand } from "./deploy.js";
 import { keepEarlier } from "./earlier.js";
 import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
 import { describeRam, ramOf } from "./ram.js";
+import { serveCommand } from "./serve.js";
 
 const HELP = `
 Examples:
@@ -58,7 +60,12 @@ export function machineCommand(): Command {
     .action((file: string, { json }: { json?: true }) =>
       naming(file, async () => describe(file, await readFile(file), json)),
     );
-  return new Command("machine").addCommand(build).addCommand(check).addHelpText("after", HELP);
+  return new Command("machine")
+    .addCommand(build)
+    .addCommand(check)
+    .addCommand(serveCommand())
+    .addCommand(deployCommand())
+    .addHelpText("after", HELP);
 }
 
 async function readPrevious({ previous, previousSource }: BuildFlags): Promise<MachineFile | undefined> {

@@ -33,11 +33,11 @@ const LATER_TIERS = { long: "and the long tests. bash .ci/run", all: "and furthe
 let lastInstallation = Promise.resolve();
 
 /**
- * Parts install their programs one after the other, because package managers hold locks.
+ * Parts install their programs one after the other, because package managers hold locks. A part without programs of its own waits
+ * for the installations that have begun, so that its tests find those of other parts.
  * @param {Part} part
  */
-function missingAfterInstalling({ missing }) {
-  if (missing === undefined) return undefined;
+function missingAfterInstalling({ missing = async () => undefined }) {
   const installation = lastInstallation.then(missing, missing);
   lastInstallation = installation;
   return installation;

@@ -5,13 +5,15 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../../host/boards/board-member.js";
-import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
 import { EmulatedBoard, whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { serveMachine } from "../../../host/cli/machine/serve.js";
+import { chromiumPath } from "../../../host/tools/pictures/chromium.mjs";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
 import { loadMachine, type TypedMachine } from "../../../host/wasm-machine/wasm-machine.js";
-import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
+import { openPhone } from "./phone.js";
 
 const DOOR = "build/firmware/machines/door.wasm";
 /** A bound on hanging, in ms. */
@@ -69,27 +71,40 @@ async function startDoors() {
 const says = (board: EmulatedBoard, line: string, expected: RegExp) =>
   eventually(`${expected} of board ${board.id}`, async () => expected.test(await board.ask(line)) || undefined);
 
-it.skipIf(whyNoBoards("hybrid") !== undefined)(
-  "the door is deployed twice while a board is off, and a board joins with the first image",
+it.skipIf(whyNoBoards("hybrid") !== undefined || chromiumPath() === undefined)(
+  "the door is used from its page, is deployed twice while a board is off, and a board joins with the first image",
   async () => {
     const { address, boards, gateway } = await startDoors();
     const [one, two, three, joiner] = boards;
-    await gateway.commands["enrol"]?.({ uid: 7n, holder: "Ada", role: 2 }, patient);
+    const served = await serveMachine(gateway, DOOR, { listen: "127.0.0.1:0", token: "caller", adminToken: "admin" });
+    onTestFinished(() => served.stop());
+    const phone = await openPhone(served.url, "caller");
+    await phone.call("Enrol", { Uid: "0x7", Holder: "<b>Ada</b>", Role: "Staff" }, "Done");
+    await phone.call("Badge", { Uid: "8" }, "no such badge");
+    await phone.call("Badge", { Uid: "7" }, "<b>Ada</b>");
 
     let file: Uint8Array = readFileSync(DOOR);
     for (const [version, off] of [[2, three] as const, [3, two] as const]) {
       file = await nextDoor(version, file);
       await off.kill();
-      let progress: DeploymentProgress | undefined;
-      const deployed = gateway.deploy(file, { ...patient, onProgress: (latest) => (progress = latest) });
-      const isAsExpected = () =>
-        progress?.members.every(({ id, state }) => state === (id === off.id ? "unreachable" : "ready"));
-      await eventually("all but the board that is off", () => isAsExpected() || undefined);
+      const path = join(temporaryDirectory(), "next.wasm");
+      writeFileSync(path, file);
+      const flags = ["--node", `127.0.0.1:${served.port}`, "--token", "admin", "--timeout", `${TIMEOUT_MS / 1000}`];
+      const deploying = new CliProcess(["machine", "deploy", path, ...flags]);
+      const lines = [1, 2, 3, GATEWAY].map((id) => `node ${id} ${id === off.id ? "does not respond" : "has the file"}`);
+      await eventually("all but one", () => lines.every((line) => deploying.stderr.includes(line)) || undefined);
+      await phone.page
+        .getByRole("listitem")
+        .filter({ hasText: `Member ${off.id}` })
+        .getByText("No response")
+        .waitFor();
       await gateway.commands["swipe"]?.({ uid: 7n }, patient);
+      await phone.shows("Count", `${version - 1}`);
       expect(gateway.version).toBe(version - 1);
       await off.start();
-      await deployed;
-      expect(await gateway.queries["edition"]?.(undefined, patient)).toBe(version);
+      expect(await deploying.ended).toMatchObject({ code: 0 });
+      expect(deploying.stdout).toContain(`the cluster runs version ${version}`);
+      await phone.shows("Edition", `${version}`);
       for (const board of [one, two, three]) await says(board, "local edition", new RegExp(`^value ${version}$`));
     }
 
@@ -99,7 +114,7 @@ it.skipIf(whyNoBoards("hybrid") !== undefined)(
     await says(one, "local edition", /^value 3$/);
     await joiner.start();
     await says(joiner, `join ${address(2)}`, /^ok|has members already/);
-    await says(joiner, "badge 7", /holder="Ada"/);
+    await says(joiner, "badge 7", /holder="<b>Ada/);
     await says(joiner, "count", /^value 2$/);
     await eventually("equal digests", async () => {
       const statuses = await Promise.all(boards.map((board) => board.ask("status")));

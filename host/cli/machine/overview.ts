@@ -1,0 +1,119 @@
+/** The routes of the machine's page: its files, and the overview that it shows. */
+
+import { readFileSync } from "node:fs";
+import { reasonOf } from "../../base/fs-errors.js";
+import type { BoardMember } from "../../boards/board-member.js";
+import { textResponse } from "../../http/response.js";
+import { encodeJson } from "../../machine/json.js";
+import { membersBody } from "../../server/cluster/admin-members.js";
+import type { RequestContext, Route } from "../../server/net/http/route.js";
+import type { AccessPolicy } from "../../server/replica/access.js";
+import type { Call } from "../../wasm-machine/schema.js";
+import type { TypedMachine } from "../../wasm-machine/wasm-machine.js";
+
+/** From dist/host/cli/machine/. host/tools/bundle.mjs writes the files. */
+const FILES = new URL("../../../../build/program/", import.meta.url);
+const PAGE = [
+  ["/", "page.html", "text/html"],
+  ["/page.js", "page.js", "text/javascript"],
+  ["/page.css", "page.css", "text/css"],
+] as const;
+const POLICY = "default-src 'self'; img-src data:; frame-ancestors 'none'";
+/** The longest wait for a change, and the interval at which the members are asked, in ms. */
+const WAIT_MS = 2000;
+
+const TEXT = [{ name: "", type: "text255" }] as const;
+/** A machine of interface 1 takes and gives texts. */
+const TEXT_CALLS: readonly Call[] = [
+  { kind: "command", name: "apply", parameters: TEXT, results: TEXT },
+  { kind: "query", name: "query", parameters: TEXT, results: TEXT },
+];
+
+export interface MemberView {
+  readonly id: number;
+  readonly address: string;
+  readonly role: "leader" | "voter" | "learner";
+  readonly responds: boolean;
+}
+
+export interface Overview {
+  readonly name: string;
+  readonly version: number;
+  /** With `?after=` and this index, the response waits for a change. */
+  readonly applied: number;
+  readonly unreadyReason: string | undefined;
+  /** The calls that need a form. */
+  readonly forms: readonly Call[];
+  /** The queries without arguments, on this member's state. */
+  readonly values: readonly { readonly call: Call; readonly result?: unknown; readonly error?: string }[];
+  readonly members: readonly MemberView[];
+}
+
+/** @param name the machine's, for the title */
+export function pageRoutes(member: BoardMember<TypedMachine>, name: string, policy: AccessPolicy): Route[] {
+  const members = new MemberPoll(member);
+  const overview = async ({ caller, signal, target }: RequestContext) => {
+    policy.expectCaller(caller);
+    const { node, operations } = member;
+    if (target.query.get("after") === `${node.status.applied}`) {
+      const waiting = new AbortController();
+      const timer = setTimeout(() => waiting.abort(), WAIT_MS);
+      signal.addEventListener("abort", () => waiting.abort());
+      await operations.nextChange(waiting.signal).finally(() => clearTimeout(timer));
+    }
+    const body: Overview = { name, members: await members.views(), ...(await stateOf(member)) };
+    return textResponse(200, encodeJson(body), "application/json");
+  };
+  const files = PAGE.map(([path, file, type]): Route => {
+    const headers = { "content-type": `${type}; charset=utf-8`, "content-security-policy": POLICY };
+    const response = { status: 200, headers, body: readFileSync(new URL(file, FILES)) };
+    return { name: "page", path, access: "everybody", methods: { GET: () => response } };
+  });
+  return [...files, { name: "overview", path: "/v1/overview", access: "everybody", methods: { GET: overview } }];
+}
+
+async function stateOf(member: BoardMember<TypedMachine>): Promise<Omit<Overview, "members" | "name">> {
+  const calls = member.calls.length === 0 ? TEXT_CALLS : member.calls;
+  const live = calls.filter(({ kind, parameters }) => kind === "query" && parameters.every(({ name }) => name === ""));
+  const read = async (call: Call) => ({
+    call,
+    result: await member.queries[call.name]?.(undefined, { consistency: "local" }),
+  });
+  return {
+    version: member.version,
+    applied: member.node.status.applied,
+    unreadyReason: member.operations.checkReadiness(),
+    forms: calls.filter(({ kind, parameters }) => kind === "command" || parameters.length > 0),
+    values: await Promise.all(live.map((call) => read(call).catch((error) => ({ call, error: reasonOf(error) })))),
+  };
+}
+
+/** Asks the members for their status, as often for many pages as for one. Only the first poll is waited for. */
+class MemberPoll {
+  readonly #silent = new Set<number>();
+  #polledAt = Number.NEGATIVE_INFINITY;
+  #first: Promise<unknown> | undefined;
+
+  constructor(private readonly member: BoardMember<TypedMachine>) {}
+
+  async views(): Promise<MemberView[]> {
+    const { leader, members } = membersBody(this.member.node);
+    if (performance.now() >= this.#polledAt + WAIT_MS) {
+      this.#polledAt = performance.now();
+      const poll = Promise.all(members.map(({ id }) => this.#ask(id)));
+      this.#first ??= poll;
+    }
+    await this.#first;
+    return members.map(({ id, raft, role }) => ({
+      id,
+      address: raft,
+      role: id === leader ? "leader" : role === "learner" ? role : "voter",
+      responds: !this.#silent.has(id),
+    }));
+  }
+
+  async #ask(id: number): Promise<void> {
+    if ((await this.member.operations.statusOf(id)) === undefined) this.#silent.add(id);
+    else this.#silent.delete(id);
+  }
+}
