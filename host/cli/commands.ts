@@ -28,7 +28,7 @@ export const COMMANDS: readonly Listing[] = [
   {
     group: RUN,
     name: "cluster",
-    summary: "run a durable cluster of three processes on this machine",
+    summary: "run a durable cluster of three processes on this computer",
     load: async () => (await import("./cluster/cluster.js")).clusterCommand(),
   },
   {
@@ -52,7 +52,7 @@ export const COMMANDS: readonly Listing[] = [
   {
     group: RUN,
     name: "machine",
-    summary: "build a state machine as a .wasm file, for Node, the simulator and boards",
+    summary: "build a state machine as a .wasm file; serve and deploy it among boards",
     load: async () => (await import("./machine/machine.js")).machineCommand(),
   },
   {

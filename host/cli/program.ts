@@ -10,7 +10,7 @@ import { packageVersion, sayFailure, sayJson } from "./process/output.js";
 
 const EXAMPLES = `
 Examples:
-  metalraft cluster              a durable three-node cluster on this machine
+  metalraft cluster              a durable three-node cluster on this computer
   metalraft status               the status of its nodes
   metalraft inspect              what the core contains
   metalraft sim --seed 1 --nodes 5 --steps 20000

@@ -30,7 +30,7 @@ export function campaignOptions(command: Command): Command {
     )
     .option(
       "--share <i>",
-      "for campaigns on several machines: each gives another number, and runs other seeds",
+      "for campaigns on several computers: each gives another number, and runs other seeds",
       share,
       0,
     )

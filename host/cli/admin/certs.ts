@@ -22,7 +22,7 @@ const OTHERS_NAME = /^(ca|nodes|node-\d+)$|-key$/i;
 
 const EXAMPLES = `
 Examples:
-  metalraft certs                                    for nodes 1 to 3 on this machine, and for a client
+  metalraft certs                                    for nodes 1 to 3 on this computer, and for a client
   metalraft certs --node 1=10.0.0.1 --node 2=10.0.0.2,n2.example.org
   metalraft certs --node "*=*.raft.example.org"      for nodes whose ids are not known yet, as those of metalraft pod
   metalraft serve --certs certs ...                  a node takes node-N.pem and its key

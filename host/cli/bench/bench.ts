@@ -27,7 +27,7 @@ Examples:
 Benchmarks:
 ${SHIPPED_BENCHMARKS.map(({ name, summary }) => helpLine(name, summary)).join("\n")}
 
-The first row, the cost of one call into the core and back, is the unit for comparing the others: on a busy machine all
+The first row, the cost of one call into the core and back, is the unit for comparing the others: on a busy computer all
 of them rise together.
 
 In a checkout, "npm run bench --" also takes one of these:

@@ -57,7 +57,7 @@ export function addNodeFlags(command: Command): Command {
     )
     .option(
       "--quota-bytes <n>",
-      "memory that the store may take: beyond it, nothing is added until keys are deleted (default: about a third of the container's or machine's memory)",
+      "memory that the store may take: beyond it, nothing is added until keys are deleted (default: about a third of the container's or computer's memory)",
       wholeNumber(1, Number.MAX_SAFE_INTEGER),
     )
     .option(
@@ -68,7 +68,7 @@ export function addNodeFlags(command: Command): Command {
     )
     .option(
       "--client-rate <n>",
-      "requests per second from one address, beyond which they are refused; this machine is not limited. 0: no limit",
+      "requests per second from one address, beyond which they are refused; this computer is not limited. 0: no limit",
       number,
       DEFAULT_TUNING.clientRate,
     )

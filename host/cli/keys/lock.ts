@@ -36,7 +36,7 @@ export function lockCommand(): Command {
     .argument("<command...>", "what to run; write -- before it")
     .option(
       "--ttl <seconds>",
-      "how long others wait if this process or its machine fails",
+      "how long others wait if this process or its computer fails",
       wholeNumber(MIN_TTL_S, MAX_TTL_S),
       DEFAULT_TTL_S,
     );

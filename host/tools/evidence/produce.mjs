@@ -67,7 +67,7 @@ export async function produce(piece, core, jobs) {
     "|---|---|",
     coreRow(core),
     `| sources | commit \`${commit}\`${isClean ? "" : ", with changes"} |`,
-    `| machine | ${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${load}, Node ${process.versions.node} |`,
+    `| computer | ${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${load}, Node ${process.versions.node} |`,
     "",
     body.trimEnd(),
     "",

@@ -111,7 +111,7 @@ export function checkCommand(): Command {
       "a world of docs/internals/model-checking.md, instead of bounds",
       wholeNumber(0, WORLDS.length - 1),
     )
-    .option("--sum <file>", "make one report of what --json wrote on several machines (-: standard input)")
+    .option("--sum <file>", "make one report of what --json wrote on several computers (-: standard input)")
     .addHelpText("after", EXAMPLES)
     .action(runCheck);
 }
