@@ -3,7 +3,6 @@
 import type { Element, Program, TypeNode } from "assemblyscript";
 import type { Enum } from "../schema.js";
 import type { Compiler } from "./assemblyscript.js";
-import type { TopLevel } from "./top-level.js";
 
 /** The compiler's `ReportMode.Swallow`. */
 const QUIETLY = 1;
@@ -21,8 +20,15 @@ export function enumIn(compiler: Compiler, type: TypeNode | null | undefined, sc
   return element instanceof TypeDefinition ? enumIn(compiler, element.typeNode, element) : undefined;
 }
 
-/** The enums of the user's files, by the compiler's names. */
-export function readEnums(compiler: Compiler, program: Program, { globals }: TopLevel): Map<string, Enum> {
+/**
+ * The enums of the user's files, by the compiler's names.
+ * @param globals their values after the top level has run
+ */
+export function readEnums(
+  compiler: Compiler,
+  program: Program,
+  globals: ReadonlyMap<string, number | bigint>,
+): Map<string, Enum> {
   const { Enum, EnumValue } = compiler.frontend;
   const enums = new Map<string, Enum>();
   for (const element of program.elementsByName.values()) {

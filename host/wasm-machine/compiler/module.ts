@@ -95,7 +95,7 @@ export async function buildFormat2(
     const topLevel = runTopLevel(compiled, texts);
     const initial = new InitialState(compiler, compiled.program, topLevel, isTyped);
     freeze(compiled, [...(initial.slots.length > 0 ? [] : ["settle"]), ...(isTyped && !previous ? ["migrate"] : [])]);
-    return { state: initial, enums: isTyped ? readEnums(compiler, compiled.program, topLevel) : new Map() };
+    return { state: initial, enums: isTyped ? readEnums(compiler, compiled.program, topLevel.globals) : new Map() };
   });
   const module = parseModule(bytes);
   const layout = layOut(module, globalNames, state, {

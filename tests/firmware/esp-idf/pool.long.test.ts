@@ -2,12 +2,12 @@
 
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { whyNoBoards } from "../../host/cli/boards/emulated-board.js";
-import { ramOf } from "../../host/cli/machine/ram.js";
-import { NODE_ENGINES } from "../../host/tools/firmware/firmware-rv32.mjs";
-import { readMachineFile } from "../../host/wasm-machine/file.js";
-import { built } from "./consoles.js";
-import { boardOf } from "./lone-board.js";
+import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { ramOf } from "../../../host/cli/machine/ram.js";
+import { NODE_ENGINES } from "../../../host/tools/firmware/firmware-rv32.mjs";
+import { readMachineFile } from "../../../host/wasm-machine/file.js";
+import { built } from "../consoles.js";
+import { boardOf } from "../lone-board.js";
 
 describe.each(NODE_ENGINES)("the pool of the engine %s", (engine) => {
   const names = ["thermostat", "lists", engine === "wasm2c" ? "irrigation-2" : "door"];
