@@ -121,7 +121,8 @@ it("a write waits for the next leader if the first one steps down before it has 
     world.network.cut(id, first.id);
   }
   const pass = (ms: number, end = world.milliseconds + ms) => until(world, () => world.milliseconds >= end);
-  await pass(SERVER_WORLD_CAPACITY.electionTimeout);
+  // It steps down after one election timeout, or after two if a late response has reached it.
+  await pass(SERVER_WORLD_CAPACITY.electionTimeout / 2);
   expect(server.node.isLeader).toBe(true);
   let status: number | undefined;
   void server.handle({ method: "PUT", url: "/v1/kv/k", body: "v" }).then((response) => {
