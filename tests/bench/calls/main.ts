@@ -1,4 +1,7 @@
-/** `npm run bench -- --calls`: `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is three durable processes. */
+/**
+ * `npm run bench -- --calls`: the CPU time of single calls, `connect` beside the server's HTTP writes, and the cost of watchers. Each cluster is
+ * three durable processes. `--costs` stops after the first table.
+ */
 
 import { existsSync } from "node:fs";
 import { get, type IncomingMessage } from "node:http";
@@ -8,6 +11,7 @@ import { runDurable } from "../../../host/cli/bench/durable.js";
 import { connect } from "../../../host/client/replica/index.js";
 import { BenchError, runBenchmark } from "../programs.js";
 import { Cluster, type Sample } from "../replicas/cluster.js";
+import { measureCosts } from "./costs.js";
 
 const IN_FLIGHT = 64;
 const WATCHERS = 1000;
@@ -110,9 +114,13 @@ async function measure(cluster: Cluster, rounds: number, against: string | undef
 }
 
 await runBenchmark(async () => {
-  const { values } = parseArgs({ options: { rounds: { type: "string", default: "5" }, against: { type: "string" } } });
+  const { values } = parseArgs({
+    options: { rounds: { type: "string", default: "5" }, against: { type: "string" }, costs: { type: "boolean" } },
+  });
   const rounds = Number(values.rounds);
   if (!Number.isInteger(rounds) || rounds < 1) throw new BenchError("--rounds takes a whole number from 1 on");
+  process.stdout.write(`${await measureCosts(rounds)}\n\n`);
+  if (values.costs === true) return undefined;
   const cluster = await Cluster.start([process.execPath, MEMBER, "bytes"]);
   return measure(cluster, rounds, values.against).finally(() => cluster.stop());
 });
