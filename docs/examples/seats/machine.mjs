@@ -4,42 +4,43 @@ import * as v from "valibot";
 
 export const SEATS = [..."ABCDEFGH"].flatMap((row) => Array.from({ length: 12 }, (_, at) => row + (at + 1)));
 const HOLD_MS = 20_000;
+const holdOf = (state, buyer) => [...state.holds.values()].find((hold) => hold.buyer === buyer);
 
 export const seats = defineMachine({
   name: "seats",
+  // The buyer's name. It comes from `authorize` in member.mjs, never from the request's body.
+  caller: v.string(),
   initial: () => ({
     seats: new Map(SEATS.map((seat) => [seat, "free"])),
     // By id. All holds last equally long, so the first one expires first.
     holds: new Map(),
-    // The tickets that have not been mailed yet.
+    // The sold seats, by buyer.
+    tickets: new Map(),
+    // The mails that have not been sent yet.
     outbox: new Map(),
   }),
   inputs: {
-    hold: v.object({
-      seats: v.pipe(
-        v.array(v.picklist(SEATS, "There is no such seat.")),
-        v.nonEmpty(),
-        v.maxLength(6, "Choose at most six seats."),
-      ),
-      email: v.pipe(v.string(), v.maxLength(254), v.email("Enter an email address for the tickets.")),
-    }),
+    hold: v.pipe(v.array(v.picklist(SEATS)), v.nonEmpty(), v.maxLength(6, "Choose at most six seats.")),
     paid: v.number(),
     mailed: v.number(),
+    row: v.string(),
   },
   commands: {
-    hold(state, { email, seats }, { index, now }) {
+    hold(state, seats, { caller: buyer, index: id, now }) {
       const taken = seats.find((seat) => state.seats.get(seat) !== "free");
       if (taken) throw Object.assign(new Error(`Seat ${taken} has just been taken.`), { code: "taken" });
+      if (holdOf(state, buyer)) throw Object.assign(new Error("Pay for your held seats first."), { code: "holding" });
       for (const seat of seats) state.seats.set(seat, "held");
-      state.holds.set(index, { seats: [...new Set(seats)], email, until: now + HOLD_MS });
-      return { id: index, ms: HOLD_MS };
+      state.holds.set(id, { id, buyer, seats: [...new Set(seats)], until: now + HOLD_MS });
+      return id;
     },
     paid(state, id) {
-      const hold = state.holds.get(id);
-      if (!hold) return "expired";
+      if (!state.holds.has(id)) return "expired";
+      const { buyer, seats } = state.holds.get(id);
       state.holds.delete(id);
-      for (const seat of hold.seats) state.seats.set(seat, "sold");
-      state.outbox.set(id, { id, to: hold.email, seats: hold.seats });
+      for (const seat of seats) state.seats.set(seat, "sold");
+      state.tickets.set(buyer, [...(state.tickets.get(buyer) ?? []), ...seats]);
+      state.outbox.set(id, { id, to: buyer, seats });
       return "sold";
     },
     expire(state, _, { now }) {
@@ -52,7 +53,9 @@ export const seats = defineMachine({
     mailed: (state, id) => state.outbox.delete(id),
   },
   queries: {
-    map: (state) => state.seats,
+    row: (state, letter) => [...state.seats].filter(([seat]) => seat[0] === letter),
+    free: (state) => [...state.seats.values()].filter((status) => status === "free").length,
+    mine: (state, _, { caller }) => ({ caller, hold: holdOf(state, caller), tickets: state.tickets.get(caller) ?? [] }),
     nextMail: (state) => state.outbox.values().next().value,
   },
   due: { expire: (state) => state.holds.values().next().value?.until },

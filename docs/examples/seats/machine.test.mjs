@@ -5,10 +5,10 @@ import { SEATS, seats } from "./machine.mjs";
 test("no seat is held twice", async () => {
   await simulate(seats, {
     generate: {
-      hold: (random) => ({ seats: [SEATS[random.below(20)]], email: "ada@example.org" }),
-      paid: (_, past) => past.result("hold")?.id ?? 0,
-      mailed: (_, past) => past.result("hold")?.id ?? 0,
-      map: () => undefined,
+      hold: (random) => [SEATS[random.below(20)]],
+      paid: (_, past) => past.result("hold") ?? 0,
+      mailed: (_, past) => past.result("hold") ?? 0,
+      row: () => "A",
     },
     invariants: {
       "each held seat has one hold": (state) =>

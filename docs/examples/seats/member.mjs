@@ -1,16 +1,26 @@
-// A member of the cluster. Its leader also mails the tickets.
+// A member of the cluster. One port has its page, its webhook and its calls. The leader also mails the tickets.
+import { createServer } from "node:http";
 import { setTimeout } from "node:timers/promises";
-import { startReplica } from "metalraft";
-import { serveReplica } from "metalraft/server";
+import { callHandler, startReplica } from "metalraft";
 import { seats } from "./machine.mjs";
-import { MEMBERS, OUTSIDE, PRIVATE, PUBLIC, urlOf, WORKERS } from "./settings.mjs";
+import { listen, MEMBERS, OUTSIDE, SITES } from "./settings.mjs";
+import { buyerOf, serveSite } from "./site.mjs";
 
 const id = Number(process.argv[2]);
-const { ADMIN_TOKEN: adminToken, TOKEN: token } = process.env;
-const replica = await startReplica(seats, { id, members: MEMBERS, data: `data/seats-${id}` });
-const allowedOrigins = WORKERS.map(urlOf);
-await serveReplica(replica, { listen: PUBLIC[id - 1], calls: ["hold", "map"], allowedOrigins, adminToken });
-await serveReplica(replica, { listen: PRIVATE[id - 1], calls: ["paid"], token, adminToken });
+const replica = await startReplica(seats, { id, members: MEMBERS, data: `data/box-office-${id}` });
+const handler = callHandler(replica, {
+  calls: ["row", "free", "hold", "mine"],
+  // The map is public. It has no caller, so all visitors share its results.
+  authorize: (request, { name }) => name === "row" || name === "free" || buyerOf(request),
+  // A page goes on at another member when its own is lost.
+  allowedOrigins: SITES,
+});
+const server = createServer((request, response) =>
+  handler.node(request, response, () =>
+    serveSite(replica, request, response).catch(() => response.writeHead(500).end()),
+  ),
+);
+listen(server, SITES[id - 1]).on("listening", () => console.log(`open ${SITES[id - 1]}`));
 for (const event of ["SIGINT", "SIGTERM", "disconnect"])
   process.on(event, () => replica.stop().then(() => process.exit()));
 
@@ -19,7 +29,7 @@ await replica.whileLeader(async (signal) => {
   console.log(`member ${id} leads. To see another take over: kill -9 ${process.pid}`);
   for await (const mail of replica.watch.nextMail(undefined, { signal })) {
     if (mail === undefined) continue;
-    const send = () => fetch(`${urlOf(OUTSIDE)}/mail`, { method: "POST", body: JSON.stringify(mail), signal });
+    const send = () => fetch(`${OUTSIDE}/mail`, { method: "POST", body: JSON.stringify(mail), signal });
     while (!(await send().catch(() => undefined))?.ok) await setTimeout(1000, undefined, { signal });
     await replica.commands.mailed(mail.id, { signal, timeout: Number.POSITIVE_INFINITY });
   }

@@ -1,23 +1,20 @@
-// Stand-ins for other companies: a payment provider that delivers each webhook twice, and a mail service.
+// Stand-ins for other companies: a payment provider that delivers each webhook to every member, and a mail service.
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
-import { listen, OUTSIDE, urlOf, WORKERS } from "./settings.mjs";
+import { listen, OUTSIDE, SITES } from "./settings.mjs";
 
 const mailed = new Set();
 
-async function pay({ hold }) {
-  const event = { id: `payment-${hold}`, hold };
-  const deliver = async (worker) => {
-    const response = await fetch(`${urlOf(worker)}/webhook/${process.env.WEBHOOK_SECRET}`, {
-      method: "POST",
-      body: JSON.stringify(event),
-    });
+async function pay(hold) {
+  const body = JSON.stringify({ id: `payment-${hold}`, hold });
+  const deliver = async (site) => {
+    const response = await fetch(`${site}/webhook/${process.env.WEBHOOK_SECRET}`, { method: "POST", body });
     const outcome = await response.text();
-    console.log(`webhook ${event.id} to ${worker}: ${outcome}`);
+    console.log(`webhook payment-${hold} to ${site}: ${outcome}`);
     if (!response.ok) throw new Error(outcome);
     return outcome;
   };
-  return Promise.any(WORKERS.map(deliver));
+  return Promise.any(SITES.map(deliver));
 }
 
 function mail({ id, seats, to }) {

@@ -1,114 +1,95 @@
-// The page calls the members itself. worker.mjs bundles this file, and fills in the URLs.
+// The page has ten live queries, which share one connection. site.mjs bundles this file, and fills in the settings.
 import { connect, RaftError } from "metalraft/client";
 
 const PRICE = 24;
-const MAX_SEATS = 6;
-const { members, provider } = globalThis.URLS;
-const client = connect(members, { timeout: 15_000 });
+const { OUTSIDE, SEATS, SITES } = globalThis.SETTINGS;
+const others = SITES.filter((site) => site !== location.origin).map((site) => `${site}/api`);
+const client = connect(["/api", ...others], { credentials: "include", timeout: 15_000 });
 const element = (id) => document.getElementById(id);
 
-const chosen = new Set();
-let map = new Map();
-let hold;
-let isBusy = false;
-let isLive = false;
+const [statuses, chosen] = [new Map(), new Set()];
+let mine = { tickets: [] };
+let [isBusy, isLive] = [false, false];
 
-function say(text, className = "") {
-  Object.assign(element("message"), { textContent: text, className });
-  if (text) element("message").scrollIntoView({ block: "nearest" });
-}
+const say = (textContent, className = "") => Object.assign(element("message"), { textContent, className });
 
-function addSeat(seat) {
-  const button = Object.assign(document.createElement("button"), { id: seat, type: "button" });
+for (const seat of SEATS) {
+  if (seat.slice(1) === "7") element("map").append(seat[0]);
+  const button = element("map").appendChild(Object.assign(document.createElement("button"), { id: seat }));
   button.addEventListener("click", () => {
     say("");
-    if (chosen.has(seat)) chosen.delete(seat);
-    else if (chosen.size < MAX_SEATS) chosen.add(seat);
-    else say("Choose at most six seats.", "error");
+    if (!chosen.delete(seat)) chosen.add(seat);
     draw();
   });
-  if (seat.slice(1) === "7") element("map").append(seat[0]);
-  return element("map").appendChild(button);
 }
 
-function drawSeat(seat, status, isLocked) {
-  if (!isLocked && status !== "free" && chosen.delete(seat)) say(`Seat ${seat} has just been taken.`, "error");
-  Object.assign(element(seat) ?? addSeat(seat), {
-    className: chosen.has(seat) ? "chosen" : status,
+function drawSeat(seat, status) {
+  if (!isBusy && status !== "free" && chosen.delete(seat)) say(`Seat ${seat} has just been taken.`, "error");
+  const isChosen = chosen.has(seat) || mine.hold?.seats.includes(seat) === true;
+  Object.assign(element(seat), {
+    className: isChosen ? "chosen" : status,
     textContent: status === "sold" ? "×" : seat.slice(1),
-    disabled: isLocked || status !== "free",
+    disabled: isBusy || mine.hold !== undefined || !mine.caller || status !== "free",
     ariaLabel: `Seat ${seat}, ${status}`,
-    ariaPressed: chosen.has(seat),
+    ariaPressed: isChosen,
   });
 }
 
 function draw() {
-  const isLocked = isBusy || hold !== undefined;
-  for (const [seat, status] of map) drawSeat(seat, status, isLocked);
-  const total = `€${chosen.size * PRICE}`;
-  const action = hold ? `Pay ${total}` : "Hold seats";
-  element("count").textContent =
-    `${[...map.values()].filter((status) => status === "free").length} of ${map.size} seats are free`;
-  element("choice").textContent =
-    chosen.size > 0 ? `${[...chosen].join(", ")} · ${total}` : `Choose up to six, at €${PRICE} each.`;
-  element("email").disabled = isLocked;
-  element("timer").hidden = !hold;
-  Object.assign(element("submit"), {
-    textContent: isBusy ? "One moment…" : action,
-    disabled: isBusy || !isLive || chosen.size === 0,
-  });
-}
-
-function onConnection(isConnected) {
-  isLive = isConnected;
+  for (const [seat, status] of statuses) drawSeat(seat, status);
+  const seats = mine.hold?.seats ?? [...chosen];
+  const total = `€${seats.length * PRICE}`;
+  element("choice").textContent = seats.length > 0 ? `${seats.join(", ")} · ${total}` : `Choose seats, €${PRICE} each.`;
+  element("submit").textContent = mine.hold ? `Pay ${total}` : "Hold seats";
+  element("submit").disabled = isBusy || !isLive || seats.length === 0;
+  element("connection").textContent = isLive ? "Live" : "Connecting… The map may be out of date.";
   document.body.classList.toggle("live", isLive);
-  element("connection").textContent = isLive ? "Live" : "Reconnecting… The map may be out of date.";
-  draw();
 }
 
-function endHold(outcome) {
-  if (outcome === "sold")
-    say(`Booked: ${[...chosen].join(", ")}. The tickets go to ${element("email").value}.`, "success");
-  else say("Your hold has expired. Please choose again.", "error");
-  hold = undefined;
-  chosen.clear();
-  draw();
-}
-
-// Only for display: the cluster frees the seats, also if this page is closed.
-function countDown() {
-  if (!hold) return;
-  const left = Math.max(0, hold.until - Date.now());
-  element("left").textContent = `Held for you for ${Math.ceil(left / 1000)} s`;
-  element("bar").value = left / hold.ms;
-  if (left === 0 && !isBusy) endHold("expired");
-}
-
-async function holdSeats() {
-  const { id, ms } = await client.commands.hold({ seats: [...chosen], email: element("email").value });
-  hold = { id, ms, until: Date.now() + ms };
-  countDown();
-}
-
-async function pay() {
-  const body = JSON.stringify({ hold: hold.id });
-  const response = await fetch(`${provider}/pay`, { method: "POST", body }).catch(() => undefined);
+async function holdOrPay() {
+  if (!mine.hold) return client.commands.hold([...chosen]).then(() => chosen.clear());
+  const response = await fetch(`${OUTSIDE}/pay`, { method: "POST", body: `${mine.hold.id}` }).catch(() => undefined);
   if (!response?.ok) throw new Error("The payment is not confirmed yet. Please try again.");
-  endHold(await response.text());
 }
 
-document.querySelector("form").addEventListener("submit", async (event) => {
-  event.preventDefault();
+element("submit").addEventListener("click", async () => {
   isBusy = true;
   say("");
   draw();
-  await (hold ? pay() : holdSeats()).catch((error) => {
+  await holdOrPay().catch((error) => {
     const reason = error instanceof RaftError ? "The box office does not respond. Please try again." : error.message;
     say(error.issues?.[0].message ?? reason, "error");
   });
   isBusy = false;
   draw();
 });
-setInterval(countDown, 100);
 
-for await (map of client.watch.map(undefined, { onConnection, timeout: Number.POSITIVE_INFINITY })) draw();
+// Only for display: the cluster frees the seats, also if this page is closed.
+setInterval(() => {
+  const seconds = Math.max(0, Math.ceil((mine.hold?.until - Date.now()) / 1000));
+  element("left").textContent = mine.hold ? `Held for you for ${seconds} s` : "";
+}, 200);
+
+function onConnection(isConnected) {
+  isLive = isConnected;
+  draw();
+}
+
+async function follow(name, input, show) {
+  for await (const result of client.watch[name](input, { onConnection, timeout: Number.POSITIVE_INFINITY })) {
+    show(result);
+    draw();
+  }
+}
+
+for (const letter of new Set(SEATS.map((seat) => seat[0])))
+  void follow("row", letter, (row) => row.map(([seat, status]) => statuses.set(seat, status)));
+void follow("free", undefined, (free) => element("count").replaceChildren(`${free} of ${SEATS.length} seats are free`));
+follow("mine", undefined, (next) => {
+  if (next.tickets.length > mine.tickets.length && mine.hold) say("Booked. Your tickets are in the mail.", "success");
+  else if (mine.hold && !next.hold) say("Your hold has expired. Please choose again.", "error");
+  mine = next;
+  element("buyer").textContent = `Hello, ${mine.caller}`;
+  element("tickets").textContent = `Your tickets: ${mine.tickets.join(", ") || "none yet"}`;
+  element("order").hidden = false;
+}).catch(() => element("login").removeAttribute("hidden"));
