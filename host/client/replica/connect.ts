@@ -95,11 +95,17 @@ export function connectOn<M extends Handlers>(
   } as Client<M>;
 }
 
-/** The client knows the names only as types. Those that JavaScript itself looks up must not become calls. */
+/**
+ * The client knows the names only as types. Those that JavaScript itself looks up must not become calls. A name always gives the same function,
+ * so that it can be the dependency of a React hook.
+ */
 function byName<Options>(call: (name: string, input: unknown, options?: Options) => unknown): object {
-  const get = (target: object, name: string | symbol) =>
-    typeof name === "symbol" || name === "then" || name === "toJSON" || name in target
-      ? Reflect.get(target, name)
-      : (input: unknown, options?: Options) => call(name, input, options);
+  const known = new Map<string, unknown>();
+  const get = (target: object, name: string | symbol) => {
+    if (typeof name === "symbol" || name === "then" || name === "toJSON" || name in target)
+      return Reflect.get(target, name);
+    if (!known.has(name)) known.set(name, (input: unknown, options?: Options) => call(name, input, options));
+    return known.get(name);
+  };
   return new Proxy({}, { get });
 }

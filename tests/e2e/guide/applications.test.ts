@@ -21,7 +21,7 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
     const event = { id: "payment-1", seat: "A1" };
     const watching = new AbortController(), { signal } = watching;
     const draw = (taken) => { console.log(outcome, "with", taken.length); watching.abort(); };
-    const sendTicket = (seat) => { console.log("mail", seat); return replica.stop(); };`;
+    const sendTicket = ({ seat }) => { console.log("mail", seat); return replica.stop(); };`;
   const rest = ["metalraft/client", "event.id", "draw(", "sendTicket"].map(block);
   const output = await reader.run(
     block("defineMachine"),

@@ -32,6 +32,7 @@ describe("a client", () => {
     const { url } = await serve({ token: "secret" });
     const { commands, queries } = open(url, { token: "secret" });
     expectTypeOf(commands.add).parameter(0).toEqualTypeOf<number>();
+    expect(commands.add).toBe(commands.add);
     const value = [new Map([[1, -(2n ** 70n)]]), 5n, new Date(1), Uint8Array.of(1), undefined, -0];
     expect(await commands.echo(value, { key: "k" })).toStrictEqual(value);
     await expect(commands.echo(1, { key: "k" })).rejects.toThrow(KeyReusedError);

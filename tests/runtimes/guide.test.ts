@@ -1,0 +1,117 @@
+/** The parts of docs/guide/applications.md that need other programs: Express behind nginx, React's types, and workerd. */
+
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { buildSync } from "esbuild";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { connect } from "../../host/client/replica/index.js";
+import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { snippet } from "../e2e/guide/snippets.js";
+import { serve } from "../host/server/replica/served.js";
+import { EXAMPLE_TIMEOUT, makeProject, ROOT } from "../support/processes/example.js";
+import { freePort } from "../support/processes/ports.js";
+
+const WAIT = { timeout: EXAMPLE_TIMEOUT / 3 };
+const block = (phrase: string) => snippet("applications", phrase);
+const installed = (name: string) => join(RUNTIMES_DIRECTORY, "node_modules", name);
+
+/** @returns a function that ends the program */
+async function start(cwd: string, port: number, program: string, ...args: string[]): Promise<() => Promise<unknown>> {
+  const child = spawn(program, args, { cwd, stdio: ["ignore", "ignore", "inherit"] });
+  await once(child, "spawn");
+  const closed = once(child, "close");
+  const stop = () => {
+    child.kill();
+    return closed;
+  };
+  onTestFinished(async () => void (await stop()));
+  await vi.waitUntil(() => fetch(`http://127.0.0.1:${port}`).catch(() => false), WAIT);
+  return stop;
+}
+
+it("users call through nginx, and a live query outlasts a restart", { timeout: EXAMPLE_TIMEOUT }, async () => {
+  const cwd = makeProject({ express: installed("express"), valibot: join(ROOT, "node_modules/valibot") });
+  const [proxy, member, absent] = [await freePort(), await freePort(), await freePort()];
+  const program = `import express from "express";
+    const app = express();
+    const userOf = (cookie) => cookie?.split("=")[1];
+    ${block("defineMachine")}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
+  const site = block("proxy_pass")
+    .replace("8080", `${proxy}`)
+    .replace("8201", `${member}`)
+    .replace("8202", `${absent}`);
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
+  const settings = `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${site} }`;
+  writeFileSync(join(cwd, "member.mjs"), program);
+  writeFileSync(join(cwd, "nginx.conf"), settings);
+  const stop = await start(cwd, member, process.execPath, "member.mjs");
+  await start(cwd, proxy, "nginx", "-p", cwd, "-c", "nginx.conf", "-e", "errors.log");
+  const origin = `http://127.0.0.1:${proxy}`;
+  const open = (headers: Record<string, string>) => {
+    const client = connect(`${origin}/api`, { headers: { origin, ...headers }, ...WAIT });
+    onTestFinished(() => client.close());
+    return client;
+  };
+  const [ada, bob, visitor] = [open({ cookie: "user=ada" }), open({ cookie: "user=bob" }), open({})];
+
+  const mine = ada.watch["mine"]?.();
+  expect((await mine?.next())?.value).toEqual([]);
+  await bob.commands["hold"]?.({ seat: "B1" });
+  await ada.commands["hold"]?.({ seat: "A1" });
+  expect((await mine?.next())?.value).toEqual(["A1"]);
+  expect(await visitor.queries["taken"]?.()).toEqual(["B1", "A1"]);
+  await expect(visitor.queries["mine"]?.()).rejects.toMatchObject({ status: 401 });
+  await expect(open({ origin: "http://other.test" }).queries["taken"]?.()).rejects.toMatchObject({ status: 403 });
+  await stop();
+  expect((await fetch(`${origin}/api/v1/queries/taken`, { method: "POST" })).status).toBe(502);
+  await start(cwd, member, process.execPath, "member.mjs");
+  await ada.commands["hold"]?.({ seat: "A2" });
+  expect((await mine?.next())?.value).toEqual(["A1", "A2"]);
+});
+
+it("the React hook takes its types from the machine", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const cwd = makeProject({ react: installed("react"), "@types/react": installed("@types/react") });
+  const component = `
+    import { connect } from "metalraft/client";
+    type Row = (state: { rows: string[][] }, at: number) => string[];
+    const client = connect<{ commands: {}; queries: { row: Row; count(state: unknown): number } }>("/api");
+    export const useSeats = (): string[] | undefined => useLive(client.watch.row, 1);
+    export const useCount = (): number | undefined => useLive(client.watch.count, undefined);
+    // @ts-expect-error
+    export const useWrongInput = () => useLive(client.watch.row, "A");
+    // @ts-expect-error
+    export const useWrongResult = (): string | undefined => useLive(client.watch.count, undefined);`;
+  writeFileSync(join(cwd, "hook.ts"), block("useLive") + component);
+  const flags = ["--strict", "--noEmit", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"];
+  const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
+  const { status, stdout } = spawnSync(process.execPath, [tsc, ...flags, "hook.ts"], { cwd, encoding: "utf8" });
+  expect([status, stdout]).toEqual([0, ""]);
+});
+
+it("in workerd, each request has a client of its own", { timeout: EXAMPLE_TIMEOUT }, async () => {
+  const [cwd, { url }, port] = [makeProject(), await serve(), await freePort()];
+  const contents = `import { connect } from "metalraft/client";
+    export default {
+      async fetch(request) {
+        if (request.method === "GET") return new Response();
+        const client = connect("${url}");
+        const count = await client.commands.add(1);
+        for await (const live of client.watch.count()) return Response.json([live >= count, await client.queries.count(0)]);
+      },
+    };`;
+  buildSync({ stdin: { contents, resolveDir: cwd }, bundle: true, format: "esm", outfile: join(cwd, "worker.js") });
+  const settings = `using Workerd = import "/workerd/workerd.capnp";
+    const config :Workerd.Config = (
+      services = [
+        (name = "main", worker = (compatibilityDate = "2025-01-01", globalOutbound = "member", modules = [(name = "worker.js", esModule = embed "worker.js")])),
+        (name = "member", external = (address = "${new URL(url).host}", http = ())),
+      ],
+      sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")],
+    );`;
+  writeFileSync(join(cwd, "config.capnp"), settings);
+  await start(cwd, port, installed(".bin/workerd"), "serve", "config.capnp");
+  const call = async () => (await fetch(`http://127.0.0.1:${port}`, { method: "POST" })).json();
+  expect([await call(), ...(await Promise.all([call(), call(), call()]))]).toEqual(new Array(4).fill([true, 0]));
+});
