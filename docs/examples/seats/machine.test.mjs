@@ -4,11 +4,13 @@ import { SEATS, seats } from "./machine.mjs";
 
 test("no seat is held twice", async () => {
   await simulate(seats, {
+    caller: (random) => `buyer ${random.below(8)}`,
     generate: {
       hold: (random) => [SEATS[random.below(20)]],
       paid: (_, past) => past.result("hold") ?? 0,
       mailed: (_, past) => past.result("hold") ?? 0,
       row: () => "A",
+      mine: () => undefined,
     },
     invariants: {
       "each held seat has one hold": (state) =>

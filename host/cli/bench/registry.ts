@@ -67,8 +67,8 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
   { name: "simulate", summary: "solo commands a second, and the time of a whole simulation", flags: "" },
   {
     name: "calls",
-    summary: "connect beside the server, and the cost of live queries",
-    flags: "[--rounds n] [--against checkout]",
+    summary: "the CPU time of calls, connect beside the server, and live queries",
+    flags: "[--rounds n] [--costs] [--against checkout]",
   },
 ];
 
