@@ -63,6 +63,10 @@ export function lacksDescriptor(error: unknown): boolean {
  * realm: test runners have their own.
  */
 export function reasonOf(error: unknown): string {
-  const message = typeof error === "object" && error !== null && "message" in error ? error.message : undefined;
-  return typeof message === "string" ? message : String(error);
+  try {
+    const message = typeof error === "object" && error !== null && "message" in error ? error.message : undefined;
+    return typeof message === "string" ? message : String(error);
+  } catch {
+    return "a value that has no text";
+  }
 }

@@ -58,7 +58,14 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store): St
       hooks?.announce(store.state, kind);
       return definition.transaction(store.state, index, apply);
     },
-    isFatal: (error) => definition.isFatal?.(error, store.state) ?? isStoreFailure(error),
+    isFatal: (error) => {
+      try {
+        return definition.isFatal?.(error, store.state) ?? isStoreFailure(error);
+      } catch {
+        // The application's test need not expect every value that a command can throw.
+        return isStoreFailure(error);
+      }
+    },
     isolation: hooks && isolationOf(hooks, () => store.state),
   };
   const store: StateStore<Store> = {

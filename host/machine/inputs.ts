@@ -73,12 +73,24 @@ function validate(
     const standard = schema["~standard"];
     result = standard.vendor === "zod" ? validateWithZod(schema, value) : standard.validate(value);
   } catch (error) {
-    // A synchronous schema mostly throws because of its input, as `BigInt(text)` does. Errors of the system and of drivers have codes.
-    const code = codeOf(error);
-    if (code !== undefined && !BAD_ARGUMENT.test(code)) fail(error);
-    throw inputError(name, [{ message: error instanceof Error ? reasonOf(error) : kindOf(error) }]);
+    const message = refusalIn(error) ?? fail(error);
+    throw inputError(name, [{ message }]);
   }
   return isPromise(result) ? result.then(unwrap, fail) : unwrap(result);
+}
+
+/**
+ * A synchronous schema mostly throws because of its input, as `BigInt(text)` does. Errors of the system and of drivers have codes.
+ * @returns the message for the caller; undefined if the schema has failed by itself
+ */
+function refusalIn(error: unknown): string | undefined {
+  try {
+    const code = codeOf(error);
+    if (code !== undefined && !BAD_ARGUMENT.test(code)) return undefined;
+    return error instanceof Error ? reasonOf(error) : kindOf(error);
+  } catch {
+    return undefined;
+  }
 }
 
 function subjectOf(name: string | undefined): string {

@@ -1,4 +1,13 @@
-/** Tells the errors of one member's store from the errors of a command, which all members share. */
+/**
+ * Tells the errors of one member's store from the errors of a command, which all members share. No function here throws.
+ *
+ * A command may copy its caller's fields into an error, such as `code` and `syscall`. So the fields only say which failure it is, and the
+ * origin says whether it is one:
+ *
+ *   it came out of a call that `sqliteStore` has wrapped, or has a driver's class    a failure
+ *   the command's input has its code                                                 none
+ *   it has the message that Node or SQLite gives its code                            a failure
+ */
 
 /** SQLite's primary result codes that are about the file or the process. `node:sqlite` reports numbers, other drivers report names. */
 const SQLITE_FAILURES: Readonly<Record<number, string>> = {
@@ -16,19 +25,50 @@ const SQLITE_FAILURES: Readonly<Record<number, string>> = {
 /** A full-text index does not match its content, which statements alone can bring about. */
 const CORRUPT_VTAB = 267;
 
+/** SQLite's messages for those codes. */
+const SQLITE_TEXT = new RegExp(
+  [
+    "database (\\w+ )?is locked|out of memory|attempt to write a readonly database|interrupted|disk I/O error",
+    "database disk image is malformed|malformed database schema|database or disk is full|unable to open database",
+    "locking protocol|file is not a database|unsupported file format",
+  ].join("|"),
+);
+const CODE = /^[A-Z][A-Z0-9_]+$/;
+const DRIVER_CLASS = /^(Sqlite|SQLite|Libsql)Error$/;
+
 interface CodedError {
   readonly code?: unknown;
-  readonly errcode?: number;
+  readonly errcode?: unknown;
   readonly syscall?: unknown;
   readonly message?: unknown;
 }
 
+const origins = new WeakMap<object, "store" | "caller">();
+
+/** For an error that has come out of a call of the store. */
+export function markStoreError<Thrown>(error: Thrown): Thrown {
+  if (isObject(error)) origins.set(error, "store");
+  return error;
+}
+
+/**
+ * For an error that has come out of a handler.
+ * @param input in CBOR, which has each text in one piece
+ */
+export function markIfFromInput(error: unknown, input: Uint8Array): void {
+  if (!isObject(error) || origins.has(error) || !isStoreFailure(error) || hasDriverClass(error)) return;
+  const text = new TextDecoder().decode(input);
+  const isInInput = (field: unknown) => typeof field !== "string" || text.includes(field);
+  if (attempt(error, ({ code, syscall }) => isInInput(code) && isInInput(syscall))) origins.set(error, "caller");
+}
+
+/** By its code alone. Checksums of outcomes depend on this. */
 export function isSqliteError(error: unknown): boolean {
-  return /^(ERR_)?SQLITE_/.test(String((Object(error) as CodedError).code));
+  return attempt(error, ({ code }) => /^(ERR_)?SQLITE_/.test(String(code))) === true;
 }
 
 export function isStoreFailure(error: unknown): boolean {
-  return typeof (Object(error) as CodedError).syscall === "string" || sqliteFailureOf(error) !== undefined;
+  return hasOrigin(error, isOfSystemCall) || sqliteFailureOf(error) !== undefined;
 }
 
 export function isMalformed(error: unknown): boolean {
@@ -37,12 +77,53 @@ export function isMalformed(error: unknown): boolean {
 
 /** A name from {@link SQLITE_FAILURES}. */
 export function sqliteFailureOf(error: unknown): string | undefined {
-  const { code, errcode = 0, message } = Object(error) as CodedError;
+  const failure = attempt(error, failureByCode);
+  const isOfStore = isObject(error) && origins.get(error) === "store";
+  return failure !== undefined && (isOfStore || hasOrigin(error, isOfSqlite)) ? failure : undefined;
+}
+
+function failureByCode(error: CodedError): string | undefined {
+  const { code, errcode = 0, message } = error;
+  if (typeof code !== "string" || !CODE.test(code)) return undefined;
   if (code === "SQLITE_CORRUPT_VTAB" || errcode === CORRUPT_VTAB) return undefined;
   // A damaged header has no code of its own.
   if (message === "unsupported file format" && isSqliteError(error)) return "NOTADB";
   // This BUSY comes from the command's own statements, and not from another connection.
   if (String(message).includes("SQL statements in progress")) return undefined;
-  if (code === "ERR_SQLITE_ERROR") return SQLITE_FAILURES[errcode & 0xff];
-  return Object.values(SQLITE_FAILURES).find((name) => String(code).startsWith(`SQLITE_${name}`));
+  if (code === "ERR_SQLITE_ERROR") return SQLITE_FAILURES[Number(errcode) & 0xff];
+  return Object.values(SQLITE_FAILURES).find((name) => code.startsWith(`SQLITE_${name}`));
+}
+
+function hasOrigin(error: unknown, isReal: (error: CodedError) => boolean): boolean {
+  const isError = (value: object) =>
+    Object.prototype.toString.call(value) === "[object Error]" || value instanceof Error;
+  return attempt(error, (value) => origins.get(value) !== "caller" && isError(value) && isReal(value)) === true;
+}
+
+/** Node has three forms: "EIO: i/o error, write", "write EPIPE", and "...: rm returned EISDIR". */
+function isOfSystemCall({ code, message, syscall }: CodedError): boolean {
+  if (typeof syscall !== "string" || typeof code !== "string" || !CODE.test(code)) return false;
+  const has = (part: string) => String(message).includes(part);
+  return (has(`${code}: `) && has(`, ${syscall}`)) || has(`${syscall} ${code}`) || has(`: ${syscall} returned E`);
+}
+
+function isOfSqlite(error: CodedError): boolean {
+  return hasDriverClass(error) || SQLITE_TEXT.test(String(error.message));
+}
+
+function hasDriverClass(error: object): boolean {
+  return attempt(error, () => DRIVER_CLASS.test(Object.getPrototypeOf(error).constructor.name)) === true;
+}
+
+/** @returns undefined if the value is no object, or one of its getters or conversions throws */
+function attempt<Result>(error: unknown, read: (error: CodedError) => Result): Result | undefined {
+  try {
+    return isObject(error) ? read(error) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function isObject(value: unknown): value is object {
+  return Object(value) === value;
 }

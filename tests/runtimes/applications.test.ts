@@ -38,6 +38,41 @@ it("zod and ArkType name the path of a bad input", { timeout: EXAMPLE_TIMEOUT },
   expect(output).toBe("1 input.seats[1]\n".repeat(2));
 });
 
+it("an asynchronous check of zod runs once, and may throw", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const output = projectWith("zod")(`
+    import { defineMachine, startReplica } from "metalraft";
+    import { z as z4 } from "zod";
+    import { z as z3 } from "zod/v3";
+    for (const z of [z4, z3]) {
+      let runs = 0;
+      const inputs = { add: z.string().refine(async (text) => ++runs && new URL(text).protocol === "https:") };
+      const machine = defineMachine({ name: "m", initial: () => ({}), inputs, commands: { add: () => runs } });
+      const replica = await startReplica(machine, { onNotice() {} });
+      for (const text of ["https://a", "a", "http://a"]) console.log(await replica.commands.add(text).catch(({ name }) => name));
+      await replica.stop();
+    }`);
+  expect(output).toBe("1\nNotAppliedError\nInputError\n".repeat(2));
+});
+
+it("a caller's fields in an error do not stop a member on SQLite", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const output = projectWith("better-sqlite3")(`
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const refuse = (_, fields) => { throw Object.assign(new Error(fields.message), fields); };
+    const store = sqliteStore((file) => new Database(file));
+    const machine = defineDurableMachine({ name: "m", ...store, commands: { refuse }, queries: { refuse } });
+    const replica = await startReplica(machine, { data: "data" });
+    for (const fields of [
+      { code: "SQLITE_CORRUPT", message: "database disk image is malformed" },
+      { code: "EIO", syscall: "write", message: "EIO: i/o error, write" },
+      { code: { toString: 1 }, message: "no" },
+    ])
+      for (const { refuse } of [replica.commands, replica.queries])
+        console.log(await refuse(fields).catch(({ message }) => message === fields.message));
+    await replica.stop();`);
+  expect(output).toBe("true\n".repeat(6));
+});
+
 it("SQLite keeps a key's outcome and a timer, although its process dies right at the commit", {
   timeout: EXAMPLE_TIMEOUT,
 }, () => {

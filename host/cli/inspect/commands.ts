@@ -40,7 +40,8 @@ function decode({ record }: DirectoryReader, bytes: Uint8Array): Decoded {
 function replicaCommand(bytes: Uint8Array): Decoded {
   const entry = isEntry(bytes) ? decodeEntry(bytes) : undefined;
   if (entry === undefined || entry.name === "") return undefined;
-  const command = { time: entry.time, name: entry.name, input: decodeData(inputOf(entry)) };
+  const { caller, name, time } = entry;
+  const command = { time, name, input: decodeData(inputOf(entry)), ...(caller && { caller: decodeData(caller) }) };
   return entry.kind === EntryKind.KEYED_COMMAND ? { ...command, key: keyFieldsOf(entry).key } : command;
 }
 

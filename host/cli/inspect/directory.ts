@@ -2,6 +2,7 @@
 
 import { inspect } from "node:util";
 import { reasonOf } from "../../base/fs-errors.js";
+import { escapeControls } from "../../base/text.js";
 import { checkBackupName } from "../../member/backup-file.js";
 import { DirectoryReader } from "../../member/directory/reader.js";
 import { type ListedCommand, type Rehearsal, rehearse } from "../../replica/inspection/inspection.js";
@@ -60,8 +61,8 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
     if (found !== undefined) for (const line of ["", ...rehearsalLines(found, until)]) say(line);
     else if (record.kind === "replica") say("\n--machine FILE shows outcomes and the state");
   }
-  for (const problem of found?.skipped ?? []) tell(problem);
-  if (found?.failure !== undefined) tell(found.failure);
+  for (const problem of found?.skipped ?? []) tell(escapeControls(problem));
+  if (found?.failure !== undefined) tell(escapeControls(found.failure));
   if (found?.missing !== undefined) tell(found.missing);
   if ((found?.failure ?? found?.missing ?? found?.difference) !== undefined) process.exitCode = 1;
 }
@@ -129,7 +130,7 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
   for (const view of ["state", "tables", "queries"] as const) {
     if (found[view] === undefined) continue;
     yield `${view} at index ${until}${upgrade === undefined ? "" : `, in version ${upgrade.to}`}`;
-    yield `${inspect(found[view], { depth: 6 })}\n`;
+    yield `${inspect(found[view], { depth: 6 }).split("\n").map(escapeControls).join("\n")}\n`;
   }
   if (upgrade !== undefined)
     yield `the migration from version ${upgrade.from} to ${upgrade.to} succeeds (${upgrade.ms} ms)`;
@@ -140,18 +141,23 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
   if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
 }
 
+/** Inputs, callers and errors may hold a stranger's text. */
 function callText(command: ListedCommand): string {
   const brief = (value: unknown) =>
-    inspect(value, {
-      compact: true,
-      breakLength: Number.POSITIVE_INFINITY,
-      depth: 4,
-      maxArrayLength: 20,
-      maxStringLength: 200,
-    });
-  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})`;
+    escapeControls(
+      inspect(value, {
+        compact: true,
+        breakLength: Number.POSITIVE_INFINITY,
+        depth: 4,
+        maxArrayLength: 20,
+        maxStringLength: 200,
+      }),
+    );
+  const { caller, error } = command;
+  const by = caller === undefined ? "" : ` by ${brief(caller)}`;
+  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})${by}`;
   if ("error" in command)
-    return `${call} throws ${brief(command.error instanceof Error ? `${command.error}` : command.error)}`;
+    return `${call} throws ${brief(error instanceof Error ? Error.prototype.toString.call(error) : error)}`;
   if (command.skipped === true) return `${call} is skipped`;
   return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }

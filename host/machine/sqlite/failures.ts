@@ -1,6 +1,6 @@
 /** Tells the failures of this member from errors with the same code that all members share. */
 
-import { isStoreFailure, sqliteFailureOf } from "../store-errors.js";
+import { isStoreFailure, markStoreError, sqliteFailureOf } from "../store-errors.js";
 import { hasTable, type Queryable, selectNumber } from "./driver.js";
 
 const MAX_ROWID = 2n ** 63n - 1n;
@@ -11,9 +11,12 @@ export function isFatal(db: Queryable, error: unknown): boolean {
   return isStoreFailure(error) && !(sqliteFailureOf(error) === "FULL" && hasRunOutOfRowids(db));
 }
 
-/** Whether an error stops the member even if the command catches it. A command may expect to reach `max_page_count`. */
+/**
+ * Whether an error stops the member even if the command catches it. A command may expect to reach `max_page_count`.
+ * @param error has come out of a call of the driver, and counts as the store's from now on
+ */
 export function isFatalIfCaught(db: Queryable, error: unknown): boolean {
-  const failure = sqliteFailureOf(error) ?? "";
+  const failure = sqliteFailureOf(markStoreError(error)) ?? "";
   if (failure === "FULL") return isFatal(db, error) && selectNumber(db, "PRAGMA max_page_count") >= UNLIMITED_PAGES;
   return ["NOMEM", "IOERR", "CORRUPT", "NOTADB"].includes(failure);
 }

@@ -1,7 +1,7 @@
 /** Finds a malformed database. SQLite's own checks block the process, so they run on a large database only if a walk over its pages raises doubt. */
 
 import { TIME_SLICER } from "../../base/time-slicer.js";
-import { isStoreFailure } from "../store-errors.js";
+import { isStoreFailure, markStoreError } from "../store-errors.js";
 import { type SqliteDatabase, type Statement, selectNumber, selectValue } from "./driver.js";
 
 const MAX_BLOCKING_BYTES = 2 << 20;
@@ -24,9 +24,8 @@ export async function checkIntegrity(db: SqliteDatabase): Promise<void> {
     if (isStoreFailure(error)) throw error;
   }
   if (!DAMAGE.test(finding)) return;
-  throw Object.assign(new Error(`the database is malformed: ${finding.split("\n").at(-1)}`), {
-    code: "SQLITE_CORRUPT",
-  });
+  const error = new Error(`the database is malformed: ${finding.split("\n").at(-1)}`);
+  throw markStoreError(Object.assign(error, { code: "SQLITE_CORRUPT" }));
 }
 
 /** The intact pages of all tables and indexes. Rejects if SQLite was built without `dbstat`. */

@@ -10,6 +10,7 @@ import { kindOf } from "../../base/checks.js";
 import { checkData, copyData, decodeData, encodeData } from "../../machine/codec.js";
 import { callQuery, handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
+import { markIfFromInput } from "../../machine/store-errors.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
@@ -268,6 +269,7 @@ export class QueryRunner {
     };
     const succeed = (result: unknown) => finish(this.#detach(pending, result, begun));
     const fail = (error: unknown) => {
+      markIfFromInput(error, input);
       onError(error);
       handlers.threw("query", name, error);
       finish({ error: detachError(error) });

@@ -25,6 +25,8 @@ export interface ListedCommand {
   readonly input: unknown;
   /** Its idempotency key. */
   readonly key?: string;
+  /** Set if the call named one. */
+  readonly caller?: unknown;
   /** After a replay, one of these is set. */
   readonly result?: unknown;
   readonly error?: unknown;

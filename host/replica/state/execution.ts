@@ -2,7 +2,7 @@
 
 import { type Durability, isPromise, type MaybePromise, type TransactionKind } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
-import { isSqliteError } from "../../machine/store-errors.js";
+import { isSqliteError, markIfFromInput } from "../../machine/store-errors.js";
 import type { Entry } from "./entry.js";
 import { detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
 import { ChangedOutcomeError, checksumOf, type OutcomeJournal, REFUSED_COMMIT, UNDONE } from "./outcome-journal.js";
@@ -27,15 +27,19 @@ export function executeInMemory(name: string, run: () => unknown): Execution {
 }
 
 /** @throws a failure of this member's store */
-export function execute(name: string, run: () => unknown, durability: Durability): MaybePromise<Execution> {
+export function execute({ body, name }: Entry, run: () => unknown, durability: Durability): MaybePromise<Execution> {
+  const fail = (error: unknown) => {
+    markIfFromInput(error, body);
+    return threw(error, durability);
+  };
   try {
     const result = run();
     if (!isPromise(result)) return returned(name, result);
     return Promise.resolve(result)
       .then((value) => returned(name, value))
-      .catch((error) => threw(error, durability));
+      .catch(fail);
   } catch (error) {
-    return threw(error, durability);
+    return fail(error);
   }
 }
 
@@ -75,7 +79,7 @@ export async function executeIsolated(
   };
   const apply = () => {
     isUndone = false;
-    const executing = execute(entry.name, isAtomic ? () => catching(run, undo) : run, durability);
+    const executing = execute(entry, isAtomic ? () => catching(run, undo) : run, durability);
     return isPromise(executing) ? executing.then(keep) : keep(executing);
   };
   try {

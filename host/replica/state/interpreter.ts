@@ -539,7 +539,7 @@ export class Interpreter {
       beforeCommit?.(execution);
       this.#complete(entry, index, keep, execution);
     };
-    const executing = execute(entry.name, run, durability);
+    const executing = execute(entry, run, durability);
     return isPromise(executing) ? executing.then(complete) : complete(executing);
   }
 

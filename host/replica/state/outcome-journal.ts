@@ -13,7 +13,7 @@ import { SlabAllocator } from "../../base/slab.js";
 import { hashOf } from "../../machine/equality.js";
 import { isSqliteError } from "../../machine/store-errors.js";
 import { type Entry, scramble } from "./entry.js";
-import { decodeOutcome, encodeError, type Outcome } from "./outcome.js";
+import { decodeOutcome, encodeError, hasEngineClass, type Outcome } from "./outcome.js";
 
 export const OUTCOMES_FILE = "outcomes";
 /** More than the log holds between two snapshots by default. */
@@ -24,7 +24,6 @@ export const JOURNAL_BYTES = HEADER_BYTES + SLOTS * SLOT_BYTES;
 const FORMAT = 1;
 /** Each batch of commands makes two. */
 const copies = new SlabAllocator();
-const ENGINE_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError];
 
 /** The checksum of an error whose wording may change with the release of Node or SQLite. */
 const ENGINE_ERROR = 1;
@@ -51,7 +50,7 @@ export class ChangedOutcomeError extends Error {
 export function checksumOf(outcome: Outcome): number {
   if ("result" in outcome) return hashOf(outcome.result).low;
   const { error } = outcome;
-  if (isSqliteError(error) || ENGINE_ERRORS.some((kind) => error instanceof kind)) return ENGINE_ERROR;
+  if (isSqliteError(error) || hasEngineClass(error)) return ENGINE_ERROR;
   const stored = decodeOutcome(encodeError(error));
   return ~hashOf(stored).low;
 }

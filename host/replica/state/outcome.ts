@@ -1,4 +1,9 @@
-/** The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`. */
+/**
+ * The outcome of a command as its session stores it: CBOR of `[RETURNED, result]`, `[THREW, value]` or `[THREW_ERROR, fields]`.
+ *
+ * A handler may throw any value, with fields from its caller, and with getters and conversions that throw in turn. Each has an outcome: an
+ * exception here would stop all members, at every start.
+ */
 
 import { SlabAllocator } from "../../base/slab.js";
 import { checkData, decodeData, encodeData, encodeTransient } from "../../machine/codec.js";
@@ -12,6 +17,8 @@ const THREW_ERROR = 2;
 const REJECTED = 3;
 const REJECTIONS = { KeyLimitError, KeyReusedError, OutcomeUnknownError, SessionExpiredError };
 type Rejection = keyof typeof REJECTIONS;
+const ENGINE_CLASSES = [TypeError, RangeError, SyntaxError, ReferenceError];
+const NOT_DATA = "an error that is not plain data";
 const NO_RESULT = encodeData([RETURNED]);
 
 /** An array of two items, RETURNED, and the mark of a 64-bit float. */
@@ -41,12 +48,32 @@ export function encodeResult(command: string, result: unknown): Uint8Array {
 
 /** Of an Error, the name, the message and the fields that are plain data are kept. */
 export function encodeError(error: unknown): Uint8Array {
-  if (!(error instanceof Error)) return encodeData([THREW, isData(error) ? error : "an error that is not plain data"]);
-  const fields = Object.entries(error).filter(([, value]) => isData(value));
-  return encodeData([
-    THREW_ERROR,
-    { ...Object.fromEntries(fields), name: String(error.name), message: String(error.message) },
-  ]);
+  try {
+    if (!(error instanceof Error)) return encodeData([THREW, isData(error) ? error : NOT_DATA]);
+    const fields = Object.keys(error).flatMap((name) => attempt(() => dataField(name, Reflect.get(error, name))) ?? []);
+    const name = attempt(() => String(error.name)) ?? "Error";
+    const message = attempt(() => String(error.message)) ?? "";
+    return encodeData([THREW_ERROR, { ...Object.fromEntries(fields), name, message }]);
+  } catch {
+    return encodeData([THREW, NOT_DATA]);
+  }
+}
+
+function dataField(name: string, value: unknown): [string, unknown][] {
+  return isData(value) ? [[name, value]] : [];
+}
+
+function attempt<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether an error has a class whose messages may change with the release of Node. */
+export function hasEngineClass(error: unknown): boolean {
+  return attempt(() => ENGINE_CLASSES.some((kind) => error instanceof kind)) === true;
 }
 
 export function encodeRejection(name: Rejection, message: string): Uint8Array {
@@ -58,11 +85,22 @@ export function decodeOutcome(bytes: Uint8Array): Outcome {
   const [status, value, message] = decodeData(bytes) as [number, unknown, string?];
   if (status === REJECTED) return { error: new REJECTIONS[value as Rejection](message) };
   if (status === RETURNED) return { result: value };
-  return { error: status === THREW ? value : Object.assign(new Error(), value) };
+  if (status === THREW) return { error: value };
+  // Assigning this field would change the error's class.
+  const fields = Object.entries(value as object).filter(([name]) => name !== "__proto__");
+  return { error: Object.assign(new Error(), Object.fromEntries(fields)) };
 }
 
 /** A thrown value for a caller in this process. An Error keeps its class and its stack; its data must not be the state's own objects. */
 export function detachError(error: unknown): unknown {
+  try {
+    return detach(error);
+  } catch {
+    return (decodeOutcome(encodeError(error)) as { readonly error: unknown }).error;
+  }
+}
+
+function detach(error: unknown): unknown {
   const copy = (value: unknown) => (typeof value === "object" && isData(value) ? decodeData(encodeData(value)) : value);
   if (!(error instanceof Error)) return copy(error);
   handlerErrors.add(error);
@@ -75,7 +113,7 @@ export function detachError(error: unknown): unknown {
 
 /** Whether an error has passed {@link detachError}. Its class does not tell, because a handler may throw the library's own errors. */
 export function isHandlerError(error: unknown): boolean {
-  return error instanceof Error && handlerErrors.has(error);
+  return handlerErrors.has(error as Error);
 }
 
 function isData(value: unknown): boolean {

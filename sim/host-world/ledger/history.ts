@@ -1,7 +1,7 @@
 /** The promises of one cluster. A recovery or a restore founds another cluster, with a history of its own. */
 
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
-import { MARK_PERIOD } from "./machine.js";
+import { MARK_PERIOD, REFUSE } from "./machine.js";
 
 /** A run is much shorter. */
 const DAY_MS = 86_400_000;
@@ -31,20 +31,20 @@ export class History {
   }
 
   /** Every member and every replay must have the same command and outcome at an index. */
-  applied(member: number, { context, index, input, name, outcome }: AppliedCommand): void {
+  applied(member: number, { caller, context, index, input, name, outcome }: AppliedCommand): void {
     const { now } = context();
     this.#firstTime ??= now;
     this.lastIndex = Math.max(this.lastIndex, index);
     if (now > this.#firstTime + DAY_MS)
       this.violate("time", `index ${index} has the time of a clock that is far ahead`);
-    const text = `${name}(${input}) = ${"result" in outcome ? outcome.result : outcome.error}`;
+    const text = `${name}(${JSON.stringify(input)}) by ${caller} = ${"result" in outcome ? outcome.result : outcome.error}`;
     const first = this.#commands.get(index)?.text ?? text;
     if (first !== text) this.violate("history", `index ${index} was ${first}, and at member ${member} it is ${text}`);
     this.dropped.delete(input as number);
     const length = "result" in outcome ? Number(outcome.result) : 0;
     if (name === "mark" && index > this.rewrittenUpTo && length % MARK_PERIOD !== 0)
       this.violate("timers", `the command at index ${index} was not due`);
-    this.#commands.set(index, { item: name === "mark" ? undefined : (input as number), text });
+    this.#commands.set(index, { item: name === "mark" || name === REFUSE ? undefined : (input as number), text });
   }
 
   /** @param least the length that the call had to see, by the calls that ended before it */

@@ -59,6 +59,7 @@ export class LedgerHost extends ReplicaHost {
     const code = {
       ...(this.code ?? world.code),
       hasTimer: world.settings.replicas.isApplication === true,
+      hasCallers: world.settings.replicas.hasCarelessCaller === true,
       isEdited: (index: number) => index === this.#editedIndex,
     };
     return {

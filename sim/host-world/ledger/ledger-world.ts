@@ -7,6 +7,7 @@ import type { Rng } from "../kernel/rng.js";
 import type { Script } from "../kernel/script.js";
 import type { WorldTotals } from "../kernel/world.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
+import { CarelessCaller } from "./careless-caller.js";
 import { History } from "./history.js";
 import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
 import { LedgerOperator } from "./operator.js";
@@ -50,6 +51,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     for (let client = 0; client < this.settings.clients; client++) this.spawn(this.#client(this.fork()));
     if (this.settings.replicas.isApplication === true)
       this.spawn(new RemoteClient(this, this.fork(), () => ++this.#operations).run(() => this.isServing));
+    if (this.settings.replicas.hasCarelessCaller === true)
+      this.spawn(new CarelessCaller(this, this.fork()).run(() => this.isServing));
   }
 
   /** In the end, every member takes a command, and has everything that was acknowledged. */

@@ -3,11 +3,16 @@
 import { concat } from "../../../host/machine/byte-stream.js";
 import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import { defineDurableMachine } from "../../../host/machine/durable.js";
-import type { CommandContext, Machine } from "../../../host/machine/machine.js";
+import type { CommandContext, Machine, QueryContext } from "../../../host/machine/machine.js";
 import { defineMachine } from "../../../host/machine/plain.js";
+import type { InputSchema } from "../../../host/machine/schema.js";
 
 /** With a timer, the command `mark` is due whenever its item would make the length a multiple of this. */
 export const MARK_PERIOD = 5;
+
+/** The command and the query of the careless caller. */
+export const REFUSE = "refuse";
+const ANY_CALLER: InputSchema = { "~standard": { version: 1, vendor: "ledger", validate: (value) => ({ value }) } };
 
 export interface Ledger {
   items: number[];
@@ -33,13 +38,23 @@ export interface LedgerCode {
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
   readonly hasTimer?: boolean;
+  /** It declares `caller`, and has {@link REFUSE}. */
+  readonly hasCallers?: boolean;
   /** Whether the command at an index has another result than with other releases. */
   isEdited?(index: number): boolean;
 }
 
+/** Copies its input into an error, as applications do. */
+function refuse(_: Ledger, input: { reason?: string; coupon?: string }, { caller = null }: QueryContext): never {
+  throw Object.assign(new Error(input.reason ?? "no such coupon"), { code: input.coupon?.toUpperCase() }, input, {
+    by: caller,
+  });
+}
+
 /** @param define makes the machine of an earlier version */
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
-  const { hasAdded, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } = code;
+  const { hasAdded, hasCallers, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } =
+    code;
   const append = ({ items }: Ledger, item: number, { index }: CommandContext) => {
     const length = items.push(item) * (isEdited?.(index) ? -1 : 1);
     return index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY) ? `${length}` : length;
@@ -70,8 +85,14 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
         }),
       }),
     ...(hasTimer && { due }),
-    commands: { append, ...(hasTimer && { mark }), ...(hasAdded && { added: append }) },
-    queries: { items: ({ items }: Ledger) => items },
+    ...(hasCallers && { caller: ANY_CALLER }),
+    commands: {
+      append,
+      ...(hasCallers && { [REFUSE]: refuse }),
+      ...(hasTimer && { mark }),
+      ...(hasAdded && { added: append }),
+    },
+    queries: { items: ({ items }: Ledger) => items, ...(hasCallers && { [REFUSE]: refuse }) },
   };
 }
 

@@ -12,6 +12,8 @@ export interface ReplicaScenario {
   readonly isApplication?: boolean;
   /** The memory for that client's keys. */
   readonly keyBytes?: number;
+  /** See careless-caller.ts. */
+  readonly hasCarelessCaller?: boolean;
 }
 
 export interface LedgerSettings extends WorldSettings {
@@ -54,7 +56,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
     snapshotEntries: pick([0, 0, 20, 100]),
     replicas: { isDurable: random.oneIn(2), isApplication: random.oneIn(2), keyBytes: pick([2000, 1 << 20, 1 << 20]) },
   };
-  // This draw comes last, so that it changes no other setting of a seed.
+  // These draws come last, so that they change no other setting of a seed.
   if (random.oneIn(6)) faults.set("mix-up", 3);
-  return settings;
+  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller: random.oneIn(4) } };
 }

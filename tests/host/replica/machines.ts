@@ -70,7 +70,11 @@ export function durableJournal(
     commands: {
       async add({ added, file, id }, line: string) {
         calls.push(`${id} adds ${line}`);
-        if (line === `disk of ${id} is full`) throw Object.assign(new Error("no space left"), { syscall: "write" });
+        if (line === `disk of ${id} is full`)
+          throw Object.assign(new Error("ENOSPC: no space left on device, write"), {
+            code: "ENOSPC",
+            syscall: "write",
+          });
         if (line === "") throw new Rejection("an empty line");
         await undefined;
         return file.lines.length + added.push(line);

@@ -63,6 +63,20 @@ describe("a world of replicas", () => {
     expect([...missed]).toEqual([]);
   });
 
+  it.each([false, true])("survives a careless caller (durable: %s)", async (isDurable) => {
+    const [replicas, faults] = [{ isDurable, hasCarelessCaller: true }, parseHostFaults("kill,snapshot")];
+    const result = await runHostWorld({
+      ...drawReplicaSwarm(1),
+      nodes: 3,
+      thinking: 10,
+      steps: 3000,
+      faults,
+      replicas,
+    });
+    expect(result.detail).toBeNull();
+    expect(result.probes["errors of careless callers"]).toBeGreaterThan(20);
+  });
+
   longTest("keeps its rules in the first seeds of a campaign, which mix all faults", { timeout: 600_000 }, async () => {
     expect(await findInWorlds(replicaWorlds(50))).toBeUndefined();
   });

@@ -9,6 +9,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import { beforeEach, describe, expect, it } from "vitest";
 import { defineMachine, startReplica } from "../../../../host/index.js";
 import { startServer } from "../../../../host/server/index.js";
@@ -159,6 +160,26 @@ describe("metalraft inspect of a replica", () => {
     const { commands } = JSON.parse((await inspect("--json")).stdout);
     expect(commands.slice(-2)).toMatchObject([{ input: 300 }, { input: 4000, key: "order-7" }]);
     expect(commands.at(-2)).not.toHaveProperty("key");
+  });
+
+  it("lists callers, whose text stays text", async () => {
+    const fail = (_: object, fields: unknown) => {
+      throw Object.assign(new Error(), fields);
+    };
+    const known = defineMachine({
+      name: "counter",
+      caller: v.string(),
+      initial: () => ({ count: 0 }),
+      commands: { add: fail },
+    });
+    const replica = await startReplica(known, { data: path("data") });
+    const calling = replica.commands.add({ toString: 1, message: "\u001b[2J\n" }, { caller: "ada\u202e" });
+    await calling.catch(() => undefined).finally(() => replica.stop());
+    const flags = machine(`commands: { add: ${fail} }`);
+    const { stdout } = await inspect(...flags);
+    expect(stdout).toContain("by 'ada\\u202e' throws 'Error: \\x1B[2J\\n'");
+    expect(stdout).not.toMatch(/[^\P{Cc}\n]|\u202e/u);
+    expect(JSON.parse((await inspect("--json")).stdout).commands.at(-1).caller).toBe("ada\u202e");
   });
 
   it("refuses another machine, an index that it lacks, and a running member", async () => {
