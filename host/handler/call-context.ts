@@ -115,13 +115,14 @@ export class CallContext implements Recipient {
   }
 
   /** Sends a reply in the response's format. */
-  send(body: Body, more?: Readonly<Record<string, string>>): Promise<void> {
+  send(body: Body, more?: Readonly<Record<string, string>>): Promise<void> | void {
     const { request, response, status } = this;
     const headers = { "content-type": this.format.type, ...this.origin.headers, ...more };
     this.releaseInput();
     // A result has this room already. The body of a batch takes over that of its parts.
     if (body.length > FREE_RESPONSE_BYTES) this.transfer().resize(body.length);
-    if (response.headersSent || body.length > PIECE_BYTES) return this.#sendInPieces(headers, bytesOf(body));
+    if (body.length > PIECE_BYTES) return this.#sendInPieces(headers, bytesOf(body));
+    if (response.headersSent && !response.closed) return response.end(body);
     return sendResponse(request, response, { status, headers, body }, this.resources.isClosing(), this.#body.isUnread);
   }
 
@@ -135,7 +136,7 @@ export class CallContext implements Recipient {
     return failureOf(error);
   }
 
-  sendError(error: unknown): Promise<void> {
+  sendError(error: unknown): Promise<void> | void {
     const failure = this.report(error);
     const definite = failure.definite === undefined ? undefined : { [DEFINITE_HEADER]: String(failure.definite) };
     this.status = failure.status;

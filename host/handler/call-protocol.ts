@@ -1,8 +1,8 @@
 /**
  * The server's side of calls over HTTP, which docs/reference/calls.md describes. `serveReplica` and `callHandler` are its adapters.
  *
- * A request passes its checks in this order: origin, method, the port's own credentials, name, `authorize`, input. A stranger's body is
- * not read, except that of a batch or a stream, which may name the calls.
+ * A request passes its checks in this order: origin, method, the port's own credentials, name, `authorize`, input. Only the bodies
+ * of batches and live queries are read before `authorize`, because they may name the calls.
  */
 
 import { kindOf } from "../base/checks.js";
