@@ -1,6 +1,7 @@
 /** The inputs and results of a run so far: whole for generators, and as single texts and numbers for schemas. */
 
 import type { Random } from "../../base/random.js";
+import type { Recipe } from "../calls.js";
 import { SkewedRandom } from "./skewed-random.js";
 
 /** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
@@ -8,23 +9,30 @@ const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
 /** A skewed run moves on to a newer call at one link in so many, and takes another call at one in so many. */
 const LINKS_PER_MOVE = 100;
 const LINKS_PER_EXCEPTION = 10;
-/** Bounds on the parts of one value that are kept, and on the series of a run. A record may have new keys for ever. */
+/** Bounds on the parts of one value that are kept, and on the places of a run. A record may have new keys for ever. */
 const MAX_PARTS = 32;
-const MAX_SERIES = 256;
+const MAX_PLACES = 256;
 const ID_KEY = /(^(id|token|key|code|version)|Id|ID|_id|Token|Key)s?$/;
+
+type Part = "input" | "result" | "caller";
 
 /** The values that earlier calls had at one path, such as `take.result.id`. */
 export class Series {
-  /** By the id of the call. */
-  readonly values = new Map<number, unknown>();
   readonly #ids: number[] = [];
+  readonly #values: unknown[] = [];
   #hot: number | undefined;
 
   constructor(readonly path: string) {}
 
   add(id: number, value: unknown): void {
     this.#ids.push(id);
-    this.values.set(id, value);
+    this.#values.push(value);
+  }
+
+  /** The value of a call; undefined if it had none. */
+  of(id: number): unknown {
+    const at = id < 0 ? -1 : this.#ids.lastIndexOf(id);
+    return at < 0 ? undefined : this.#values[at];
   }
 
   /** The id of a call. A skewed run stays with one for a while, so that one order goes through all its states. */
@@ -41,39 +49,48 @@ export function isIdKey(key: string): boolean {
   return ID_KEY.test(key);
 }
 
+/** A place in the inputs or results of a call. A tree of them spares each call the making of paths. */
+class Place {
+  readonly children = new Map<string, Place>();
+  readonly series: Partial<Record<"whole" | "string" | "number", Series>> = {};
+
+  /** @param key the name of the nearest property */
+  constructor(
+    readonly path: string,
+    readonly key: string,
+    readonly isResult: boolean,
+  ) {}
+}
+
 export class EarlierCalls {
+  readonly #calls = new Map<string, Record<Part, Place>>();
   readonly #series = new Map<string, Series>();
   /** The series of texts and numbers, in three groups for each type: by their key, those that look like ids, and all. */
   readonly #groups = new Map<string, Series[]>();
+  #places = 0;
+  /** The parts of the present value that may still be kept. */
+  #room = 0;
 
+  /** @param keepsParts whether single texts and numbers are kept too */
+  constructor(private readonly keepsParts: boolean) {}
+
+  /** @param path such as `take.result whole` */
   at(path: string): Series | undefined {
     return this.#series.get(path);
   }
 
-  /** @param path such as `take.result` */
-  add(id: number, path: string, value: unknown): void {
+  /** @param reused parts that came from earlier calls. A link to their origin outlasts the removal of this call. */
+  add(id: number, name: string, part: Part, value: unknown, reused?: Recipe["reused"]): void {
     if (value === undefined || value === null) return;
-    if (!this.#series.has(path)) this.#series.set(path, new Series(path));
-    this.#series.get(path)?.add(id, value);
-  }
-
-  /**
-   * Keeps the texts and numbers in a value.
-   * @param reused values that it took from earlier calls. A link to their origin outlasts the removal of this call.
-   */
-  addParts(id: number, root: string, whole: unknown, reused: readonly unknown[] = []): void {
-    const parts = [{ path: root, key: "", value: whole }];
-    for (const { key, path, value } of parts) {
-      if (typeof value === "object" && value !== null && !ArrayBuffer.isView(value)) {
-        const isList = Symbol.iterator in value;
-        for (const [step, item] of isList ? entriesOf(value as Iterable<unknown>) : Object.entries(value))
-          if (parts.push({ path: `${path}.${step}`, key: isList ? key : step, value: item }) > MAX_PARTS) break;
-      } else if ((typeof value === "string" || typeof value === "number") && !reused.includes(value)) {
-        const typed = `${path} ${typeof value}`;
-        if (!this.#series.has(typed) && !this.#register(typed, typeof value, key, root.endsWith(".result"))) continue;
-        this.add(id, typed, value);
-      }
+    let places = this.#calls.get(name);
+    if (places === undefined) {
+      const placeOf = (each: Part) => new Place(`${name}.${each}`, "", each === "result");
+      places = { input: placeOf("input"), result: placeOf("result"), caller: placeOf("caller") };
+      this.#calls.set(name, places);
     }
+    this.#seriesAt(places[part], "whole").add(id, value);
+    this.#room = MAX_PARTS;
+    if (this.keepsParts) this.#addParts(id, places[part], value, reused);
   }
 
   /**
@@ -82,7 +99,7 @@ export class EarlierCalls {
    */
   choose(type: string, key: string, random: Random, donor = -1): [Series | undefined, number | undefined] {
     const [alike, ids, all] = [`${type} .${key}`, `${type} ids`, type].map((group) => this.#groups.get(group));
-    const ofDonor = key === "" ? undefined : alike?.find(({ values }) => values.has(donor));
+    const ofDonor = key === "" ? undefined : alike?.find((series) => series.of(donor) !== undefined);
     if (ofDonor !== undefined && random.float() < 7 / 8) return [ofDonor, donor];
     const groups = key === "" || isIdKey(key) ? [ids, ids, ids, alike, all] : [alike, alike, alike, ids, all];
     const group = random.pick(groups) ?? all;
@@ -90,18 +107,36 @@ export class EarlierCalls {
     return [series, series?.choose(random)];
   }
 
-  #register(path: string, type: string, key: string, isResult: boolean): boolean {
-    if (this.#series.size >= MAX_SERIES) return false;
-    const series = new Series(path);
-    this.#series.set(path, series);
+  #addParts(id: number, place: Place | undefined, value: unknown, reused: Recipe["reused"] | undefined): void {
+    if (place === undefined || this.#room-- <= 0) return;
+    if (typeof value === "string" || typeof value === "number") {
+      if (!reused?.some((link) => link?.value === value))
+        this.#seriesAt(place, typeof value as "string" | "number").add(id, value);
+    } else if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return;
+    else if (Symbol.iterator in value) {
+      // More items would only crowd out the other series.
+      const [first, second] = value as Iterable<unknown>;
+      this.#addParts(id, this.#childOf(place, "0", place.key), first, reused);
+      this.#addParts(id, this.#childOf(place, "1", place.key), second, reused);
+    } else
+      for (const key of Object.keys(value))
+        this.#addParts(id, this.#childOf(place, key, key), Reflect.get(value, key), reused);
+  }
+
+  #childOf({ children, isResult, path }: Place, step: string, key: string): Place | undefined {
+    if (!children.has(step) && this.#places++ < MAX_PLACES)
+      children.set(step, new Place(`${path}.${step}`, key, isResult));
+    return children.get(step);
+  }
+
+  #seriesAt({ isResult, key, path, series: known }: Place, type: keyof Place["series"]): Series {
+    if (known[type] !== undefined) return known[type];
+    const series = new Series(`${path} ${type}`);
+    known[type] = series;
+    this.#series.set(series.path, series);
     const isId = isResult && (key === "" || isIdKey(key));
     for (const group of [`${type} .${key}`, type, ...(isId ? [`${type} ids`] : [])])
       this.#groups.set(group, [...(this.#groups.get(group) ?? []), series]);
-    return true;
+    return series;
   }
-}
-
-/** The first items of a list. More would only crowd out the other series. */
-function entriesOf([first, second]: Iterable<unknown>): [string, unknown][] {
-  return Object.entries([first, second]);
 }

@@ -45,7 +45,7 @@ class Drawing {
 }
 
 export class Inputs {
-  readonly #earlier = new EarlierCalls();
+  readonly #earlier: EarlierCalls;
   readonly #random = new RecordedRandom();
   readonly #past: Past;
   readonly #context: DrawContext;
@@ -55,6 +55,7 @@ export class Inputs {
   constructor(private readonly simulation: Simulation) {
     const { calls, caller } = simulation.sources;
     this.hasSchemas = [...calls.values(), caller].some((source) => source?.schema !== undefined);
+    this.#earlier = new EarlierCalls(this.hasSchemas);
     const now = () => {
       this.#drawing.isOpen = true;
       return this.#drawing.now;
@@ -70,17 +71,11 @@ export class Inputs {
   }
 
   /** Offers a call to later ones, unless it threw. */
-  completed({ caller, id, input, kind, name, recipe }: Call, outcome: Outcome): void {
+  completed({ caller, id, input, name, recipe }: Call, outcome: Outcome): void {
     if (!("result" in outcome)) return;
-    const earlier = this.#earlier;
-    earlier.add(id, `${name}.input`, input);
-    earlier.add(id, `${name}.result`, outcome.result);
-    if (!this.hasSchemas) return;
-    earlier.addParts(id, `${name}.result`, outcome.result);
-    if (kind === "query") return;
-    const reused = recipe?.reused.map((link) => link?.value);
-    earlier.addParts(id, `${name}.input`, input, reused);
-    if (caller !== undefined) earlier.addParts(id, "caller", caller, reused);
+    this.#earlier.add(id, name, "result", outcome.result);
+    this.#earlier.add(id, name, "input", input, recipe?.reused);
+    this.#earlier.add(id, name, "caller", caller, recipe?.reused);
   }
 
   /** The call with the input that it has in this run; undefined if a call that it needs has not happened. */
@@ -181,7 +176,7 @@ export class Inputs {
   }
 
   #follow(part: "input" | "result", name: string): NonNullable<unknown> {
-    const series = this.#earlier.at(`${name}.${part}`);
+    const series = this.#earlier.at(`${name}.${part} whole`);
     if (series === undefined) {
       const names = Object.keys({ ...this.simulation.machine.commands, ...this.simulation.machine.queries });
       if (!names.includes(name))
@@ -189,7 +184,7 @@ export class Inputs {
     }
     const { links, planned } = this.#drawing;
     const id = planned.links[links.length] ?? series?.choose(this.#random.source) ?? NO_LINK;
-    const value = series?.values.get(id);
+    const value = series?.of(id);
     if (value === undefined) throw NOTHING_YET;
     links.push(id);
     this.#drawing.isOpen = true;
@@ -206,7 +201,7 @@ export class Inputs {
       fits === undefined || link !== undefined
         ? [before && this.#earlier.at(before.path), link]
         : this.#earlier.choose(typeof fresh, key, this.#random.source, donor);
-    const value = (series?.values.get(id) ?? before?.value) as Value;
+    const value = (series?.of(id) ?? before?.value) as Value;
     const isReused = typeof value === typeof fresh && fits?.(value) === true;
     if (isReused) reused[links.length] = { path: series?.path ?? before?.path ?? "", value };
     links.push(isReused ? id : NO_LINK);

@@ -132,20 +132,21 @@ export function drawValue(root: JsonSchema, context: DrawContext): unknown {
 
   function drawObject(schema: FlatSchema, depth: number, isFull: boolean): object {
     const { additionalProperties = false, properties = {}, propertyNames = true, required = [] } = schema;
-    const entries: [unknown, unknown][] = [];
-    for (const key of new Set([...Object.keys(properties), ...required]))
+    const fields: Record<string, unknown> = {};
+    for (const key in properties)
       if (required.includes(key) || (!isFull && random.below(2) === 1))
-        entries.push([key, draw(properties[key] ?? additionalProperties, key, depth)]);
-    const [byPattern] = Object.entries(schema.patternProperties ?? {});
-    const [names, values] = byPattern
-      ? [{ pattern: byPattern[0] }, byPattern[1]]
-      : [propertyNames, additionalProperties];
+        fields[key] = draw(properties[key] as JsonSchema, key, depth);
+    for (const key of required) if (!Object.hasOwn(fields, key)) fields[key] = draw(additionalProperties, key, depth);
+    const [pattern] = schema.patternProperties ? Object.keys(schema.patternProperties) : [];
+    const values = pattern === undefined ? additionalProperties : (schema.patternProperties?.[pattern] ?? true);
+    if (values === false) return fields;
+    const known = Object.keys(fields).length;
     // An object that merely tolerates further keys is no record.
-    if (values !== false && (entries.length === 0 || Object.keys(values).length > 0)) {
-      for (let left = sizeOf(schema.minProperties, schema.maxProperties, isFull) - entries.length; left > 0; left--)
-        entries.unshift([draw({ type: "string", ...Object(names) }, "", depth), draw(values, "value", depth)]);
-    }
-    return Object.fromEntries(entries);
+    if (known > 0 && Object.keys(values).length === 0) return fields;
+    const names = { type: "string", ...(pattern === undefined ? Object(propertyNames) : { pattern }) };
+    const length = Math.max(0, sizeOf(schema.minProperties, schema.maxProperties, isFull) - known);
+    const entries = Array.from({ length }, () => [draw(names, "", depth), draw(values, "value", depth)]);
+    return { ...Object.fromEntries(entries), ...fields };
   }
 
   return draw(root, "", 0);
