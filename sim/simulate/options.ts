@@ -11,6 +11,7 @@ import type { Step } from "./checks/conditions.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
+import { keepingDefault } from "./inputs/parameters.js";
 import { type Sources, sourcesOf } from "./inputs/sources.js";
 import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
 
@@ -112,7 +113,10 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     previous,
     sources,
     generated,
-    invariants: listConditions("invariants", options.invariants),
+    invariants: listConditions("invariants", options.invariants).map(([name, holds]) => [
+      name,
+      keepingDefault(holds, "step"),
+    ]),
     sometimes: listConditions("sometimes", options.sometimes),
     atEnd: listConditions("atEnd", options.atEnd),
     examples,

@@ -6,6 +6,7 @@ import { handlerOf, type Machine } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import type { GivenOptions, SimulateOptions } from "../api.js";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.js";
+import { keepingDefault, takesInput } from "./parameters.js";
 
 type AnyGenerator = NonNullable<SimulateOptions["caller"]>;
 
@@ -97,19 +98,8 @@ function checkGenerators(
 
 function checkGenerator(what: string, generator: unknown): AnyGenerator {
   if (typeof generator === "function" || typeof Object(generator).generate === "function")
-    return generator as AnyGenerator;
+    return keepingDefault(generator, "past") as AnyGenerator;
   throw new TypeError(
     `${what} is ${kindOf(generator)}: give a function such as (random) => random.below(10), or an arbitrary`,
   );
-}
-
-/** A handler that needs only its context still has a second parameter. Its name then starts with `_`, or is never used. */
-function takesInput(handler: CallableFunction): boolean {
-  if (handler.length < 2) return false;
-  const source = String(handler);
-  let at = source.indexOf("(") + 1;
-  for (let depth = 0; at < source.length && (depth > 0 || source[at] !== ","); at++)
-    depth += Number("{[(".includes(source.charAt(at))) - Number("}])".includes(source.charAt(at)));
-  const [, name] = /^,\s*(\w+)/.exec(source.slice(at)) ?? [];
-  return name === undefined || (!name.startsWith("_") && source.split(new RegExp(`\\b${name}\\b`)).length > 2);
 }

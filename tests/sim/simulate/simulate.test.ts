@@ -210,6 +210,14 @@ it("a test can call the functions of its options without past and step", () => {
   expect(options.invariants?.["it is zero"]?.({ count })).toBe(true);
 });
 
+it("a helper keeps the default of its second parameter, unless that stands for the step", async () => {
+  const amount = (random: Random, most = 10) => random.below(most);
+  const isAtLeast = ({ count }: { count: number }, least = 0) => count >= least;
+  const isFirst = (_: unknown, last = {}) => !("name" in last);
+  const options = { ...BRIEF, generate: { add: amount }, invariants: { isAtLeast, isFirst } };
+  expect((await failureOf(simulate(counter, options as never))).rule).toBe('invariant "isFirst"');
+});
+
 it.each<[object, string]>([
   [{ generate: { ad: () => 1 } }, 'generate.ad is no command or query of "counter": there are add, note'],
   [{ generate: {} }, "generate names no command"],
