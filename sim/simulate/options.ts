@@ -5,9 +5,8 @@ import { expectKnownFields, expectMachine, type Machine } from "../../host/machi
 import { checkKeySettings } from "../../host/replica/start/start.js";
 import { type FaultMix, parseFaultList } from "../base/fault-list.js";
 import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js";
-import type { Example, GivenOptions, SimulateOptions } from "./api.js";
+import type { Example, GivenOptions, MachineStep, SimulateOptions, StepContext } from "./api.js";
 import type { Call } from "./calls.js";
-import type { Step } from "./checks/conditions.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
@@ -37,8 +36,8 @@ export interface Simulation extends Variation {
   readonly sources: Sources;
   /** The commands and queries that have a source. */
   readonly generated: readonly Pick<Call, "kind" | "name">[];
-  readonly invariants: readonly Condition<Step | undefined>[];
-  readonly sometimes: readonly Condition<Step | undefined>[];
+  readonly invariants: readonly Condition<(MachineStep & StepContext) | undefined>[];
+  readonly sometimes: readonly Condition<(MachineStep & StepContext) | undefined>[];
   readonly atEnd: readonly Condition<unknown>[];
   readonly examples: readonly Example[];
   readonly outside: SimulateOptions["outside"];

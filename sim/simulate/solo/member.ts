@@ -31,6 +31,18 @@ export interface Effect {
   finding: Finding | undefined;
 }
 
+/** A step, as the first member took it. */
+export interface Taken {
+  /** Undefined for `initial`. */
+  readonly step: SoloStep | undefined;
+  /** As the machine's schemas returned them. */
+  readonly given: Arguments;
+  readonly effect: Effect;
+  readonly code: Machine;
+  /** A copy of the state afterwards, if one was made. */
+  state: unknown;
+}
+
 /** Two further members have the environment of the first, and come by their states in another way. */
 export const REPLAYING_MEMBER = PROFILE_COUNT + 1;
 export const RESTORING_MEMBER = PROFILE_COUNT + 2;

@@ -31,6 +31,7 @@ import {
   REPLAYING_MEMBER,
   RESTORING_MEMBER,
   SoloMember,
+  type Taken,
   versionsOf,
 } from "./member.js";
 import type { StepSource } from "./sources.js";
@@ -44,18 +45,6 @@ import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
  *   audit      several   after every step                  a copy
  */
 export type Mode = "fast" | "compared" | "audit";
-
-/** A step, as the first member took it. */
-export interface Taken {
-  /** Undefined for `initial`. */
-  readonly step: SoloStep | undefined;
-  /** As the machine's schemas returned them. */
-  readonly given: Arguments;
-  readonly effect: Effect;
-  readonly code: Machine;
-  /** A copy of the state afterwards, if one was made. */
-  state: unknown;
-}
 
 export interface SoloResult {
   readonly finding: Finding | undefined;

@@ -6,8 +6,7 @@
 import { isPromise } from "../../../host/machine/machine.js";
 import { NO_STATE_BEFORE } from "../checks/conditions.js";
 import type { Simulation } from "../options.js";
-import { SoloMember } from "./member.js";
-import type { Taken } from "./run.js";
+import { SoloMember, type Taken } from "./member.js";
 
 export class StateBefore {
   member: SoloMember | undefined;
