@@ -48,7 +48,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
   }
   fuzz_expect(nor.violations == 0, "flash is programmed where it is not erased");
   fuzz_expect(memcmp(cells + (1 - fetch.slot) * SLOT_BYTES, blank, SLOT_BYTES) == 0, "the other slot is written");
-  const int is_same = fetch.length == file.length && file.length < SLOT_BYTES && memcmp(mr_slot_file(&slots, fetch.slot), file.bytes, file.length) == 0;
-  fuzz_expect(result != MR_FETCH_WHOLE || mr_slot_has(&slots, fetch.slot, fetch.length, fetch.sha256) == is_same, "the digest errs");
+  if (result != MR_FETCH_WHOLE) return 0;
+  const mr_wasm_span fetched = {mr_slot_file(&slots, fetch.slot), fetch.length};
+  const int is_same = fetched.length == file.length && memcmp(fetched.bytes, file.bytes, file.length) == 0;
+  uint8_t sha256[MR_SHA256_BYTES];
+  mr_wasm_identity(fetched, sha256);
+  fuzz_expect((memcmp(sha256, fetch.sha256, sizeof sha256) == 0) == is_same, "the digest errs");
   return 0;
 }

@@ -161,7 +161,9 @@ function runEtcdClients(/** @type {Tier} */ tier) {
 
 async function runtimesAreMissing() {
   const { missing } = await import("./runtimes.mjs");
-  return together([await missing(), await browserIsMissing()]);
+  const { responds, missingOf } = await import("../packages.mjs");
+  const nginx = { name: "nginx", isThere: () => responds("nginx", "-v"), packages: ["nginx"] };
+  return together([await missing(), await browserIsMissing(), await missingOf([nginx])]);
 }
 
 async function firmwareIsMissing() {

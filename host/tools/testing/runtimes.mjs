@@ -49,7 +49,7 @@ const STAMPED = `${process.versions.modules} ${MANIFEST}`;
 /** The command line that installs them; undefined when they are there. Installs them first where allowed. */
 export async function missing() {
   if (existsSync(STAMP) && readFileSync(STAMP, "utf8") === STAMPED) return undefined;
-  const line = "npm run test:all -- runtimes";
+  const line = "npm test -- --long runtimes";
   if (!mayInstall()) return line;
   progress("installing Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages (npm)");
   mkdirSync(RUNTIMES_DIRECTORY, { recursive: true });
