@@ -171,6 +171,7 @@ describe("an upgrade", () => {
       "narrow: its type changes from i16 to i32",
       "limit: it keeps its present value",
       "note: it is dropped. migrate() reads previous.note",
+      "fill: the call is dropped, and is refused from the switch on",
     ]);
   });
 
