@@ -3,8 +3,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { startBoardMember } from "../../../host/boards/board-member.js";
 import { shippedCore } from "../../../host/core/module.js";
+import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { poolBytesOf, symbolsTaken } from "./compile.js";
 import { buildOnFakes, FakeBoard, type Hardware, RESTARTED, STORED } from "./fake-board.js";
@@ -173,6 +175,21 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     await expect.poll(() => board.log, { timeout: 20_000 }).toContain("hybrid engine");
     expect(poolBytesOf(join(dir, "hybrid"), { ...hybrid, METALRAFT_POOL_KIB: "0" })).toBeLessThanOrEqual(80 * 1024);
   }, 300_000);
+
+  it("a deployed machine is kept in the partition machines", { timeout: 300_000 }, async () => {
+    const tally = (version: number) => join(BUILT, `../machines/tally-${version}.wasm`);
+    buildOnFakes(join(dir, "tally"), { ...CHOSEN, METALRAFT_MACHINE_FILE: `"${tally(1)}"` }, "example");
+    const { board, port } = await loneBoard(newHardware(), "../tally/example");
+    const keyFile = join(dir, "key");
+    writeFileSync(keyFile, JSON.parse(CHOSEN.METALRAFT_DATAGRAM_KEY), { mode: 0o600 });
+    const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${port}` };
+    const options = { ...addresses, id: 2, data: join(dir, "member"), keyFile, electionTimeout: 200 };
+    const member = await startBoardMember(await loadMachine(tally(1)), { ...options, onNotice: () => undefined });
+    onTestFinished(() => member.stop());
+    await member.deploy(tally(2), { timeout: 120_000 });
+    await member.stop();
+    expect(await (await board.powerCycle()).until("migrated", /^value/)).toBe("value 1");
+  });
 
   it("the member's task has its own priority and core, and feeds the watchdog until it stops", async () => {
     const { board } = await loneBoard();
