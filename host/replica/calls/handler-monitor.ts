@@ -10,7 +10,7 @@ const NOTICE_INTERVAL_MS = 60_000;
 const MAX_TEXT_LENGTH = 500;
 const MAX_FRAMES = 10;
 
-export type HandlerKind = "command" | "query" | "due";
+export type HandlerKind = "command" | "query" | "due" | "schema";
 
 export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
@@ -32,7 +32,7 @@ export class HandlerMonitor {
   took(kind: HandlerKind, name: string, ms: number): void {
     const { electionTimeout } = this.options;
     if (ms <= electionTimeout) return;
-    const subject = kind === "due" ? `due.${name}` : `${kind} "${name}"`;
+    const subject = kind === "due" ? `due.${name}` : `${kind === "schema" ? "the schema of" : kind} "${name}"`;
     this.#report("slow-call", subject, () => {
       const effect = `longer than the election timeout of ${electionTimeout} ms`;
       return `${subject} blocked this member for ${Math.round(ms)} ms, ${effect}: do less in one call, or raise capacity.electionTimeout`;
@@ -79,7 +79,7 @@ export function textOf(error: unknown): string {
 }
 
 /** The lines of a stack after its message, whose own lines may look like frames. */
-function framesOf(error: unknown): string[] {
+export function framesOf(error: unknown): string[] {
   try {
     const [stack, message] = [String((error as Error).stack), reasonOf(error)];
     if (!stack.includes(message)) return [];

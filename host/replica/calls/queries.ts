@@ -8,7 +8,14 @@
 
 import { kindOf } from "../../base/checks.js";
 import { checkData, copyData, decodeData, encodeData } from "../../machine/codec.js";
-import { callQuery, handlerOf, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
+import {
+  callQuery,
+  type Durability,
+  handlerOf,
+  isPromise,
+  type MaybePromise,
+  type StateStore,
+} from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
 import { markIfFromInput } from "../../machine/store-errors.js";
 import type { MemberRuntime } from "../../member/runtime.js";
@@ -260,42 +267,60 @@ export class QueryRunner {
   }
 
   #run(pending: Pending): MaybePromise<void> {
-    const { handlers, interpreter, onError, runtime, store } = this.#options;
-    const { caller, input, name } = pending;
+    const { handlers, runtime, store } = this.#options;
     const begun = runtime.now();
+    if (store.durability !== undefined) return this.#runDurably(pending, store.durability, begun);
+    let outcome: Outcome;
+    try {
+      const result = this.#call(pending);
+      if (isPromise(result)) {
+        result.then(undefined, () => undefined);
+        throw asyncError(`query "${pending.name}"`);
+      }
+      outcome = this.#detach(pending, result, begun);
+    } catch (error) {
+      outcome = this.#threw(pending, error);
+    }
+    const ms = runtime.now() - begun;
+    this.#spent += ms;
+    handlers.took("query", pending.name, ms);
+    this.#settle(pending, outcome);
+  }
+
+  /** Only the time until the handler returns blocks the member. */
+  #runDurably(pending: Pending, { isolation }: Durability, begun: number): MaybePromise<void> {
+    const { handlers, runtime } = this.#options;
     const finish = (outcome: Outcome) => {
       this.#spent += runtime.now() - begun;
       this.#settle(pending, outcome);
     };
     const succeed = (result: unknown) => finish(this.#detach(pending, result, begun));
-    const fail = (error: unknown) => {
-      markIfFromInput(error, input);
-      onError(error);
-      handlers.threw("query", name, error);
-      finish({ error: detachError(error) });
-    };
+    const fail = (error: unknown) => finish(this.#threw(pending, error));
     const run = () => {
       try {
-        return callQuery(
-          interpreter.versions.machine,
-          name,
-          store.state,
-          decodeData(input),
-          caller && decodeData(caller),
-        );
+        return this.#call(pending);
       } finally {
-        handlers.took("query", name, runtime.now() - begun);
+        handlers.took("query", pending.name, runtime.now() - begun);
       }
     };
     try {
-      const result = store.durability?.isolation?.read(run) ?? run();
-      if (!isPromise(result)) return succeed(result);
-      if (store.durability !== undefined) return Promise.resolve(result).then(succeed).catch(fail);
-      result.then(undefined, () => undefined);
-      throw asyncError(`query "${name}"`);
+      const result = isolation?.read(run) ?? run();
+      return isPromise(result) ? Promise.resolve(result).then(succeed).catch(fail) : succeed(result);
     } catch (error) {
       fail(error);
     }
+  }
+
+  #call({ caller, input, name }: Pending): unknown {
+    const { interpreter, store } = this.#options;
+    return callQuery(interpreter.versions.machine, name, store.state, decodeData(input), caller && decodeData(caller));
+  }
+
+  #threw({ input, name }: Pending, error: unknown): Outcome {
+    markIfFromInput(error, input);
+    this.#options.onError(error);
+    this.#options.handlers.threw("query", name, error);
+    return { error: detachError(error) };
   }
 
   /**
@@ -305,12 +330,12 @@ export class QueryRunner {
   #detach(pending: Pending, result: unknown, begun: number): Outcome {
     const { delivery, name, purpose } = pending;
     const subject = `query "${name}"`;
-    // An asynchronous query may outlast its caller, who has then released the delivery.
-    if (!this.#pending.has(pending)) return { result: undefined };
     if (purpose === "call" && delivery === undefined) return { result: copyData(result, subject, "result") };
     checkData(result, subject, "result");
     if (delivery === undefined)
       return { result: { bytes: encodeData(result), ms: this.#options.runtime.now() - begun } };
+    // An asynchronous query may outlast its caller, who has then released the delivery.
+    if (!this.#pending.has(pending)) return { result: undefined };
     const encoded = delivery.pack(result, this.#estimateOf(name));
     return encoded === undefined ? { error: noRoomError(subject) } : { result: encoded };
   }
@@ -331,7 +356,7 @@ export class QueryRunner {
   #settle(pending: Pending, outcome: Outcome): void {
     if (!this.#pending.delete(pending)) return;
     this.#waiting.delete(pending);
-    this.#deferred.delete(pending);
+    if (this.#deferred.size > 0) this.#deferred.delete(pending);
     if (pending.admission !== undefined) this.#options.limits.release(pending.admission);
     if ("error" in outcome) pending.reject(outcome.error);
     else pending.resolve(outcome.result);

@@ -21,7 +21,7 @@ import { decodeOutcome, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { Backlog } from "./backlog.js";
 import type { Forwarding } from "./forwarding.js";
-import { type HandlerMonitor, textOf } from "./handler-monitor.js";
+import { framesOf, type HandlerMonitor, textOf } from "./handler-monitor.js";
 import { Throttle } from "./throttle.js";
 
 /** The time of day can jump, so it is read at least this often. */
@@ -181,7 +181,7 @@ export class Scheduler {
         this.#unreadable.delete(name);
       } catch (error) {
         const message = `command "${name}" is not scheduled, because due.${name} failed: ${textOf(error)}`;
-        if (!this.#unreadable.has(name)) notice({ kind: "due-failed", message });
+        if (!this.#unreadable.has(name)) notice({ kind: "due-failed", message, frames: framesOf(error) });
         this.#unreadable.add(name);
         increment(counts.timerErrors, name);
       }

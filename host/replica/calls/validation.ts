@@ -73,9 +73,11 @@ export class Validation {
     // Not async, which would cost each call another promise and two microtasks.
     return (given, all) => {
       try {
+        const begun = handlers.now();
         const caller = encodeCaller(validateCaller(machine, all?.caller), subject);
         const options = machine.caller === undefined ? all : withoutCaller(all);
         const input = validateInput(machine, name, given);
+        handlers.took("schema", name, handlers.now() - begun);
         const earlier = kind === "command" ? this.#earlier : undefined;
         if (earlier === undefined && !isPromise(input) && !isPromise(caller))
           return next(input, options, given, caller);
