@@ -82,6 +82,16 @@ const { warnings } = await simulate(notes(note, { version: 2, previous, migrate,
   sometimes: { "a commit is refused": (_, step) => /FOREIGN KEY/.test(step?.error?.message) },
 });
 assert.deepEqual(warnings, []);
+const halfway = (db, owner) => {
+  db.prepare("INSERT INTO notes VALUES (1, 1)").run();
+  if (owner === 3) throw new Error("refused");
+};
+const count = (db) => db.prepare("SELECT count(*) AS n FROM notes").get().n;
+const growsByOne = (db, step) => !step || step.error !== undefined || count(db) === count(step.before) + 1;
+for (const atomic of [false, true]) {
+  const summary = await simulate(notes(halfway, { atomic }), { ...options, members: 1, invariants: { growsByOne } });
+  assert.equal(/changes the state, and then throws/.test(summary.warnings), !atomic);
+}
 const timed = await simulate(
   notes(() => void DateTime.now()),
   options,

@@ -241,6 +241,13 @@ describe("callers", () => {
     });
   });
 
+  it("begin with the version that declares them", async () => {
+    const { caller: _, ...old } = notes(true);
+    const machine = { ...notes(true), version: 2, previous: old as Machine };
+    const { commands } = await simulate(machine, { ...BRIEF, members: 3, upgradeFrom: old });
+    expect(commands).toBeGreaterThan(0);
+  });
+
   it("are refused for a machine without them", async () => {
     await expect(simulate(taking(v.null()), { caller: none })).rejects.toThrow("has no schema caller");
   });

@@ -17,11 +17,10 @@ const totals = new StaticArray<f64>(2);
 let label = "none";
 
 export function fill(amount: u32, share: f64, source: Source): bool {
-  if (amount < 1_000_000_000 || amount > 1_500_000_000 || share > -1e100 || source != Source.Well) return false;
-  zones[1].level = -7;
-  totals[1] = 0.5;
-  label = "full";
-  return true;
+  if (amount > 1_000_000_000 && amount < 1_500_000_000) zones[1].level = -7;
+  if (share < -1e100) totals[1] = 0.5;
+  if (source == Source.Well) label = "full";
+  return zones[1].level < 0 && totals[1] > 0 && label == "full";
 }`;
 
 it("inputs come from the whole range of their types, and a failure names variables", { timeout: 120_000 }, async () => {
@@ -29,8 +28,8 @@ it("inputs come from the whole range of their types, and a failure names variabl
   writeFileSync(file, SOURCE);
   const machine = wasmMachine<TypedMachine>(await compileMachine(file));
   const { message } = await failureOf(simulate(machine, { invariants: { empty: (_, step) => !step?.result } }));
-  expect(message).toContain("state.zones[1].level: 0 before, -7 after");
-  expect(message).toContain("state.totals[1]: 0 before, 0.5 after");
-  expect(message).toContain("state.label: 'none' before, 'full' after");
+  for (const part of ["{ level: -7, isOpen: false }", "totals: [ 0, 0.5 ]", "label: 'full'"])
+    expect(message).toContain(part);
+  expect(message).toMatch(/changed:\n {2}state\.(zones\[1\]\.level|totals\[1\]|label): /);
   expect(message).not.toContain("memory");
 });
