@@ -6,9 +6,6 @@
 /** Rounds after seeding until the state is well mixed. */
 const WARM_UP = 15;
 
-/** Any value. The primitives are named, so that the literals in a list keep their types. */
-type Pickable = string | number | bigint | boolean | NonNullable<unknown> | null | undefined;
-
 export class Random {
   #a: number;
   #b: number;
@@ -62,7 +59,7 @@ export class Random {
    * @throws {RangeError} if there is none
    * @example random.pick(["ada", "bob"])
    */
-  pick<Value extends Pickable>(values: readonly Value[]): Value {
+  pick<Value>(values: readonly Value[]): Value {
     if (!(values.length > 0)) throw new RangeError("pick needs an array with at least one value");
     return values[this.below(values.length)] as Value;
   }

@@ -48,7 +48,10 @@ export interface Past<Handlers = AnyHandlers> {
 type Generators<Handlers, All> = {
   readonly [Name in keyof Handlers]?: GeneratorWithPast<InputOf<Handlers[Name]>, All>;
 };
-type GeneratorWithPast<Value, All> = ((random: Random, ...past: Past<All>[]) => Value) | Arbitrary<Value>;
+/** The condition always holds. It makes the compiler resolve `Value` before it reads the generator, so `random.pick` keeps the literals of an enum. */
+type GeneratorWithPast<Value, All> = [Value] extends [unknown]
+  ? ((random: Random, ...past: Past<All>[]) => Value) | Arbitrary<Value>
+  : never;
 
 /** The command or query that has just run. Its `name` narrows the other fields. */
 export type MachineStep<Handlers = AnyHandlers> = {
