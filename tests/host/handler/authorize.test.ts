@@ -21,7 +21,7 @@ const VERDICTS: Readonly<Record<string, () => unknown>> = {
   throws() {
     throw new Error(SECRET);
   },
-  rejects: () => Promise.reject({ toString: 1, message: SECRET }),
+  rejects: () => Promise.reject({ toString: 1, SECRET }),
   hangs: () => new Promise(() => undefined),
 };
 const authorize: Authorize = (request) => VERDICTS[request.headers.get("cookie") ?? ""]?.();
