@@ -53,7 +53,8 @@ export class PreviousGuard {
   get fault(): string | undefined {
     if (this.#state === "sound") return undefined;
     const cause = `member ${this.context.id} has run a previous that is not the deployed program`;
-    return `${cause}, and ${this.#state === "wrong" ? "serves no calls until it is restarted" : "waits for the state of another member"}`;
+    if (this.#state === "healing") return `${cause}, and waits for the state of another member`;
+    return `${cause}, and serves no calls: restart it with the deployed program, or with a corrected previous`;
   }
 
   /** While this member runs `previous`, the index after which that code has computed its outcomes. */
