@@ -100,7 +100,7 @@ void mr_wasm_identity(mr_wasm_span file, uint8_t sha256[MR_SHA256_BYTES]) {
   for (take(&rest, MODULE_HEAD_BYTES); rest.length > 0;) {
     const uint8_t *start = take(&rest, 1).bytes;
     mr_wasm_span content = take_sized(&rest);
-    if (*start != 0 || !is_named(take_sized(&content), "enums")) continue;
+    if (*start != 0 || !is_named(take_sized(&content), "notes")) continue;
     if (!is_intact(content)) break;
     mr_sha256_update(&hash, file.bytes, (uint32_t)(start - file.bytes));
     file = rest;
@@ -123,7 +123,7 @@ static int read_sections(mr_wasm_file *file, mr_wasm_span rest, mr_wasm_span *pr
       continue;
     }
     const mr_wasm_span name = take_sized(&content);
-    if (is_named(name, "enums")) file->enums = content;
+    if (is_named(name, "notes")) file->enums = content;
     if (is_named(name, "calls")) file->calls = content;
     if (is_named(name, "texts")) file->texts = content;
     if (is_named(name, "copies")) file->copies = content;

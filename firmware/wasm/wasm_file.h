@@ -34,7 +34,7 @@ typedef struct mr_wasm_file {
 /* Reads a file, and the previous machine in it. Returns the number of machines, the oldest first; 0 if it is no machine's file. */
 uint32_t mr_wasm_file_read(mr_wasm_file files[2], const uint8_t *bytes, uint32_t length);
 
-/* The SHA-256 that names a file. The section with the names of its enums does not count, unless it is damaged. */
+/* The SHA-256 that names a file. The section of notes, with the names of its enums, does not count, unless it is damaged. */
 void mr_wasm_identity(mr_wasm_span file, uint8_t sha256[MR_SHA256_BYTES]);
 
 /* Takes the first row off a table, and returns its text; NULL at the end. */

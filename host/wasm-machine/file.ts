@@ -13,6 +13,10 @@ const TRAILER = "machine";
 const MODULE_HEAD_BYTES = 8;
 const SHA256_BYTES = 32;
 const COPY_BYTES = 6;
+/** The table that is no part of a machine's identity. */
+const NOTES = "notes";
+/** Its row with the identity, which shows damage to a file that can be deployed. The other rows are enums. */
+const IDENTITY_ROW = /^sha256 ([0-9a-f]{64})$/;
 const BUILD = "make it with metalraft machine build";
 
 /** Bytes that an upgrade takes from the old state. Both offsets count from the start of a state. */
@@ -118,7 +122,13 @@ function embed(file: MachineFile): Buffer {
 }
 
 export function writeMachineFile(content: MachineContent): Uint8Array {
-  const { calls, copies, enums, format, memoryBytes, module, previous, stateBytes, texts } = content;
+  const notes = content.enums.map((each) => formatEnum(each, content.calls));
+  if (content.previous !== undefined) notes.push(`sha256 ${digestOf(writeSections(content, [])).toString("hex")}`);
+  return writeSections(content, notes);
+}
+
+function writeSections(content: MachineContent, notes: readonly string[]): Uint8Array {
+  const { calls, copies, format, memoryBytes, module, previous, stateBytes, texts } = content;
   const { migration, origin, timers, variables, version } = content;
   const section = (name: string, ...parts: Uint8Array[]) => [
     Section.CUSTOM,
@@ -131,7 +141,7 @@ export function writeMachineFile(content: MachineContent): Uint8Array {
     ...module,
     ...section("state", integers(4, [stateBytes])),
     ...section("calls", writeTable(calls.map(formatCall))),
-    ...(enums.length > 0 ? section("enums", writeTable(enums.map((each) => formatEnum(each, calls)))) : []),
+    ...(notes.length > 0 ? section(NOTES, writeTable(notes)) : []),
     ...section("texts", writeTable(texts)),
     ...section("copies", ...copies.map(({ bytes, from, to }) => integers(2, [from, to, bytes]))),
     ...section("schema", Buffer.from(JSON.stringify({ version, origin, migration, timers, variables }))),
@@ -194,14 +204,24 @@ function read(bytes: Buffer, sha256: string): MachineFile {
   );
   const texts = readTable(section("texts"));
   const copies = readCopies(section("copies"), previous?.stateBytes ?? 0, stateBytes);
+  const schema = readSchema(section("schema"));
+  const notes = readTable(section(NOTES));
+  const identities = notes.flatMap((row) => IDENTITY_ROW.exec(row)?.[1] ?? []);
+  expectSound(
+    identities.every((stated) => stated === sha256),
+    "it is damaged, since its checksum differs",
+  );
   return {
-    ...readSchema(section("schema")),
+    ...schema,
     sha256,
     format,
     module,
     memoryBytes,
     stateBytes,
-    ...parseEnums(readTable(section("enums")), calls),
+    ...parseEnums(
+      notes.filter((row) => !IDENTITY_ROW.test(row)),
+      calls,
+    ),
     texts,
     copies,
     previous,
@@ -209,7 +229,7 @@ function read(bytes: Buffer, sha256: string): MachineFile {
 }
 
 /**
- * The SHA-256 of a file without the names of its enums, in hexadecimal. They change no outcome, and a source keeps the identity that
+ * The SHA-256 of a file without its notes, in hexadecimal. They change no outcome, and a source keeps the identity that
  * it had before files held them. Bytes that are no machine have their plain SHA-256.
  */
 export function identityOf(bytes: Uint8Array): string {
@@ -219,7 +239,7 @@ export function identityOf(bytes: Uint8Array): string {
     let start = MODULE_HEAD_BYTES;
     for (const { bytes: content, end, id } of readSections(bytes)) {
       const reader = new Reader(content);
-      if (id === Section.CUSTOM && Buffer.from(reader.sized()).toString() === `${PREFIX}enums`) {
+      if (id === Section.CUSTOM && Buffer.from(reader.sized()).toString() === PREFIX + NOTES) {
         readTable(Buffer.from(content.subarray(reader.at)));
         hash.update(bytes.subarray(0, start));
         at = end;

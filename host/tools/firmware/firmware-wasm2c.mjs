@@ -111,12 +111,12 @@ function translate(bytes, name, sha256, previous) {
  * @param {Uint8Array<ArrayBuffer>} bytes
  */
 function identityOf(bytes) {
-  const section = "metalraft.enums";
-  const [enums] = WebAssembly.Module.customSections(new WebAssembly.Module(bytes), section);
+  const section = "metalraft.notes";
+  const [notes] = WebAssembly.Module.customSections(new WebAssembly.Module(bytes), section);
   const hash = createHash("sha256");
-  if (enums === undefined) return hash.update(bytes).digest();
+  if (notes === undefined) return hash.update(bytes).digest();
   // | 0 | size in LEB128 | length of the name | name | content |
-  const body = Buffer.concat([Buffer.of(section.length), Buffer.from(section), Buffer.from(enums)]);
+  const body = Buffer.concat([Buffer.of(section.length), Buffer.from(section), Buffer.from(notes)]);
   const at = Buffer.from(bytes).indexOf(body);
   const start = at - 1 - Math.ceil(body.length.toString(2).length / 7);
   return hash

@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { declarationsOf } from "../../../host/wasm-machine/compiler/bindings.js";
 import { identityOf } from "../../../host/wasm-machine/file.js";
+import { MachineFileError } from "../../../host/wasm-machine/layout.js";
 import { type TypedMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { build, COMPILE_TIMEOUT, instanceOf, sourceFile } from "./sources.js";
 
@@ -61,6 +62,19 @@ it("a source with an enum keeps the identities of release 0.3.0", { timeout: COM
   const second = await build(source, first.file);
   expect(second.file.enums).toEqual([{ name: "Side", members: { In: 0, Out: 1 } }]);
   expect([first, second].map(({ file }) => file.sha256.slice(0, 16))).toEqual(["5458ab4bc9d2bdf1", "61b5c27d5b61b5f5"]);
+});
+
+it("a file that can be deployed is refused if any byte is damaged", { timeout: COMPILE_TIMEOUT }, async () => {
+  const source = "let count: u32 = 0; export function add(): void { count += 123456; }";
+  const { bytes = new Uint8Array() } = (await build(source, (await build(source)).file)).file;
+  const sectionName = Buffer.from(bytes).indexOf("metalraft.notes");
+  expect(sectionName).toBeGreaterThan(0);
+  // Under another name, the notes are not read, and the machine is intact.
+  const isName = (at: number) => at >= sectionName - 1 && at < sectionName + "metalraft.notes".length;
+  for (const [at, byte] of bytes.entries()) {
+    const damaged = Uint8Array.from(bytes).fill(byte ^ 1, at, at + 1);
+    if (!isName(at)) expect(() => wasmMachine(damaged), `byte ${at}`).toThrow(MachineFileError);
+  }
 });
 
 it("an upgrade warns of renumbered enums, and of each call that changes", { timeout: COMPILE_TIMEOUT }, async () => {
