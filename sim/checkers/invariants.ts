@@ -143,7 +143,7 @@ export class StateMachineSafety {
     }
     const committed = this.committed.path.at(index);
     if (id !== committed) {
-      const both = `${this.tree.describe(id)} as committed, and ${this.tree.describe(committed)} is`;
+      const both = `${this.tree.describe(id)} as committed, but the committed entry is ${this.tree.describe(committed)}`;
       this.report("state machine safety", `node ${node} holds ${both}`);
     }
   }

@@ -9,7 +9,7 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { Notice } from "../../transport/notice.js";
 import type { UdpTransport } from "../../transport/udp/udp.js";
-import { changedCalls } from "../../wasm-machine/changes.js";
+import { changedCalls, changedEnums } from "../../wasm-machine/changes.js";
 import { MachineFileError } from "../../wasm-machine/layout.js";
 import type { WasmProgram } from "../../wasm-machine/program.js";
 import { loadMachine, wasmMachine } from "../../wasm-machine/wasm-machine.js";
@@ -106,8 +106,13 @@ class DeployCall {
     }
     const problem = this.#checkFile() ?? this.#checkMigration();
     if (problem !== undefined) throw new DeploymentError("refused", `${problem}. The old machine runs on`);
-    this.#warnings = changedCalls(machine.running.file.calls, file.calls);
-    for (const warning of this.#warnings)
+    const [ofState, ofCalls] = [
+      changedEnums(machine.running.file, file.enums),
+      changedCalls(machine.running.file.calls, file.calls),
+    ];
+    this.#warnings = [...ofState, ...ofCalls];
+    for (const message of ofState) onNotice({ kind: "machine", message });
+    for (const warning of ofCalls)
       onNotice({ kind: "machine", message: `${warning}. C code that calls it has to be built and flashed again` });
     this.#report();
     if (file.bytes !== undefined) await files.keep(this.program, file.bytes);

@@ -112,7 +112,7 @@ async function respond(run: BoardsRun, line: string): Promise<void> {
 
 async function describe(
   run: BoardsRun,
-  { boards, datagramKey, server }: BoardsPlan,
+  { boards, cluster, datagramKey, server }: BoardsPlan,
   machine: string | undefined,
 ): Promise<string[]> {
   const leader = await run.leader();
@@ -133,6 +133,7 @@ async function describe(
   ];
   return [
     `${boards.length} emulated boards run core ${shippedCore().sha256.slice(0, 16)}`,
+    `  their cluster's id is ${cluster}`,
     ...(datagramKey === undefined ? [] : [`  datagrams are encrypted with the key in ${datagramKey}`]),
     ...boards.map(({ id, port: udp }) => {
       const role = id === leader?.id ? `  leads (term ${leader.term})` : "";

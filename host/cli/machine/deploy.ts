@@ -57,5 +57,7 @@ async function send(client: AdminClient, request: Omit<AdminRequest, "path">): P
     throw new UsageError(
       "that node is no member among boards: give the address of metalraft machine serve with --node",
     );
+  if (reply.kind === "refused" && reply.status === 403)
+    tell("for deployments, start metalraft machine serve with --admin-token, and give that secret here with --token");
   throw failureOf(reply);
 }

@@ -81,6 +81,10 @@ async function runServe(file: string, flags: ServeFlags): Promise<void> {
     throw new UsageError(`anybody who reaches ${text(listen)} could make calls: give --token, or listen on 127.0.0.1`);
   const owner = existsSync(data) ? ownerIn(new OwnerFile(data, new NodeFileSystem())) : undefined;
   const { cluster = owner?.cluster ?? 1n, id = owner?.id ?? randomInt(...DRAWN_IDS) } = flags;
+  if (owner !== undefined && (owner.cluster !== cluster || owner.id !== id))
+    throw new UsageError(
+      `${data} belongs to member ${owner.id} of cluster 0x${owner.cluster.toString(16)}: give another --data`,
+    );
   let fail = (_: Error) => {};
   const failed = new Promise<Error>((resolve) => {
     fail = resolve;

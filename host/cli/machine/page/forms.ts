@@ -29,7 +29,7 @@ export function callForm(call: Call, send: Send): HTMLElement {
     button.disabled = true;
     output.replaceChildren();
     send(call, inputOf(controls)).then(
-      (result) => show("good", resultView(call, result)),
+      (result) => show("", resultView(call, result)),
       (error: Error) => show("bad", element("p", {}, error.message)),
     );
   });
