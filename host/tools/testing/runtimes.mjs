@@ -15,7 +15,6 @@ const MANIFEST = JSON.stringify({
     "@hono/node-server": "2.2.0",
     "@types/better-sqlite3": "9.6.0",
     "@types/react": "19.3.4",
-    "@valibot/to-json-schema": "1.8.1",
     arktype: "3.0.7",
     "better-sqlite3": "12.6.2",
     bun: "1.5.0",

@@ -16,7 +16,13 @@ interface Bank {
   bytes: Uint8Array;
   tills: Record<string, { cash: number }>;
 }
-const empty = () => ({ total: 0, owner: null, notes: [], bytes: Buffer.alloc(0), tills: { front: { cash: 0 } } });
+const empty = () => ({
+  total: 0,
+  owner: null,
+  notes: [],
+  bytes: new Uint8Array() as Buffer,
+  tills: { front: { cash: 0 } },
+});
 const deposit = (state: Bank, amount: number) => (state.total += amount);
 const v1 = defineMachine({
   name: "bank",
