@@ -22,9 +22,9 @@ const APART = [
   "tests/sim/host-world/checksum.test.ts",
   "tests/sim/host-world/memory.test.ts",
   // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
-  "tests/host/kv/memory.test.ts",
+  "tests/host/kv/memory.long.test.ts",
   "tests/host/kv/mvcc/slabs.test.ts",
-  "tests/host/kv/reused-memory.test.ts",
+  "tests/host/kv/reused-memory.long.test.ts",
 ];
 
 /** Files that wait for the processes that they start. */

@@ -1,5 +1,5 @@
 /*
- * The store at its limits: full, foreign snapshots, bytes that are no command. tests/host/kv/firmware.test.ts
+ * The store at its limits: full, foreign snapshots, bytes that are no command. tests/host/kv/firmware.long.test.ts
  * compares it with the TypeScript store.
  */
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /**
  * Settings for a node in a cluster with boards: datagrams, a plan and a store that boards can follow. The boards' own
- * settings are in firmware/ (node/node.h, kv/kv.h and the ports' plans); tests/host/cli/serve/serve-boards.test.ts compares
+ * settings are in firmware/ (node/node.h, kv/kv.h and the ports' plans); tests/host/cli/serve/serve-boards.long.test.ts compares
  * the two.
  */
 

@@ -5,7 +5,7 @@ const RESTRICTED = [
   {
     reason: "they compile the firmware's port for Linux",
     runsOn: ["linux"],
-    files: ["tests/firmware/**", "tests/e2e/boards/**", "tests/host/kv/firmware.test.ts"],
+    files: ["tests/firmware/**", "tests/e2e/boards/**", "tests/host/kv/firmware.long.test.ts"],
   },
   { reason: "they find processes in /proc", runsOn: ["linux"], files: ["tests/e2e/cli/cluster-command.test.ts"] },
   {

@@ -3,7 +3,7 @@
 import type { HostMutant } from "../mutant.js";
 
 const WAL = "host/groups/wal";
-const DAMAGE = ["tests/host/groups/damage.test.ts"];
+const DAMAGE = ["tests/host/groups/damage.long.test.ts"];
 const WORLDS = ["tests/sim/host-world/groups.test.ts"];
 const FORMAT_1 = ["tests/host/groups/format-1.test.ts"];
 

@@ -140,7 +140,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/replica/guards.ts",
     text: "edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined",
     instead: "edits.hasDifference && node.health.corruption !== undefined",
-    tests: ["tests/host/replica/upgrades/previous-guard.test.ts"],
+    tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {
     name: "replica-canary-cannot-go-back",

@@ -9,7 +9,7 @@ const FORMAT = "host/storage/wal/format.ts";
 const SNAPSHOT_WRITER = "host/storage/snapshot/writer.ts";
 
 /** Crashes and damage at every offset, on a simulated disk. */
-const CRASH = "tests/host/storage/wal/crash.test.ts";
+const CRASH = "tests/host/storage/wal/crash.long.test.ts";
 const DAMAGE = "tests/host/storage/wal/damage.test.ts";
 const FAULTS = "tests/host/storage/wal/faults.test.ts";
 const COMMIT = "tests/host/storage/wal/commit.test.ts";
@@ -184,7 +184,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     file: "host/storage/fs/lock/directory-lock.ts",
     text: "if (rivals.areGone(own)) return",
     instead: "return",
-    tests: ["tests/host/storage/fs/lock.test.ts"],
+    tests: ["tests/host/storage/fs/lock.long.test.ts"],
   },
   {
     name: "acknowledged-without-the-lock",
@@ -192,7 +192,7 @@ export const STORAGE_MUTANTS: readonly HostMutant[] = [
     file: WRITER,
     text: "    if (this.failure === undefined) await this.confirm();\n",
     instead: "",
-    tests: ["tests/host/storage/fs/lock.test.ts"],
+    tests: ["tests/host/storage/fs/lock.long.test.ts"],
   },
   {
     name: "snapshot-renamed-before-fsync",

@@ -1,6 +1,6 @@
 /**
  * Two TcpTransports over real sockets: whichever dials, they end with one connection, and find each other again. The
- * same over streams in every order: one-connection.test.ts.
+ * same over streams in every order: one-connection.long.test.ts.
  */
 
 import { afterEach, describe, expect, it } from "vitest";
