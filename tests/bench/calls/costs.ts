@@ -83,12 +83,15 @@ async function commandCosts(plain: TableReplica, directory: string, rounds: numb
   const durable = await startReplica(machine, { data: join(directory, "sqlite") });
   const burst = (push: (text: string) => Promise<number>) => () =>
     Promise.all(Array.from({ length: BURST }, () => push(TEXT)));
-  return compare(rounds, [
+  const rows = await compare(rounds, [
     { name: "**a command** in memory", runs: 50, size: BURST, run: burst(plain.commands.push) },
     { name: "in SQLite", runs: 50, size: BURST, run: burst(durable.commands.push) },
     { name: "bare SQLite, a transaction each", runs: 5000, size: 1, run: one },
     { name: "bare SQLite, 64 savepoints in one", runs: 100, size: 64, run: many },
-  ]).finally(() => Promise.all([db.close(), durable.stop()]));
+  ]);
+  db.close();
+  await durable.stop();
+  return rows;
 }
 
 function largeQueryCosts(replica: TableReplica, url: string, rounds: number): Promise<string[]> {
