@@ -97,7 +97,7 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly codeDigest?: string;
   /** Whether its state is in a store of its own. */
   readonly isDurable?: boolean;
-  /** Whether a command that throws changes nothing. Its store has {@link CommandIsolation}. */
+  /** Whether a command that throws changes nothing. Its store has `CommandIsolation`. */
   readonly isAtomic?: boolean;
   readonly version: number;
   readonly previous: Machine | undefined;
