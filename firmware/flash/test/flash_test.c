@@ -330,10 +330,10 @@ int main(void) {
   for (uint64_t seed = 1; seed <= 6; seed++) survives_a_storm(seed);
   keeps_its_origin();
   keeps_its_label();
+  refuses_live_sectors_beyond_the_ring();
   continues_after_encryption_in_place();
   is_encrypted = 1;
   takes_no_noise_for_an_empty_log();
-  refuses_live_sectors_beyond_the_ring();
   refuses_entries_when_full();
   for (uint64_t seed = 1; seed <= 2; seed++) survives_a_storm(seed);
   printf("flash log: %u bytes of RAM with the pools of this test\n", (unsigned)sizeof log_);

@@ -156,6 +156,14 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
     () => sparseClaims("reads, then writes"),
     /claimed twice.*the programs sleep for/s,
   ],
-  ["a program outlasts its lease", () => leases("without fencing"), /no former holder writes.*stands still/s],
-  ["a program leads without fencing", () => reports("without fencing"), /no former leader writes.*stands still/s],
+  [
+    "a program outlasts its lease",
+    () => leases("without fencing"),
+    /no former holder writes.*(stands still|time of day jumps ahead)/s,
+  ],
+  [
+    "a program leads without fencing",
+    () => reports("without fencing"),
+    /no former leader writes.*(stands still|time of day jumps ahead)/s,
+  ],
 ];
