@@ -6,8 +6,10 @@ import { VirtualCluster } from "../virtual-cluster.js";
 const down = () => Object.assign(new Error("connect ECONNREFUSED db.internal:5432"), { code: "ECONNREFUSED" });
 const schemaOf = (validate: (input: unknown) => never | Promise<never>) =>
   ({ "~standard": { version: 1, vendor: "test", validate } }) as const;
-const lookUp = (state: Record<string, never>, name: string) =>
-  (state["missing"] as unknown as Record<string, number>)[name];
+/** The error is V8's. Bun's own does not quote the name. */
+const lookUp = (_: Record<string, never>, name: string): number => {
+  throw new TypeError(`Cannot read properties of undefined (reading '${name}')`);
+};
 const buggy = defineMachine({
   name: "buggy",
   initial: () => ({}),
