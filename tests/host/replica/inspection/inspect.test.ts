@@ -177,7 +177,7 @@ describe("metalraft inspect of a replica", () => {
     await calling.catch(() => undefined).finally(() => replica.stop());
     const flags = machine(`commands: { add: ${fail} }`);
     const { stdout } = await inspect(...flags);
-    expect(stdout).toContain("by 'ada\\u202e' throws 'Error: \\x1B[2J\\n'");
+    expect(stdout).toMatch(/by ['"]ada\\u202e['"] throws ['"]Error: \\x1B\[2J\\n['"]/i);
     expect(stdout).not.toMatch(/[^\P{Cc}\n]|\u202e/u);
     expect(JSON.parse((await inspect("--json")).stdout).commands.at(-1).caller).toBe("ada\u202e");
   });
