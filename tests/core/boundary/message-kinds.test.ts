@@ -1,6 +1,6 @@
 /**
  * Messages of the kinds beside votes and Appends that are refused, each for one reason, and accepted ones; see
- * boundary-message.test.ts.
+ * message.test.ts.
  */
 
 import { describe, expect, it } from "vitest";

@@ -46,7 +46,7 @@ describe("a read", () => {
     const { message, rule } = await failureOf(simulate(logged(compute), { generate }));
     expect(rule).toBe("determinism");
     expect(message).toContain(`command "keep" reads ${source}, which`);
-    expect(message).toMatch(/\n {2}at (?!logLine).*environment\.test\.ts:\d+/);
+    expect(message).toMatch(/\n {2}at (?!logLine).*environment\.long\.test\.ts:\d+/);
   });
 
   it("is not blamed for a variable of the module", async () => {
@@ -130,7 +130,7 @@ it("a timer in local time fails, unless members share their zone", async () => {
       due: { close: ({ opened }) => new Date(opened)[setHours](24, 0, 0, 0) },
     });
   const { message } = await failureOf(simulate(closing("setHours"), BRIEF));
-  expect(message).toMatch(/due\.close reads the time zone in setHours\(\).*\n {2}at .*environment\.test\.ts/);
+  expect(message).toMatch(/due\.close reads the time zone in setHours\(\).*\n {2}at .*environment\.long\.test\.ts/);
   await simulate(closing("setHours"), { ...BRIEF, alike: ["timeZone"] });
   await simulate(closing("setUTCHours"), BRIEF);
 });

@@ -48,7 +48,9 @@ const CALLERS: Record<
 
 it.each(Object.entries(CALLERS))("a read in %s warns until it is declared harmless", async (caller, run) => {
   const { warnings } = await run(stickyCoin(), {});
-  expect(warnings).toEqual([expect.stringMatching(/reads Math\.random\(\)\n {2}at .*unchecked-reads\.test\.ts:\d+/)]);
+  expect(warnings).toEqual([
+    expect.stringMatching(/reads Math\.random\(\)\n {2}at .*unchecked-reads\.long\.test\.ts:\d+/),
+  ]);
   expect(warnings[0]).toContain(`add to harmlessReads: "${NAME}"`);
   // Isolated members neither migrate nor run programs.
   expect(warnings[0]?.includes("give machineFile")).toBe(!/migrate|program/.test(caller));

@@ -1,6 +1,6 @@
 /**
  * The write-ahead log over damaged files: what was durable is found whole or refused, and only a last batch with missing
- * or zero sectors may be cut off. The logs here have no checkpoint, like those of earlier releases; wal-repair.test.ts has the rest.
+ * or zero sectors may be cut off. The logs here have no checkpoint, like those of earlier releases; tests/host/node/repair/ has the rest.
  */
 
 import { crc32c } from "@node-rs/crc32";
