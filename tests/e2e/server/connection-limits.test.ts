@@ -13,7 +13,7 @@ const CONNECTIONS = 250;
 test("idle connections in any number keep neither the nodes apart nor other clients out", async () => {
   const cluster = await ServeCluster.plan(3);
   for (const id of cluster.ids) cluster.startNode(id, FEW);
-  await cluster.leader();
+  await cluster.leader(cluster.ids);
   let closed = 0;
   for (const id of cluster.ids) {
     for (let i = 0; i < CONNECTIONS; i++) {

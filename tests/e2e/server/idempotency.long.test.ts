@@ -53,6 +53,15 @@ function insist(cluster: ServeCluster, choice: number, request: Request): Promis
   });
 }
 
+/** Reads a key at one node, which may still be starting or be without a leader. */
+function read(cluster: ServeCluster, id: number, path: string) {
+  return eventually(`node ${id} to serve ${path}`, async () => {
+    const reply = await cluster.http.send(cluster.port(id), "GET", path);
+    if (reply.kind !== "reply" || reply.status === 503 || reply.status === 504) return undefined;
+    return { value: reply.body.toString("utf8"), index: Number(reply.headers["metalraft-mod-index"]) };
+  });
+}
+
 /** Counts a client's register up by one: if this is applied twice, the second time fails. */
 function increment(client: number, step: number): Request {
   const key = `count/${client}`;
@@ -84,9 +93,7 @@ test("a write that the killed leader has done is not done again by the next", as
   expect([await insist(cluster, alive, put), await insist(cluster, alive, remove)]).toEqual(
     firsts.map((first) => ({ ...first, replayed: true })),
   );
-  const read = await fetch(`http://${HOST}:${cluster.port(alive)}${path}`);
-  expect(await read.text()).toBe("second");
-  expect(read.headers.get("metalraft-mod-index")).toBe(String(second.body.index));
+  expect(await read(cluster, alive, path)).toEqual({ value: "second", index: second.body.index });
 
   // What is remembered is in the log: it outlives all processes.
   cluster.startNode(killed);
@@ -132,7 +139,7 @@ test("clients that insist while leaders are killed have each write done once", {
     }
   }
   for (let number = 0; number < CLIENTS; number++) {
-    const value = await fetch(`http://${HOST}:${cluster.port(1)}/v1/kv/${encodeURIComponent(`count/${number}`)}`);
-    expect(await value.text()).toBe(String(STEPS));
+    const { value } = await read(cluster, 1, `/v1/kv/${encodeURIComponent(`count/${number}`)}`);
+    expect(value).toBe(String(STEPS));
   }
 });

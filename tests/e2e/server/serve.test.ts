@@ -83,7 +83,7 @@ longTest("without a quorum nothing is acknowledged, and every response comes in 
   expect(await ask(cluster, leader, "GET", "/v1/kv/a?consistency=local")).toMatchObject({ status: 200, text: "1" });
 
   for (const id of cluster.ids) if (id !== leader) cluster.startNode(id);
-  await cluster.leader();
+  await cluster.leader(cluster.ids);
   expect((await ask(cluster, leader, "PUT", "/v1/kv/b", "1")).status).toBe(200);
   expect((await ask(cluster, leader, "GET", "/v1/kv/b")).text).toBe("1");
 });
