@@ -13,6 +13,8 @@ const LINKS_PER_EXCEPTION = 10;
 const MAX_PARTS = 32;
 const MAX_PLACES = 256;
 const ID_KEY = /(^(id|token|key|code|version)|Id|ID|_id|Token|Key)s?$/;
+/** Stands for a property's name at the place of a record's keys. */
+const RECORD_KEY = "(key)";
 
 type Part = "input" | "result" | "caller";
 
@@ -47,6 +49,12 @@ export class Series {
 
 export function isIdKey(key: string): boolean {
   return ID_KEY.test(key);
+}
+
+/** Whether its keys may be ids: all its values have one type. */
+function mayBeRecord(object: object): boolean {
+  const values = Object.values(object);
+  return values.length > 1 && values.every((value) => typeof value === typeof values[0]);
 }
 
 /** A place in the inputs or results of a call. A tree of them spares each call the making of paths. */
@@ -114,13 +122,17 @@ export class EarlierCalls {
         this.#seriesAt(place, typeof value as "string" | "number").add(id, value);
     } else if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return;
     else if (Symbol.iterator in value) {
-      // More items would only crowd out the other series.
-      const [first, second] = value as Iterable<unknown>;
-      this.#addParts(id, this.#childOf(place, "0", place.key), first, reused);
-      this.#addParts(id, this.#childOf(place, "1", place.key), second, reused);
-    } else
-      for (const key of Object.keys(value))
-        this.#addParts(id, this.#childOf(place, key, key), Reflect.get(value, key), reused);
+      // More than two items would crowd out the other series, so each call keeps another one beside the first.
+      const items = Array.isArray(value) ? value : [...(value as Iterable<unknown>)];
+      const other = 1 + (id % Math.max(1, items.length - 1));
+      this.#addParts(id, this.#childOf(place, "0", place.key), items[0], reused);
+      this.#addParts(id, this.#childOf(place, "1", place.key), items[other], reused);
+    } else {
+      const keys = Object.keys(value);
+      if (place.isResult && mayBeRecord(value))
+        this.#addParts(id, this.#childOf(place, RECORD_KEY, RECORD_KEY), keys[id % keys.length], reused);
+      for (const key of keys) this.#addParts(id, this.#childOf(place, key, key), Reflect.get(value, key), reused);
+    }
   }
 
   #childOf({ children, isResult, path }: Place, step: string, key: string): Place | undefined {

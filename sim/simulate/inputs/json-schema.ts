@@ -41,7 +41,7 @@ interface Native {
 
 interface ZodSchema extends Partial<Record<"minValue" | "maxValue" | "minDate" | "maxDate", unknown>> {
   readonly _zod: {
-    readonly def: { type: string; keyType?: InputSchema; valueType?: InputSchema };
+    readonly def: { type: string; keyType?: InputSchema; valueType?: InputSchema; out?: InputSchema };
     readonly bag: { readonly Class?: unknown };
   };
 }
@@ -60,13 +60,14 @@ const LIBRARY_OPTIONS: Readonly<Record<string, object>> = {
     unrepresentable: "any",
     override({ jsonSchema, zodSchema }: { jsonSchema: JsonSchema; zodSchema: ZodSchema }) {
       const { bag, def } = zodSchema._zod;
+      if (def.out !== undefined && jsonSchema.type === "string") Object.assign(jsonSchema, hintOfPipe(def.out));
       const beyond = beyondJson(bag.Class ?? def.type, def.keyType, def.valueType);
       if (beyond === undefined) return;
       const [minimum, maximum] = [zodSchema.minValue ?? zodSchema.minDate, zodSchema.maxValue ?? zodSchema.maxDate];
-      Object.assign(jsonSchema, beyond, {
-        minimum: Number(minimum ?? -Infinity),
-        maximum: Number(maximum ?? Infinity),
-      });
+      Object.assign(jsonSchema, beyond);
+      // zod passes the result through JSON, where an infinite bound would become null.
+      if (minimum !== undefined && minimum !== null) jsonSchema.minimum = Number(minimum);
+      if (maximum !== undefined && maximum !== null) jsonSchema.maximum = Number(maximum);
     },
   },
   arktype: {
@@ -105,6 +106,13 @@ function ofValibot(schema: InputSchema): JsonSchema {
   };
   const config = { target: TARGET, typeMode: "input", errorMode: "ignore", overrideSchema, overrideAction };
   return toJsonSchema(schema as never, config as never) as JsonSchema;
+}
+
+/** zod describes only the first stage of a pipe. A text often reaches the next one unchanged, as in `z.string().trim().pipe(z.email())`. */
+function hintOfPipe(next: InputSchema): JsonSchema {
+  const { type } = (next as InputSchema & ZodSchema)._zod.def;
+  if (type === "boolean") return { examples: ["false", "true"] };
+  return type === "string" || type === "enum" ? { anyOf: [jsonSchemaOf(next), {}] } : {};
 }
 
 /** @param kind the name of a type, or a class */

@@ -30,7 +30,10 @@ const OPEN_END = 2 ** 31;
 const SPANS = [4, 4, 4, 10, 10, 10, 10, 100, 100, 1000, 1e5, "whole", "whole", "whole", "below", "bound"] as const;
 const FRACTIONS = [1, 1, 1, 1, 1, 1, 0.1, 0.01];
 const TIME_KEY = /(^(at|time|timestamp|date|until|deadline|due|expires|expiry)|At|_at|Time|Date|Until|Deadline)$/;
-const TIME_STEPS = [1000, 6e4, 36e5, 864e5, 1, -1000];
+const [HOUR, DAY, YEAR] = [36e5, 864e5, 365 * 864e5];
+/** Most times are near, so that deadlines pass within a run. */
+const TIME_STEPS = [1000, 6e4, HOUR, DAY, 1, -1000, "far"] as const;
+const FAR_TIME_STEPS = [7 * DAY, -DAY, YEAR, -5 * YEAR];
 
 const WORDS = ["a", "b", "c"];
 /** Texts that a comparison may confuse with those. */
@@ -50,7 +53,7 @@ const ODD_WORDS = ["", " ", "0", "42", "a b", "a/b", "a:b", "'", "%", "Ã©", "ðŸ˜
 /** Longer texts are not drawn for `maxLength`, nor reused: a command that appends would double its text at each call. */
 const MAX_TEXT = { bound: 2048, reused: 256 };
 /** By format, texts to try for a number and a time. */
-const FORMATS: Readonly<Record<string, (n: number, time: () => string) => string[]>> = {
+const FORMATS: Readonly<Record<string, (n: number, time: () => number) => string[]>> = {
   email: (n) => [`u${n}@example.com`],
   uri: (n) => [`https://example.com/${n}`],
   hostname: (n) => [`h${n}.example.com`],
@@ -59,10 +62,9 @@ const FORMATS: Readonly<Record<string, (n: number, time: () => string) => string
   ipv6: (n) => [`2001:db8::${n}`],
   duration: (n) => [`PT${n}S`],
   json_string: (n) => [`{"n":${n}}`],
-  "date-time": (_, time) =>
-    [time()].flatMap((iso) => [iso, `${iso.slice(0, 19)}Z`, iso.slice(0, 19), iso.slice(0, 16)]),
-  date: (_, time) => [time().slice(0, 10)],
-  time: (_, time) => [time().slice(11, 19)],
+  "date-time": (n, time) => spellingsOf(time(), n % 3 === 2),
+  date: (_, time) => [isoOf(time()).slice(0, 10)],
+  time: (_, time) => [isoOf(time()).slice(11, 19)],
 };
 
 /** @throws if the schema has no finite value, or cannot be read */
@@ -157,7 +159,18 @@ function hasReference(part: unknown): boolean {
 }
 
 function drawTime({ now, random }: DrawContext): number {
-  return now() + random.pick(TIME_STEPS) * random.below(10);
+  const step = random.pick(TIME_STEPS);
+  return now() + (step === "far" ? random.pick(FAR_TIME_STEPS) : step) * random.below(10);
+}
+
+function isoOf(time: number): string {
+  return new Date(time).toISOString();
+}
+
+function spellingsOf(time: number, prefersOffset: boolean): string[] {
+  const iso = isoOf(time);
+  const withOffset = prefersOffset ? [isoOf(time + 2 * HOUR).replace("Z", "+02:00")] : [];
+  return [...withOffset, iso, `${iso.slice(0, 19)}Z`, iso.slice(0, 19), iso.slice(0, 16)];
 }
 
 function drawDate({ maximum = Infinity, minimum = -Infinity }: FlatSchema, context: DrawContext): Date {
@@ -212,7 +225,7 @@ function drawText(schema: FlatSchema, key: string, context: DrawContext): string
   const word = kind === "new" ? `k${n}` : kind === "long" ? "x".repeat(length) : (words[n] as string);
   const padded = word.padEnd(minLength, "x");
   const fitted = padded.length > maxLength ? [...padded].slice(0, maxLength).join("") : padded;
-  const formatted = FORMATS[format]?.(n, () => new Date(drawTime(context)).toISOString());
+  const formatted = FORMATS[format]?.(n, () => drawTime(context));
   const texts = formatted?.map((text) => (kind === "similar" ? text.toUpperCase() : text)) ?? [fitted];
   // Of several patterns, each may describe a part of the text, or the whole.
   const matching = () => {

@@ -62,6 +62,12 @@ describe("draws", () => {
     expect(drawn(notes, 50)).toEqual(expect.arrayContaining([{}, { note: null }, { note: "a" }]));
   });
 
+  it("have times that are years away, and offsets", () => {
+    const times = drawn(text(v.isoTimestamp()), 300) as string[];
+    for (const kind of [/^19/, /^203[1-9]/, /Z$/, /\+02:00$/])
+      expect(times).toContainEqual(expect.stringMatching(kind));
+  });
+
   it("follow Standard JSON Schema of any library", () => {
     const input = () => ({
       $defs: { "a/b": { type: ["integer", "null"], minimum: 5, maximum: 5 } },
@@ -115,6 +121,23 @@ it("ids and their tokens come from earlier results, also in a cluster, and shrin
   expect(exampleOf(failure)).toMatchObject([{ name: "take" }, { name: "giveBack" }, { name: "finish" }]);
   expect((await failureOf(run(true, { seed: failure.seed }))).message).toBe(failure.message);
   await run(false, { examples: [exampleOf(failure)] });
+});
+
+it.each<[string, (names: string[]) => unknown]>([
+  ["a list", (names) => names.map((name) => ({ name }))],
+  ["a map", (names) => new Map(names.map((name) => [name, 1]))],
+  ["a record", (names) => Object.fromEntries(names.map((name) => [name, 1]))],
+])("ids come from every item of %s", async (_, catalogOf) => {
+  const names = ["lamp", "desk", "sofa", "shelf", "rug"];
+  const shop = defineMachine({
+    name: "shop",
+    initial: () => new Set(names),
+    inputs: { buy: v.object({ name: v.string() }) },
+    commands: { buy: (stock, { name }) => stock.delete(name) },
+    queries: { catalog: () => catalogOf(names) },
+  });
+  const failure = await failureOf(simulate(shop, { invariants: { stocked: (stock) => stock.size > 0 } }));
+  expect(exampleOf(failure)).toHaveLength(names.length);
 });
 
 it("an input shrinks to the simplest that fails, and conditions get the schema's output", async () => {
