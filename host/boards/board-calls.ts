@@ -17,11 +17,11 @@ import {
 import type { RaftNode } from "../node/raft-node.js";
 import type { RpcClient } from "../transport/udp/rpc-client.js";
 import { RpcKind } from "../transport/udp/rpc-format.js";
-import { CallCodec } from "../wasm-machine/call-codec.js";
+import { argumentOf, CallCodec } from "../wasm-machine/call-codec.js";
 import { ENVELOPE_BYTES, envelop } from "../wasm-machine/envelope.js";
 import { MAX_INPUT_BYTES } from "../wasm-machine/layout.js";
 import { CallCode } from "../wasm-machine/program.js";
-import type { Call } from "../wasm-machine/schema.js";
+import { type Call, formatCall, objectOf } from "../wasm-machine/schema.js";
 import { type Data, fromBytes, toBytes } from "../wasm-machine/wasm-machine.js";
 import { type Applied, type BoardMachine, isSwitch } from "./board-machine.js";
 import { responseOf } from "./rpc-outcome.js";
@@ -55,6 +55,9 @@ export interface BoardCallsOptions {
   readonly timeout: number;
 }
 
+/** Encodes a call again, for the machine that the member has by now. */
+type Recode = () => Uint8Array;
+
 /** The attempts of one call so far. */
 interface Progress {
   /** The caller has been told that the call has failed. */
@@ -83,6 +86,7 @@ export class BoardCalls {
   /** The index of this member's last command, and when its outcome came. */
   #last = { index: 0, at: 0 };
   #queue: Promise<unknown> = Promise.resolve();
+  #hasCaughtUp = false;
 
   constructor(options: BoardCallsOptions) {
     this.#options = options;
@@ -91,9 +95,9 @@ export class BoardCalls {
   /** A function for each command or query of the newest machine. */
   callers(kind: Call["kind"]): unknown {
     const { calls } = this.#options.machine.newest.file;
-    const send = (bytes: Uint8Array, options?: BoardQueryOptions) => {
+    const send = (bytes: Uint8Array, options?: BoardQueryOptions, recode?: Recode) => {
       checkOptions(kind, options);
-      return this[kind](bytes, options, calls.length > 0);
+      return this[kind](bytes, options, calls.length > 0, recode);
     };
     if (calls.length === 0)
       return {
@@ -104,9 +108,20 @@ export class BoardCalls {
     return Object.fromEntries(
       codecs.map((codec) => [
         codec.call.name,
-        async (input: unknown, options?: BoardQueryOptions) => codec.decode(await send(codec.encode(input), options)),
+        async (input: unknown, options?: BoardQueryOptions) =>
+          codec.decode(await send(codec.encode(input), options, this.#recodeOf(codec.call, input))),
       ]),
     );
+  }
+
+  /** The names of an enum may have other numbers in a deployed file that this member has yet to switch to. */
+  #recodeOf(call: Call, input: unknown): Recode | undefined {
+    if (!call.parameters.some((field) => field.enum !== undefined)) return undefined;
+    const copy = objectOf(call.parameters, (field) => argumentOf(field, input));
+    return () => {
+      const present = this.#options.machine.newest.file.calls.find((other) => formatCall(other) === formatCall(call));
+      return new CallCodec(present ?? call).encode(copy);
+    };
   }
 
   /**
@@ -117,6 +132,7 @@ export class BoardCalls {
     bytes: Uint8Array,
     options: BoardCallOptions = {},
     isTyped = this.#options.machine.running.isTyped,
+    recode?: Recode,
   ): Promise<Uint8Array> {
     const { newest } = this.#options.machine;
     if (bytes.length > MAX_INPUT_BYTES) throw newest.errorOf(CallCode.INPUT_TOO_LONG);
@@ -124,7 +140,7 @@ export class BoardCalls {
       throw newest.errorOf(CallCode.MALFORMED);
     const applied = await this.#limit(options, (progress) => {
       if (!isTyped) return this.#retry(progress, false, () => this.#send(progress, bytes));
-      const turn = this.#queue.then(() => this.#sendOnce(progress, bytes));
+      const turn = this.#queue.then(() => this.#sendOnce(progress, bytes, recode));
       this.#queue = turn.catch(() => undefined);
       return turn;
     });
@@ -132,12 +148,17 @@ export class BoardCalls {
   }
 
   /** @throws {MachineTrapError | RaftError} */
-  async query(bytes: Uint8Array, options: BoardQueryOptions = {}, isTyped = false): Promise<Uint8Array> {
+  async query(
+    bytes: Uint8Array,
+    options: BoardQueryOptions = {},
+    isTyped = false,
+    recode?: Recode,
+  ): Promise<Uint8Array> {
     const { machine, node } = this.#options;
     if (node.isCorrupt) throw new CorruptError();
     if (options.consistency !== "local") await this.catchUp(options);
     if (isTyped) this.#expectTyped();
-    return machine.query(bytes);
+    return machine.query(recode?.() ?? bytes);
   }
 
   /** Resolves when this member has applied all that was committed before. */
@@ -154,8 +175,9 @@ export class BoardCalls {
     return (await this.#limit(options, attempts)).index;
   }
 
-  #catchUp(progress: Progress): Promise<void> {
-    return this.#retry(progress, true, () => this.#options.node.read("index"));
+  async #catchUp(progress: Progress): Promise<void> {
+    await this.#retry(progress, true, () => this.#options.node.read("index"));
+    this.#hasCaughtUp = true;
   }
 
   /** A previous machine of interface 1 would take a typed call for one of its own. */
@@ -164,10 +186,11 @@ export class BoardCalls {
     if (!running.isTyped) throw running.errorOf(CallCode.UNKNOWN_CALL);
   }
 
-  async #sendOnce(progress: Progress, call: Uint8Array): Promise<Applied> {
+  async #sendOnce(progress: Progress, bytes: Uint8Array, recode: Recode | undefined): Promise<Applied> {
     const { machine, node } = this.#options;
-    if (!machine.running.isTyped) await this.#catchUp(progress);
+    if (!machine.running.isTyped || (recode !== undefined && !this.#hasCaughtUp)) await this.#catchUp(progress);
     this.#expectTyped();
+    const call = recode?.() ?? bytes;
     const id = this.#id++;
     for (let floor = Math.max(node.status.applied, this.#last.index); ; floor = this.#last.index) {
       const entry = envelop(call, { member: node.status.id, id, floor });

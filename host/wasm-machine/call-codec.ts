@@ -28,6 +28,11 @@ function numberOf({ enum: named, type }: Field, value: unknown): unknown {
   return named && Object.hasOwn(named.members, value) ? named.members[value] : value;
 }
 
+/** The value of a field in a valid input. */
+export function argumentOf({ name }: Field, input: unknown): unknown {
+  return name.split(".").reduce((object, key) => Reflect.get(object as object, key), input);
+}
+
 /** The values that a field takes, if this is none of them. */
 export function checkValue(field: Field, given: unknown): string | undefined {
   const { type } = field;
@@ -115,10 +120,7 @@ export class CallCodec implements InputSchema {
     void validateInput({ inputs: { [name]: this } }, name, input);
     const bytes = Buffer.allocUnsafe(SELECTOR_BYTES + encodedBytes(parameters));
     let at = bytes.writeUInt32LE(this.#selector);
-    for (const field of parameters) {
-      const value = field.name.split(".").reduce((object, key) => Reflect.get(object as object, key), input);
-      at = write(bytes, at, field.type, numberOf(field, value));
-    }
+    for (const field of parameters) at = write(bytes, at, field.type, numberOf(field, argumentOf(field, input)));
     return bytes.subarray(0, at);
   }
 

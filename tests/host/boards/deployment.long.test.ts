@@ -8,11 +8,11 @@ import { type BoardMember, startBoardMember } from "../../../host/boards/board-m
 import type { DeploymentProgress } from "../../../host/boards/deployment/progress.js";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
-import { wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { type AnyWasmMachine, type TypedMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { ignorePauses } from "../../support/clocks.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
-import { COMPILE_TIMEOUT, type Tally } from "../wasm-machine/sources.js";
+import { COMPILE_TIMEOUT, sourceFile, type Tally } from "../wasm-machine/sources.js";
 
 const patient = { timeout: 120_000 };
 let [first, second, third, sibling]: Uint8Array[] = [];
@@ -27,15 +27,15 @@ beforeAll(async () => {
 }, COMPILE_TIMEOUT);
 
 /** Members 1 to 3 found the cluster, and 4 joins it. All are started with the first file. */
-async function cluster(hasKey = true) {
+async function cluster<M extends AnyWasmMachine = Tally>(hasKey = true, file = first) {
   ignorePauses();
   const directory = temporaryDirectory();
   const keyFile = join(directory, "key");
   writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
   const addresses = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
   const members = Object.fromEntries(addresses.slice(0, 3).map((address, at) => [at + 1, address]));
-  const start = async (id: number): Promise<BoardMember<Tally>> => {
-    const member = await startBoardMember(wasmMachine<Tally>(first as Uint8Array), {
+  const start = async (id: number): Promise<BoardMember<M>> => {
+    const member = await startBoardMember(wasmMachine<M>(file as Uint8Array), {
       id,
       listen: addresses[id - 1] ?? "",
       data: join(directory, `${id}`),
@@ -96,4 +96,26 @@ it("refuses bad files, waits for a member that is off, and serves one that joins
   const all = [one, two, three, await start(4)];
   for (const member of all) expect(await member.queries.total(undefined, patient)).toBe(14);
   expect(new Set(all.map(({ digest, version }) => `${version} ${digest}`))).toEqual(new Set([`3 ${one.digest}`]));
+});
+
+it("a member that joins with the first file gives the name of an enum's member its present number", {
+  timeout: COMPILE_TIMEOUT,
+}, async () => {
+  const build = async (members: string, previous?: Uint8Array) => {
+    const calls = ["export function put", "/** @query */\nexport function get"];
+    const bodies = calls.map((call) => `${call}(size: Size): bool { return size == Size.Large; }`);
+    const source = sourceFile([`enum Size { ${members} }`, ...bodies].join("\n"));
+    return (await buildMachine(source, previous && readMachineFile(previous))).bytes;
+  };
+  type IsLarge = (input: { size: string }) => boolean;
+  const old = await build("Small, Large");
+  const next = await build("Tiny, Small, Large", old);
+  const start = await cluster<TypedMachine<{ put: IsLarge }, { get: IsLarge }>>(true, old);
+  const [one] = await Promise.all([start(1), start(2), start(3)]);
+  await one.deploy(next, patient);
+  const { commands, queries } = await start(4);
+  const input = { size: "Large" };
+  const results = Promise.all([commands.put(input, patient), queries.get(input, patient)]);
+  input.size = "Small";
+  expect(await results).toEqual([true, true]);
 });
