@@ -40,7 +40,7 @@ export interface CallHandler {
  */
 export function callHandler<C, Q, Caller, Name extends string = string>(
   replica: ReplicaMembers<C, Q, Caller>,
-  options: CallHandlerOptions<NoInfer<Caller>> & KnownCalls<Name, C, Q>,
+  options: NoInfer<CallHandlerOptions<Caller>> & KnownCalls<Name, C, Q>,
 ): CallHandler {
   expectReplica("callHandler", replica);
   expectObject("the options object of callHandler", options);

@@ -105,6 +105,17 @@ it("misspelt names in calls do not compile", () => {
   expectTypeOf(serve).toBeFunction();
 });
 
+it("authorize may return a literal of the caller's schema", () => {
+  const caller = v.object({ role: v.picklist(["admin", "user"]) });
+  const machine = defineMachine({ name: "roles", caller, initial: () => ({}), commands: { touch: () => 0 } });
+  const serve = (replica: Replica<typeof machine>) => [
+    callHandler(replica, { calls: true, authorize: async ({ url }) => (url ? { role: "admin" } : undefined) }),
+    // @ts-expect-error: there is no such role
+    callHandler(replica, { calls: true, authorize: () => ({ role: "guest" }) }),
+  ];
+  expectTypeOf(serve).toBeFunction();
+});
+
 it("generic definitions, and names that only the running program knows, compile", () => {
   const holding = <State extends object>(initial: () => State, next: (old: unknown) => State): Machine<State> =>
     defineMachine({ name: "any", initial, migrate: next, commands: { get: (state): State => state } });
