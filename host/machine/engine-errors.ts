@@ -33,12 +33,18 @@ const BAD_SQL = new RegExp(
 
 export const ENGINE_ERROR_CLASSES = Object.keys(MESSAGES);
 
+function isBadSql(error: unknown): boolean {
+  const { code, message } = Object(error) as Error & { readonly code?: unknown };
+  return (code === "SQLITE_ERROR" || code === "ERR_SQLITE_ERROR") && BAD_SQL.test(message);
+}
+
 /** Whether an error looks like one of JavaScript, WebAssembly or SQLite about a bug. It never throws. */
 export function hasEngineMessage(error: unknown): boolean {
   try {
     const { cause, code, constructor: kind, message } = error as Error & { readonly code?: unknown };
     if (cause instanceof WebAssembly.RuntimeError || code === "ERR_INVALID_ARG_TYPE") return true;
-    if (code === "SQLITE_ERROR" || code === "ERR_SQLITE_ERROR") return BAD_SQL.test(message);
+    // An ORM wraps the driver's error.
+    if (isBadSql(error) || isBadSql(cause)) return true;
     return MESSAGES[kind.name]?.test(message) === true;
   } catch {
     return false;

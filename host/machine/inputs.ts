@@ -12,6 +12,8 @@ const MAX_MESSAGE_LENGTH = 500;
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 /** The codes with which Node refuses an argument, as `new URL` does. */
 const BAD_ARGUMENT = /^ERR_(INVALID_(?!STATE)|OUT_OF_RANGE|ENCODING_)/;
+/** This failure of better-sqlite3 has no code. */
+const CLOSED_DATABASE = "The database connection is not open";
 
 export interface InputIssue {
   /** Such as `input.seats[2]`. */
@@ -85,12 +87,17 @@ function validate(
  */
 function refusalIn(error: unknown): string | undefined {
   try {
-    const code = codeOf(error);
-    if (code !== undefined && !BAD_ARGUMENT.test(code)) return undefined;
+    // An ORM wraps the driver's error.
+    if (isOwnFailure(error) || (error instanceof Error && isOwnFailure(error.cause))) return undefined;
     return error instanceof Error ? reasonOf(error) : kindOf(error);
   } catch {
     return undefined;
   }
+}
+
+function isOwnFailure(error: unknown): boolean {
+  const code = codeOf(error);
+  return code === undefined ? error instanceof Error && error.message === CLOSED_DATABASE : !BAD_ARGUMENT.test(code);
 }
 
 function subjectOf(name: string | undefined): string {

@@ -5,6 +5,7 @@
 
 import { isPromise, type MaybePromise } from "./machine.js";
 import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
+import { handleLostRejections } from "./zod-rejections.js";
 
 interface Payload {
   readonly value: unknown;
@@ -21,6 +22,7 @@ interface ZodSchema extends InputSchema<unknown, unknown> {
 const asynchronous = new WeakSet<ZodSchema>();
 
 export function validateWithZod(schema: ZodSchema, value: unknown): MaybePromise<SchemaResult> {
+  handleLostRejections(schema);
   if (schema.safeParseAsync === undefined) return schema["~standard"].validate(value);
   if (schema._zod?.run === undefined || asynchronous.has(schema)) return parseAsync(schema, value);
   const payload = schema._zod.run({ value, issues: [] }, { async: true });

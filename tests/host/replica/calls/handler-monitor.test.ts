@@ -18,6 +18,9 @@ const buggy = defineMachine({
       throw down();
     }),
     checkedLater: schemaOf(() => Promise.reject(new Error("db.internal is down"))),
+    wrapped: schemaOf(() => {
+      throw new Error("db.internal has failed", { cause: new TypeError("The database connection is not open") });
+    }),
     parsed: schemaOf((input) => ({ value: new URL(String(input)).href }) as never),
   },
   commands: {
@@ -28,7 +31,13 @@ const buggy = defineMachine({
     leak: () => () => 1,
     checked() {},
     checkedLater() {},
+    wrapped() {},
     parsed() {},
+    select() {
+      throw new Error("failed query", {
+        cause: Object.assign(new Error("no such column: a"), { code: "SQLITE_ERROR" }),
+      });
+    },
   },
   queries: { lookUp },
 });
@@ -57,6 +66,12 @@ it("a bug gives a notice with its stack, once a minute, and a deliberate error g
   expect(notices[3]?.message).toContain("and 2 more");
 });
 
+it("bad SQL is a bug also inside the error of an ORM", async () => {
+  const { errorOf, notices, replica } = await start();
+  await errorOf(replica.commands.select());
+  expect(notices).toMatchObject([{ kind: "command-failed" }]);
+});
+
 it("a caller's text stays one line of a notice, and of limited length", async () => {
   const { errorOf, notices, replica } = await start();
   await errorOf(replica.commands.lookUp("a\n    at forged (x.js:1:1)\u001b[2J\u202e"));
@@ -69,14 +84,14 @@ it("a caller's text stays one line of a notice, and of limited length", async ()
 
 it("a schema that fails by itself invites a retry, and only the notice has its text", async () => {
   const { errorOf, notices, replica } = await start();
-  for (const call of [replica.commands.checked, replica.commands.checkedLater]) {
+  for (const call of [replica.commands.checked, replica.commands.checkedLater, replica.commands.wrapped]) {
     const error = await errorOf(call(1));
     expect(error).toBeInstanceOf(NotAppliedError);
     expect(error.message).not.toContain("db.internal");
   }
   expect(await errorOf(replica.commands.parsed("no URL"))).toBeInstanceOf(InputError);
   const notice = { kind: "schema-failed", message: expect.stringContaining("db.internal") };
-  expect(notices).toEqual([notice, notice]);
+  expect(notices).toEqual([notice, notice, notice]);
 });
 
 it("the counters show the timers and the keys", async () => {
