@@ -249,6 +249,23 @@ export class RaftNode<Result> {
     return this.#engine.repairs.comparison?.isOutlier === true;
   }
 
+  /**
+   * See `StateComparison.differedAt`.
+   * @internal
+   */
+  get differedAt(): number | undefined {
+    return this.#engine.repairs.comparison?.differedAt;
+  }
+
+  /**
+   * Leads a comparison of the members' states now.
+   * @returns false if another attempt may reach more members
+   * @internal
+   */
+  async compareStates(): Promise<boolean> {
+    return (await this.#engine.repairs.comparison?.compareNow()) ?? true;
+  }
+
   /** The status, with the members and, on a leader, the progress of each. */
   report(): NodeReport {
     const members = membersOf(this.#engine.core, this.#engine.changes.configuration, this.#engine.now());

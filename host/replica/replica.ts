@@ -136,6 +136,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       snapshots,
       version: () => this.version,
       fault: () => this.#guards.previous.fault,
+      onCaughtUp: () => this.#guards.previous.caughtUp(),
     });
     this.calls = new Calls({
       machine,

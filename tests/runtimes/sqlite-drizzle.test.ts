@@ -82,5 +82,5 @@ it("three processes gain a column one by one, and a previous with the new schema
   for (const id of [1, 2, 3]) {
     expect(JSON.parse(await cluster.type(id, "lots"))).toEqual(rows);
   }
-  expect(logOf(1) + logOf(2)).not.toContain("schema-differs");
+  expect(logOf(1) + logOf(2)).not.toMatch(/schema-differs|digest-failed|corrupt/);
 });

@@ -35,6 +35,7 @@ const PATIENCE_PER_RANK = 0.25;
 /** The time limit of a round in ms, to which the time for hashing at the slowest expected rate is added. */
 const TIMEOUT_MS = 3000;
 const MIN_BYTES_PER_MS = 4000;
+const BUSY_POLL_MS = 20;
 
 /** The members whose states differed when they were last compared. */
 export interface Corruption {
@@ -76,6 +77,8 @@ export interface StateComparisonOptions {
 
 export class StateComparison {
   result = NO_CORRUPTION;
+  /** The index of the last round that this node took part in, if it was an outlier there. It stays one in the rounds that it misses. */
+  differedAt: number | undefined;
   readonly #options: StateComparisonOptions;
   /** The state includes the commands up to this index, at least in part. */
   #begun = 0;
@@ -152,6 +155,19 @@ export class StateComparison {
     }
   }
 
+  /** Leads a round that begins after this call. Resolves with whether all members have taken part. */
+  async compareNow(): Promise<boolean> {
+    const { context, runtime } = this.#options;
+    while (this.#isBusy && context.running) await new Promise<void>((resolve) => runtime.after(BUSY_POLL_MS, resolve));
+    if (!context.running) return false;
+    this.#isBusy = true;
+    try {
+      return await this.#round();
+    } finally {
+      this.#isBusy = false;
+    }
+  }
+
   async #lead(): Promise<void> {
     const { context, handOver } = this.#options;
     if (this.#isDue()) await this.#round();
@@ -200,13 +216,14 @@ export class StateComparison {
     return core.members === 0 ? [] : decodeConfiguration(core.configuration).members;
   }
 
-  async #round(): Promise<void> {
+  /** @returns whether all members that hold a state have taken part */
+  async #round(): Promise<boolean> {
     const { context } = this.#options;
     const { core, id } = context;
     const isLeader = core.role === Role.LEADER;
     const members = this.#members();
     const holders = members.filter((member) => !hasRole(member, MemberRole.WITNESS)).map((member) => member.id);
-    if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return;
+    if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return true;
     this.#isRoundWanted &&= !isLeader;
     this.#lastIndex = core.last;
     const request = {
@@ -230,8 +247,9 @@ export class StateComparison {
     const compared = responses.length >= Math.min(2, holders.length) ? responses.map(([member]) => member) : [];
     this.#adopt(result, compared);
     // A follower that has compared nothing may be cut off, and know less than the others.
-    if (!isLeader && compared.length === 0) return;
+    if (!isLeader && compared.length === 0) return false;
     for (const member of members) if (member.id !== id) void this.#ask(member.id, { get: "nothing", result, compared });
+    return compared.length === holders.length;
   }
 
   async #respond(request: Request, from: NodeId): Promise<Uint8Array> {
@@ -332,6 +350,7 @@ export class StateComparison {
     const outliers = [...new Set([...result.outliers, ...(remains ? [id] : [])])].sort((a, b) => a - b);
     const isNews = `${outliers}/${disputed}` !== `${this.result.outliers}/${this.result.disputed}`;
     const isCorrupt = outliers.length + disputed.length > 0;
+    if (compared.includes(id)) this.differedAt = outliers.includes(id) ? index : undefined;
     this.#hasResult = true;
     this.result = isCorrupt ? { index, outliers, disputed } : NO_CORRUPTION;
     if (!isNews) return;

@@ -31,6 +31,8 @@ export interface OperationsOptions {
   version(): number;
   /** Why the state must not be used; undefined if it may. */
   fault(): string | undefined;
+  /** The member is not ready before this has resolved. */
+  onCaughtUp(): Promise<void>;
   /** Aborted when the replica stops. */
   readonly signal: AbortSignal;
 }
@@ -166,6 +168,7 @@ export class Operations {
       return false;
     }
     await this.#options.queue.drained();
+    if (!this.#hasCaughtUp) await this.#options.onCaughtUp();
     this.#hasCaughtUp = true;
     return true;
   }

@@ -24,7 +24,7 @@ type State = "sound" | "wrong" | "healing";
 const NEXT: Readonly<Record<State, State | undefined>> = { sound: "wrong", wrong: undefined, healing: "sound" };
 
 export interface PreviousGuardOptions {
-  readonly monitor: Pick<PeerMonitor, "statuses">;
+  readonly monitor: Pick<PeerMonitor, "compareAll" | "statuses">;
   readonly recovery: StateRecovery;
   /** The member is wrong, and must refuse all calls for this reason. */
   onWrong(reason: string): void;
@@ -76,14 +76,22 @@ export class PreviousGuard {
     if (this.#state === "healing") void queue.exclusively(() => this.#heal());
   }
 
-  /** During a roll-out, the members that still run the active version as their own program. Otherwise none. */
+  /**
+   * During a roll-out, the members that still run the active version as their own program, or else those that have run it the longest.
+   * Otherwise none.
+   */
   deployedMembers(): NodeId[] {
     const { version } = this.context.interpreter.versions;
     const statuses = this.options.monitor.statuses();
     if (!statuses.some(([, status]) => status !== undefined && status.release.version > version)) return [];
-    return statuses.flatMap(([member, status]) =>
-      this.#ranDeployed(status, Number.POSITIVE_INFINITY) ? [member] : [],
-    );
+    // A member that does not tell may still run it.
+    const index = Math.max(1, ...statuses.map(([, status]) => status?.deployedUpTo ?? Number.POSITIVE_INFINITY));
+    return statuses.flatMap(([member, status]) => (this.#ranDeployed(status, index) ? [member] : []));
+  }
+
+  /** The member has caught up after its start. A roll-out goes on once it is ready, so the commands that it has missed are compared first. */
+  async caughtUp(): Promise<void> {
+    if (this.#ranPrevious(this.context.interpreter.changedAt)) await this.options.monitor.compareAll();
   }
 
   /** @param evidence names the command that has another outcome on the peer */
@@ -104,7 +112,7 @@ export class PreviousGuard {
   check(): void {
     const { interpreter, node } = this.context;
     this.noteActivation(interpreter.index);
-    const index = node.isCorrupt ? node.health.corruption?.index : undefined;
+    const index = node.differedAt;
     if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)
       this.#condemn(`its state differs at index ${index}`);
     if (this.#state !== "sound" && node.isLeader) this.#handOver();

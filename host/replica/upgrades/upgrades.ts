@@ -19,6 +19,7 @@ import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
+import { FinalComparison } from "./final-comparison.js";
 import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
 import type { Rehearsals } from "./rehearsals.js";
 
@@ -39,6 +40,7 @@ export class Upgrades {
   readonly #context: ProgramContext;
   readonly #options: UpgradesOptions;
   readonly #release: MachineVersion;
+  readonly #comparison: FinalComparison;
   /** The state, with the signal of the term that has set it. The work of an earlier term may still be ending. */
   #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
   #lastWait = "";
@@ -47,6 +49,7 @@ export class Upgrades {
     this.#context = context;
     this.#options = options;
     this.#release = versionOf(context.machine);
+    this.#comparison = new FinalComparison(context, options.monitor);
   }
 
   /** A migration must meet exactly the state that it was rehearsed on. */
@@ -143,10 +146,13 @@ export class Upgrades {
   async #step(signal: AbortSignal): Promise<void> {
     const { monitor, rehearsals } = this.#options;
     await this.#withdraw(signal);
+    // An earlier leader has compared the states before its rehearsal.
+    const mustCompare = () => this.#comparison.isDue && !rehearsals.isFresh;
+    if (this.#canActivate() && mustCompare()) await this.#comparison.run(signal);
     // A member may have gone back since its last status.
     if (this.#canRaise() || this.#canActivate() || rehearsals.isFresh) await monitor.round();
     if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
-    if (this.#canActivate()) await this.#upgrade(signal);
+    if (this.#canActivate() && !mustCompare()) await this.#upgrade(signal);
     if (!signal.aborted) rehearsals.expire();
   }
 

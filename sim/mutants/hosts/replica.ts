@@ -143,6 +143,14 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {
+    name: "replica-activates-without-a-comparison",
+    rule: "The members' states are compared before a version is activated.",
+    file: "host/replica/upgrades/upgrades.ts",
+    text: "this.#comparison.isDue && !rehearsals.isFresh",
+    instead: "this.#comparison.isDue && rehearsals.isFresh",
+    tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
+  },
+  {
     name: "replica-canary-cannot-go-back",
     rule: "No snapshot has the state of a version that is not active.",
     file: "host/replica/state/versions.ts",

@@ -94,6 +94,46 @@ it("finds a wrong outcome although the last member with the deployed program was
   ]);
 });
 
+it.each([
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+])(
+  "finds a wrong state of members %i and %i when member %i is upgraded before any comparison",
+  async (one, two, last) => {
+    const cluster = await withRow();
+    await cluster.roll(silent, one, two);
+    await cluster.sleep(4000);
+    await cluster.command(last, "add", "b");
+    await cluster.roll(silent, last);
+    await cluster.sleep(3000);
+    expect(cluster.versions).toEqual([1, 1, 1]);
+    expect(readiness(cluster)).toEqual(cluster.ids.map((id) => id === last));
+    await cluster.roll(right, one, two);
+    await cluster.until(() => cluster.versions.every((version) => version === 2));
+    await expectHealed(cluster, "a,b");
+  },
+);
+
+it("activates a version although one member's state cannot be compared", async () => {
+  const cluster = await withRow();
+  await cluster.roll(right, 1, 2);
+  await cluster.stop(3);
+  await cluster.sleep(1000);
+  await cluster.start(right, 3, { compare: "never" });
+  await cluster.until(() => cluster.versions.every((version) => version === 2));
+  await expectHealed(cluster, "a");
+});
+
+it("a member is never ready if it has other outcomes for the commands that it has missed", async () => {
+  const cluster = await withRow();
+  await cluster.stop(1);
+  await cluster.command(3, "add", "b");
+  await cluster.start(failing, 1);
+  await cluster.until(() => cluster.member(1).isReady || cluster.told.includes("as it was deployed"));
+  expect(readiness(cluster)).toEqual([false, true, true]);
+});
+
 it("heals a state that is in the newest snapshot, also after a second restart", async () => {
   const cluster = await withRow();
   await cluster.roll(silent, 1);
