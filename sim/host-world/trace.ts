@@ -81,7 +81,14 @@ const settingsSchema = v.object({
       lockers: clientCount,
     }),
   ),
-  replicas: v.exactOptional(v.object({ isDurable: v.boolean() })),
+  replicas: v.exactOptional(
+    v.object({
+      isDurable: v.boolean(),
+      isApplication: v.exactOptional(v.boolean()),
+      keyBytes: v.exactOptional(positive),
+      hasCarelessCaller: v.exactOptional(v.boolean()),
+    }),
+  ),
   groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),
   thinking: positive,
   chaos: positive,

@@ -51,6 +51,11 @@ function refuse(_: Ledger, input: { reason?: string; coupon?: string }, { caller
   });
 }
 
+/** Members send hashes of their commands' source texts. A bundler changes those texts, and would change the digest of a run with them. */
+function withoutSources<Commands extends object>(commands: Commands): Commands {
+  return Object.fromEntries(Object.entries(commands).map(([name, handler]) => [name, handler.bind(null)])) as Commands;
+}
+
 /** @param define makes the machine of an earlier version */
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
   const { hasAdded, hasCallers, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } =
@@ -86,12 +91,12 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
       }),
     ...(hasTimer && { due }),
     ...(hasCallers && { caller: ANY_CALLER }),
-    commands: {
+    commands: withoutSources({
       append,
       ...(hasCallers && { [REFUSE]: refuse }),
       ...(hasTimer && { mark }),
       ...(hasAdded && { added: append }),
-    },
+    }),
     queries: { items: ({ items }: Ledger) => items, ...(hasCallers && { [REFUSE]: refuse }) },
   };
 }
