@@ -27,6 +27,8 @@ export interface Facts extends MemberFacts {
   readonly program?: { readonly version: number; readonly since: number };
   /** The state comes from a wrong `previous`, and must be replaced by a peer's. */
   readonly hasWrongState?: true | undefined;
+  /** The outcomes up to here may come from a wrong `previous`, although the state is healed. */
+  readonly wrongUpTo?: number;
   /** An index at which this version of the machine was active. Earlier snapshots may need `previous`. */
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */

@@ -131,6 +131,14 @@ export class OutcomeJournal {
     this.#firstChanged = 0;
   }
 
+  /** Forgets the records up to an index, for this run. */
+  ignoreUpTo(last: number): void {
+    for (let index = Math.max(0, Math.max(last, this.last) - SLOTS + 1); index <= last; index++) {
+      const at = this.#offsetOf(index);
+      this.#view.setBigInt64(at, 0n);
+    }
+  }
+
   /** The writes that bring the file up to date. */
   takeChanges(): { readonly at: number; readonly bytes: Uint8Array }[] {
     if (this.#firstChanged === undefined) return [];

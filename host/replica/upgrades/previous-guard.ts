@@ -13,6 +13,7 @@
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
+import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { ProgramContext } from "../context.js";
 import type { StateRecovery } from "../history/state-recovery.js";
@@ -42,7 +43,9 @@ export class PreviousGuard {
     private readonly options: PreviousGuardOptions,
   ) {
     const { interpreter, machine, queue, record } = context;
-    const { hasWrongState, program } = record.facts;
+    const { hasWrongState, program, wrongUpTo } = record.facts;
+    // The journal is never synced, so a power failure may have undone its clearing.
+    if (wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(wrongUpTo);
     const applied = Math.max(interpreter.journal.last, interpreter.storedIndex);
     this.#since = program?.version === machine.version ? program.since : applied;
     this.#state = hasWrongState === true ? "healing" : "sound";
@@ -188,7 +191,7 @@ export class PreviousGuard {
     journal.clear();
     journal.flush();
     this.#since = interpreter.index;
-    this.#keepSince();
+    this.#keepSince({ wrongUpTo: this.#since });
     this.#enter("sound");
     this.options.onHealed();
     void this.#forgetAfterSnapshot(Math.max(snapshotIndex, interpreter.index - 1));
@@ -205,8 +208,8 @@ export class PreviousGuard {
   }
 
   /** A write that fails is made up for by the next one. */
-  #keepSince(): void {
+  #keepSince(more: Pick<Facts, "wrongUpTo"> = {}): void {
     const { machine, record } = this.context;
-    record.update({ program: { version: machine.version, since: this.#since } }).catch(() => undefined);
+    record.update({ ...more, program: { version: machine.version, since: this.#since } }).catch(() => undefined);
   }
 }

@@ -145,6 +145,24 @@ it("heals a state that is in the newest snapshot, also after a second restart", 
   await expectHealed(cluster, "a,b");
 });
 
+it("wrong outcomes that a power failure brings back after the healing accuse no other member", async () => {
+  const cluster = await withRow();
+  await cluster.roll(failing, 1);
+  await cluster.roll(right, 2);
+  await cluster.command(3, "add", "b");
+  await cluster.sleep(1000);
+  const stale = Buffer.from(cluster.outcomes.get(1) ?? []);
+  await cluster.roll(right, 1);
+  await expectHealed(cluster, "a,b");
+  await cluster.sleep(1000);
+  await cluster.crash(1);
+  cluster.outcomes.set(1, stale);
+  await cluster.start(right, 1);
+  await cluster.roll(right, 2, 3);
+  await cluster.until(() => cluster.versions.every((version) => version === 2));
+  await expectHealed(cluster, "a,b");
+});
+
 it("a member that waits for a state stops cleanly, and heals when a peer returns", async () => {
   const cluster = await withRow();
   await cluster.roll(failing, 1);
