@@ -1,4 +1,4 @@
-/** A server's Raft transport on the simulated network. Like TCP's, it dials host names and checks who responds. */
+/** A server's Raft transport on the simulated network. Like TCP's, it dials host names, checks who responds, and reports a failed attempt. */
 
 import { parseMemberAddress } from "../../../host/server/cluster/member-address.js";
 import type { PeerNetworkOptions } from "../../../host/server/environment/environment.js";
@@ -81,8 +81,13 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
     if (open !== undefined && this.#lasts(open)) return open;
     if (this.#connections.delete(peer)) this.#report(peer, "the connection was closed");
     const name = this.#names.get(peer);
-    const host = name === undefined ? undefined : this.resolve(name);
-    if (host?.endpoint === undefined || this.world.network.isCut(this.host.id, host.id)) return undefined;
+    if (name === undefined) return undefined;
+    const host = this.resolve(name);
+    if (host !== undefined && this.world.network.isCut(this.host.id, host.id)) return undefined;
+    if (host?.endpoint === undefined) {
+      this.#report(peer, "nobody listens there");
+      return undefined;
+    }
     const dialed = this.#open(host, host.endpoint);
     if (!this.#accepts(peer, dialed)) return undefined;
     this.#connections.set(peer, dialed);
@@ -103,9 +108,9 @@ export class SimRaftTransport implements Transport, RaftEndpoint {
   /** The check of TCP's hello. */
   #accepts(peer: NodeId, { endpoint: { raft } }: Connection): boolean {
     const mismatch = checkCluster(this.ids(), raft.ids());
-    if (mismatch === undefined) return raft.id === peer;
-    this.world.probe("connections to another cluster refused");
-    this.#report(peer, mismatch);
+    if (mismatch === undefined && raft.id === peer) return true;
+    if (mismatch !== undefined) this.world.probe("connections to another cluster refused");
+    this.#report(peer, mismatch ?? `node ${raft.id} answers there`);
     return false;
   }
 

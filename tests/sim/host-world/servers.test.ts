@@ -1,7 +1,8 @@
 /** Worlds of whole servers: they are deterministic, reach what they are for, and their checks can fail. */
 
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { CLUSTER_VERSION } from "../../../host/kv/request.js";
+import { AddressBook } from "../../../host/member/address-book.js";
 import type { Server } from "../../../host/server/server.js";
 import {
   drawServerSwarm,
@@ -86,6 +87,20 @@ it.each<ServerScenario["deployment"]>(TAKES_ALL ? ["serve", "pods"] : ["pods"])(
     expect(again.result.probes).toEqual(result.probes);
   },
 );
+
+it.each([
+  ["nobody", () => "nowhere"],
+  ["another member", (peer: number) => `node-${(peer % 3) + 1}`],
+])("members return to the stored address from a suggested one at which %s listens", async (_, nameOf) => {
+  const { add } = AddressBook.prototype;
+  const spy = vi.spyOn(AddressBook.prototype, "add").mockImplementation(function (this: AddressBook, peer, address) {
+    add.call(this, peer, address);
+    this.suggest(peer, `${nameOf(peer)}:8201`);
+  });
+  onTestFinished(() => spy.mockRestore());
+  const world = await quietWorld();
+  await until(world, () => world.hosts.every(({ up }) => up?.store.isReady && up.isKnownToAll));
+});
 
 it("a leader waits for no successor when all nodes stop at once", async () => {
   const world = await quietWorld();
