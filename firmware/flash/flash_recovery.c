@@ -64,7 +64,9 @@ static int replay(mr_flash_log *log, const flash_record *record, uint32_t addres
     case FLASH_MOVED:
       return replay_entry(log, record, address);
     case FLASH_TRUNCATE:
-      return record->index == 0 ? MR_FLASH_DAMAGED : mr_flash_do_truncate(log, record->index, 0);
+      /* A truncation never lengthens the log. That bounds every loop over its entries. */
+      if (record->index == 0 || record->index > log->state.last) return MR_FLASH_DAMAGED;
+      return mr_flash_do_truncate(log, record->index, 0);
     case FLASH_COMPACT:
       return record->index < log->state.compacted ? MR_FLASH_DAMAGED : mr_flash_do_compact(log, record->index, 0);
     case FLASH_PIECE_OF_IMAGE:

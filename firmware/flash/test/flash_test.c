@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "flash_format.h"
+#include "flash_ring.h"
 #include "log_model.h"
 #include "nor_model.h"
 
@@ -278,6 +278,26 @@ static void refuses_live_sectors_beyond_the_ring(void) {
   EXPECT(open_log() == MR_FLASH_DAMAGED);
 }
 
+/* Writes a sound record without the checks of the log's functions. */
+static void put_unchecked(uint32_t kind, uint64_t index) {
+  const flash_body empty = {0};
+  EXPECT(mr_flash_ring_put(&log_, kind, index, &empty, NULL) == MR_FLASH_OK);
+}
+
+static void refuses_a_truncation_beyond_the_end(void) {
+  fresh();
+  put_unchecked(FLASH_TRUNCATE, 1000);
+  put_unchecked(FLASH_TRUNCATE, 1);
+  EXPECT(open_log() == MR_FLASH_DAMAGED);
+}
+
+static void refuses_a_log_at_the_highest_index(void) {
+  fresh();
+  put_unchecked(FLASH_COMPACT, UINT64_MAX);
+  put_unchecked(FLASH_TRUNCATE, 1);
+  EXPECT(open_log() == MR_FLASH_DAMAGED);
+}
+
 static int has_label(uint8_t first) {
   uint8_t label[MR_FLASH_LABEL];
   return open_log() == MR_FLASH_OK && mr_flash_log_label(&log_, label) == 1 && label[0] == first;
@@ -331,6 +351,8 @@ int main(void) {
   keeps_its_origin();
   keeps_its_label();
   refuses_live_sectors_beyond_the_ring();
+  refuses_a_truncation_beyond_the_end();
+  refuses_a_log_at_the_highest_index();
   continues_after_encryption_in_place();
   is_encrypted = 1;
   takes_no_noise_for_an_empty_log();
