@@ -227,6 +227,7 @@ test("one .wasm file in Node, in the simulator and among boards", async () => {
     "--machine",
     join(reader.directory, "irrigation.wasm"),
   );
+  await onLeader(reader, boards, "water 2 1");
   await reader.run(snippet("wasm-machines", "startBoardMember("), "await member.stop();");
   expect(await boards[0]?.ask("isOpen")).toBe("value true");
   expect(await boards[0]?.ask("water 1 2.5")).toMatch(/^ok \d+ 2.5$/);
