@@ -64,7 +64,7 @@ static int replay(mr_flash_log *log, const flash_record *record, uint32_t addres
     case FLASH_MOVED:
       return replay_entry(log, record, address);
     case FLASH_TRUNCATE:
-      /* A truncation never lengthens the log. That bounds every loop over its entries. */
+      /* A truncation never lengthens the log. */
       if (record->index == 0 || record->index > log->state.last) return MR_FLASH_DAMAGED;
       return mr_flash_do_truncate(log, record->index, 0);
     case FLASH_COMPACT:
@@ -230,6 +230,8 @@ static int replay_sectors(mr_flash_log *log) {
 
 /* Checks that all that is live was found, and counts what it takes. */
 static int check_live(mr_flash_log *log) {
+  /* The next index would overflow. */
+  if (log->state.last == UINT64_MAX) return MR_FLASH_DAMAGED;
   for (uint64_t index = log->state.compacted + 1; index <= log->state.last; index++) {
     uint32_t size;
     const uint32_t address = flash_address(*mr_flash_entry_slot(log, index));

@@ -24,8 +24,8 @@ void mr_flash_set_hard_state(mr_flash_log *log, uint64_t term, uint32_t vote) {
 
 /* Forgets where the entries in (after, upto] lie. */
 static int forget(mr_flash_log *log, uint64_t after, uint64_t upto, int count) {
-  for (uint64_t before = after; before < upto; before++) {
-    mr_flash_location *slot = mr_flash_entry_slot(log, before + 1);
+  for (uint64_t index = after; index < upto; index++) {
+    mr_flash_location *slot = mr_flash_entry_slot(log, index + 1);
     if (count) {
       uint32_t size;
       const int result = mr_flash_size_at(log, flash_address(*slot), &size);

@@ -298,6 +298,16 @@ static void refuses_a_log_at_the_highest_index(void) {
   EXPECT(open_log() == MR_FLASH_DAMAGED);
 }
 
+static void refuses_a_full_log_at_the_highest_index(void) {
+  fresh();
+  EXPECT(mr_flash_log_compact(&log_, UINT64_MAX - MR_FLASH_ENTRIES) == MR_FLASH_OK);
+  for (uint64_t index = UINT64_MAX - MR_FLASH_ENTRIES; index < UINT64_MAX; index++) {
+    const uint8_t entry[16] = {0};
+    EXPECT(mr_flash_log_append(&log_, index + 1, entry, sizeof entry) == MR_FLASH_OK);
+  }
+  EXPECT(open_log() == MR_FLASH_DAMAGED);
+}
+
 static int has_label(uint8_t first) {
   uint8_t label[MR_FLASH_LABEL];
   return open_log() == MR_FLASH_OK && mr_flash_log_label(&log_, label) == 1 && label[0] == first;
@@ -353,6 +363,7 @@ int main(void) {
   refuses_live_sectors_beyond_the_ring();
   refuses_a_truncation_beyond_the_end();
   refuses_a_log_at_the_highest_index();
+  refuses_a_full_log_at_the_highest_index();
   continues_after_encryption_in_place();
   is_encrypted = 1;
   takes_no_noise_for_an_empty_log();
