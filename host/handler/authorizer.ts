@@ -4,6 +4,7 @@ import { reasonOf } from "../base/fs-errors.js";
 import { HttpError, notLoggedIn, unavailable } from "../http/http-error.js";
 import { isPromise } from "../machine/machine.js";
 import type { Runtime } from "../node/runtime.js";
+import { SlowCheckError } from "../replica/calls/limits.js";
 import type { CallContext } from "./call-context.js";
 import type { Notify } from "./notices.js";
 import type { Authorize, RequestedCall } from "./options.js";
@@ -40,7 +41,7 @@ export class Authorizer {
     throw refusal(isLoggedIn ? false : undefined, "commands");
   }
 
-  /** @throws {HttpError} that invites a retry, and lacks the text of the application's error */
+  /** @throws {HttpError | SlowCheckError} that invites a retry, and lacks the text of the application's error */
   async #ask(context: CallContext, call: RequestedCall): Promise<unknown> {
     const { authorize } = this;
     const request = context.webRequest();
@@ -50,14 +51,15 @@ export class Authorizer {
     } catch (error) {
       const subject = `${call.kind} "${call.name}"`;
       this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
-      throw unavailable("not applied", `${subject} could not be authorized: try again`);
+      const message = `${subject} could not be authorized: try again`;
+      throw error instanceof SlowCheckError ? new SlowCheckError(message) : unavailable("not applied", message);
     }
   }
 
   #within(ms: number, verdict: PromiseLike<unknown>): Promise<unknown> {
     let cancel = () => {};
     return new Promise((resolve, reject) => {
-      cancel = this.runtime.after(ms, () => reject(new Error(`it did not finish within ${ms} ms`)));
+      cancel = this.runtime.after(ms, () => reject(new SlowCheckError(`it did not finish within ${ms} ms`)));
       verdict.then(resolve, reject);
     }).finally(() => cancel());
   }

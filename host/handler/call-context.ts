@@ -11,6 +11,7 @@ import type { HttpRequest, HttpResponse } from "../http/message.js";
 import { RequestBody } from "../http/request-body.js";
 import { sendResponse } from "../http/response.js";
 import { toWebRequest } from "../http/web-messages.js";
+import type { MemberRuntime } from "../member/runtime.js";
 import type { Body, Recipient } from "./call-target.js";
 import { failureOf, isCallerError } from "./failures.js";
 import { bytesOf, CBOR_FORMAT, decodeInput, type Format, requestFormat, responseFormat } from "./formats.js";
@@ -22,9 +23,12 @@ import { type CallRoute, timeoutOf } from "./requests.js";
 const PIECE_BYTES = 256 << 10;
 /** They keep nginx and compressing middleware from holding the parts of a response back. */
 const UNBUFFERED = { "cache-control": "no-store, no-transform", "x-accel-buffering": "no" };
+/** One tick writes, one reads the end of the socket, and one reports it as closed. */
+const FLUSH_TICKS = 3;
 const CBOR_NULL = Uint8Array.of(0xf6);
 
 export interface ContextResources extends ClientResources {
+  readonly runtime: MemberRuntime;
   /** Whether the port is closing, so that a response also ends its connection. */
   isClosing(): boolean;
   readonly notice: Notify;
@@ -73,6 +77,10 @@ export class CallContext implements Recipient {
     return Math.max(0, Math.ceil(timeoutOf(this.request) - (this.resources.runtime.now() - this.#started)));
   }
 
+  restartTimeLimit(): void {
+    this.#started = this.resources.runtime.now();
+  }
+
   /** The request as `authorize` sees it. */
   webRequest(): Request {
     this.#webRequest ??= toWebRequest(this.request, this.origin.allowsCookies);
@@ -112,6 +120,12 @@ export class CallContext implements Recipient {
   acknowledge(): void {
     this.begin(CBOR_SEQUENCE_TYPE);
     this.response.write(CBOR_NULL);
+  }
+
+  /** Sends the response's head, before a slow query can hold the event loop. Afterwards, a client that has withdrawn the request is gone. */
+  async flush(): Promise<void> {
+    const { runtime } = this.resources;
+    for (let tick = 0; tick < FLUSH_TICKS; tick++) await new Promise<void>((resolve) => runtime.nextTurn(resolve));
   }
 
   /** Sends a reply in the response's format. */

@@ -136,7 +136,7 @@ export class CallProtocol {
       // A member that is cut off must not claim to be busy with the query.
       await target.confirm(name, { consistency, timeout });
       context.acknowledge();
-      await new Promise<void>((resolve) => target.runtime.nextTurn(resolve));
+      await context.flush();
       [consistency, timeout] = ["local", MAX_REQUEST_MS];
     }
     await context.send(await target.query(name, input, { caller, consistency, encode, recipient: context, timeout }));
@@ -171,9 +171,9 @@ export class CallProtocol {
   }
 
   #subscriber(context: CallContext, name: string, input: () => unknown, consistency: Consistency): Subscribe {
-    return async (signal) => {
+    return async (signal, onSlow) => {
       const caller = await this.#admit(context, "query", name);
-      return this.target.watch(name, input(), { caller, consistency, signal, timeout: context.timeLeft() });
+      return this.target.watch(name, input(), { caller, consistency, onSlow, signal, timeout: context.timeLeft() });
     };
   }
 

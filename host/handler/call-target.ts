@@ -22,6 +22,13 @@ export interface ResultOptions extends TargetOptions {
   readonly recipient: Recipient;
 }
 
+export interface LiveOptions extends TargetOptions {
+  readonly consistency: Consistency;
+  readonly signal: AbortSignal;
+  /** Called once, when the query is known to be slow. */
+  readonly onSlow?: (() => void) | undefined;
+}
+
 /** The response that waits for a result. */
 export interface Recipient {
   /** Whether the client has left. */
@@ -47,11 +54,7 @@ export interface CallTarget {
   ): Promise<Body>;
   query(name: string, input: unknown, options: ResultOptions & { readonly consistency: Consistency }): Promise<Body>;
   /** Yields the result now, and then each different one. It ends when the signal is aborted or the member stops. */
-  watch(
-    name: string,
-    input: unknown,
-    options: TargetOptions & { readonly consistency: Consistency; readonly signal: AbortSignal },
-  ): AsyncGenerator<WatchResult, void>;
+  watch(name: string, input: unknown, options: LiveOptions): AsyncGenerator<WatchResult, void>;
   /** Resolves when a local query would have this consistency. Without it, the start of a query is not acknowledged. */
   confirm?(name: string, options: { readonly timeout: number; readonly consistency: Consistency }): Promise<unknown>;
   /** Without it, keys, sessions and batches are refused. */

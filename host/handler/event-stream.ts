@@ -1,7 +1,7 @@
 /** One response of server-sent events. It carries the results of one live query, or of several with an id each. */
 
 import type { MemoryBudget } from "../base/memory-budget.js";
-import { EVENT_STREAM_TYPE, FAILURE_EVENT, RENEW_EVENT } from "../client/replica/protocol.js";
+import { EVENT_STREAM_TYPE, FAILURE_EVENT, RENEW_EVENT, SLOW_EVENT } from "../client/replica/protocol.js";
 import { FREE_RESPONSE_BYTES } from "../http/backpressure.js";
 import { noRoom } from "../http/http-error.js";
 import { encodeData } from "../machine/codec.js";
@@ -74,6 +74,11 @@ export class EventStream {
     const bytes = encodeData(this.context.report(error));
     const event = () => `event: ${FAILURE_EVENT}\ndata: ${this.context.format.eventData(bytes)}\n\n`;
     return this.#send(EVENT_GROWTH * bytes.length, id, event);
+  }
+
+  /** It is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
+  reportSlow(): void {
+    if (!this.signal.aborted) this.context.response.write(`event: ${SLOW_EVENT}\ndata:\n\n`);
   }
 
   /** Ends the stream, and asks the client to open it again. */

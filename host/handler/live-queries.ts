@@ -5,6 +5,7 @@ import { HEARTBEAT_MS } from "../client/replica/protocol.js";
 import { HttpError } from "../http/http-error.js";
 import type { HttpRequest } from "../http/message.js";
 import { StoppedError } from "../node/errors.js";
+import { NotAppliedError } from "../replica/calls/limits.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { CallContext } from "./call-context.js";
 import type { CallTarget } from "./call-target.js";
@@ -19,7 +20,7 @@ const RENEWAL_MS = 240_000;
 const RENEWAL_JITTER_MS = 50_000;
 
 /** Authorizes a live query, and subscribes to it until the signal is aborted. */
-export type Subscribe = (signal: AbortSignal) => Promise<AsyncGenerator<WatchResult, void>>;
+export type Subscribe = (signal: AbortSignal, onSlow?: () => void) => Promise<AsyncGenerator<WatchResult, void>>;
 
 export class StreamLimitError extends HttpError {}
 
@@ -62,12 +63,20 @@ export class LiveQueries {
     return this.#serve(context, queries.length, async (stream) => {
       stream.open();
       stream.heartbeat();
-      // The head leaves before a slow query can hold the event loop.
-      await new Promise<void>((resolve) => this.options.target.runtime.nextTurn(resolve));
-      const follow = async (subscribe: Subscribe, id: number) => {
+      await context.flush();
+      const slow = new Set<number>();
+      const follow = async (subscribe: Subscribe, id: number): Promise<void> => {
+        const slowBefore = slow.size;
+        const onSlow = () => {
+          if (slow.size === 0) stream.reportSlow();
+          slow.add(id);
+          context.restartTimeLimit();
+        };
         try {
-          for await (const result of await subscribe(stream.signal)) await stream.sendResult(result, id);
+          for await (const result of await subscribe(stream.signal, onSlow)) await stream.sendResult(result, id);
         } catch (error) {
+          // A slow query has used up this one's time. At another member, it would do so again.
+          if (error instanceof NotAppliedError && slow.size > slowBefore) return follow(subscribe, id);
           await stream.sendFailure(error, id);
         }
       };

@@ -46,8 +46,8 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
       const options = { consistency, timeout, [DELIVERY]: new Delivery(recipient, encode, recipient.isGone) };
       return named(queries, name)(input, withCaller(options, caller)) as Promise<Body>;
     },
-    watch: (name, input, { caller, consistency, signal, timeout }) =>
-      calls.watches.results(name, input, withCaller({ consistency, signal, timeout }, caller), budget),
+    watch: (name, input, { caller, consistency, onSlow, signal, timeout }) =>
+      calls.watches.results(name, input, withCaller({ consistency, signal, timeout }, caller), budget, onSlow),
     confirm: (name, options) => calls.confirm(name, options),
     openSession: (session, options) => calls.openSession(session, options),
     notice: (notice) => events.notice(notice),

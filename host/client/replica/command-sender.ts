@@ -7,7 +7,8 @@ import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
 import { type Admission, type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
-import { Attempts, type Endpoints, NameSearch } from "./endpoints.js";
+import { Attempts } from "./attempts.js";
+import { type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName } from "./errors.js";
 import { type Batch, type Failure, MAX_BATCH_BYTES, MAX_BATCH_COMMANDS, Path, type Reply } from "./protocol.js";
 

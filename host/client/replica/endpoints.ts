@@ -1,12 +1,6 @@
-/**
- * A client's requests to the members. It stays with one member until that fails, and then takes the next.
- *
- * A member that runs a slow query is as silent as a dead one. So a member sends the head of its response before it starts a query, and after
- * the head, the request decides how long silence may last.
- */
+/** The members that a client knows, and one request to one of them. */
 
 import { concat } from "../../base/bytes.js";
-import { sleep } from "../../base/runtime.js";
 import { decodeData } from "../../machine/codec.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { TIMEOUT_HEADER } from "../headers.js";
@@ -21,17 +15,12 @@ import {
 } from "./protocol.js";
 
 export const DEFAULT_ATTEMPT_TIMEOUT = 3500;
-/** The part of an attempt's time that is left for the network. */
-const GRACE_MS = 1500;
 /** The part of a call's time for which a member that has started it may be silent. The rest is enough for another member. */
 const BUSY_SHARE = 2 / 3;
-const MIN_PAUSE_MS = 20;
-const MAX_PAUSE_MS = 1000;
 /** One URL may be that of a load balancer, with several members behind it. */
 const MIN_MISSES = 5;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
-const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 
 export type Credentials = "omit" | "same-origin" | "include";
 
@@ -62,8 +51,8 @@ export interface EndpointRequest {
   readonly maxSilence?: () => number;
   /** Reads a response that is a stream of events. */
   readonly onEvents?: (chunks: AsyncIterable<Uint8Array>) => Promise<Reply>;
-  /** Keeps the request open until its signal is aborted, although the attempt has failed by silence. It receives the reply. */
-  readonly onLateReply?: (reply: Reply) => void;
+  /** Receives each reply. With it, a silent request stays open until its signal is aborted, or another member starts the query. */
+  readonly onReply?: (reply: Reply) => void;
 }
 
 export interface Endpoints {
@@ -98,128 +87,43 @@ export class NameSearch {
   }
 }
 
-/** A series of attempts, one at a time. */
-export class Attempts {
-  #lastFailure = "no member has responded";
-  /** The last refusal of a name. It explains more than the failure of a member that is down. */
-  #lastMiss: string | undefined;
-  #failures = 0;
-  #timeouts = 0;
-  #used = 0;
-  /** The member for the next attempt, if it must not follow the client's other calls. */
-  #next: number | undefined;
-  /** The members with a request that waits for a late reply. */
-  readonly #overdue = new Set<number>();
+export interface RequestListener {
+  /** The member has started the query. */
+  onStart(): void;
+  /** The head or a part of the response has arrived. */
+  onProgress(): void;
+}
 
-  constructor(private readonly endpoints: Endpoints) {}
-
-  /** Why there is no result yet. */
-  get obstacle(): string {
-    const isOther = this.#lastMiss !== undefined && this.#lastMiss !== this.#lastFailure;
-    return isOther ? `${this.#lastMiss}; ${this.#lastFailure}` : this.#lastFailure;
-  }
-
-  /** Never rejects. */
-  async send(request: EndpointRequest): Promise<Reply> {
-    const { attemptTimeout, current, runtime, urls } = this.endpoints;
-    const grace = Math.min(GRACE_MS, attemptTimeout >> 1);
-    // The member's time doubles when all members have exceeded it, so that slow commands complete too.
-    const doubled = (attemptTimeout - grace) * 2 ** Math.floor(this.#timeouts / urls.length);
-    const limit = Math.min(doubled, MAX_REQUEST_MS);
-    const begun = runtime.now();
-    this.#used = this.#next ?? current;
-    this.#next = undefined;
-    const reply = await this.#attempt(this.#used, request, limit, Math.max(limit + grace, attemptTimeout));
-    if (runtime.now() - begun > limit / 2) this.#timeouts++;
-    return reply;
-  }
-
-  succeeded(): void {
-    this.#failures = 0;
-    this.#timeouts = 0;
-    this.#lastMiss = undefined;
-  }
-
-  /** Moves on to the next member. Resolves when the next attempt may begin. */
-  failed(failure: Failure, signal: AbortSignal): Promise<void> {
-    const { endpoints } = this;
-    const { runtime, urls } = endpoints;
-    if (signal.aborted) return Promise.resolve();
-    const next = (this.#used + 1) % urls.length;
-    this.#lastFailure = `${urls[this.#used]}: ${failure.message}`;
-    if (isUnknownName(failure)) [this.#lastMiss, this.#next] = [this.#lastFailure, next];
-    if (endpoints.current === this.#used) endpoints.current = next;
-    const pause = Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
-    return sleep(runtime, Math.ceil((pause * (1 + runtime.random())) / 2), signal);
-  }
-
-  /** @param headTimeout ms until the head of the response must arrive */
-  #attempt(member: number, request: EndpointRequest, limit: number, headTimeout: number): Promise<Reply> {
-    const { attemptTimeout, runtime } = this.endpoints;
-    const { maxSilence = () => attemptTimeout, onLateReply, signal } = request;
-    return new Promise((resolve) => {
-      const connection = new AbortController();
-      let state: "waiting" | "overdue" | "ended" = "waiting";
-      const end = (reply: Reply) => {
-        if (state === "overdue") {
-          this.#overdue.delete(member);
-          onLateReply?.(reply);
-        }
-        state = "ended";
-        cancel();
-        signal.removeEventListener("abort", abort);
-        resolve(reply);
-      };
-      const abort = () => {
-        end(SILENT);
-        connection.abort(new Error(SILENT.message));
-      };
-      const onSilence = () => {
-        if (onLateReply === undefined || this.#overdue.has(member)) return abort();
-        state = "overdue";
-        this.#overdue.add(member);
-        resolve(SILENT);
-      };
-      const onProgress = () => {
-        cancel();
-        if (state === "waiting") cancel = runtime.after(maxSilence(), onSilence);
-      };
-      let cancel = runtime.after(headTimeout, onSilence);
-      signal.addEventListener("abort", abort);
-      void this.#fetch(member, request, limit, connection, onProgress).then(end);
-    });
-  }
-
-  /** Never rejects. */
-  async #fetch(
-    member: number,
-    { accept = CBOR_TYPE, body, onEvents, path }: EndpointRequest,
-    limit: number,
-    connection: AbortController,
-    onProgress: () => void,
-  ): Promise<Reply> {
-    const { fetch, headers, urls } = this.endpoints;
-    let isSent = false;
-    try {
-      const all = { ...(await headers()), accept, "content-type": CBOR_TYPE, [TIMEOUT_HEADER]: String(limit) };
-      const { signal } = connection;
-      signal.throwIfAborted();
-      isSent = true;
-      const init = { method: "POST", headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
-      const response = await fetch(urls[member] + path, init);
-      const chunks = chunksOf(response, onProgress);
-      const type = response.headers.get("content-type") ?? "";
-      if (onEvents === undefined || !type.startsWith(EVENT_STREAM_TYPE))
-        return await replyOf(response.status, type, chunks);
-      return await onEvents(chunks).finally(() => connection.abort());
-    } catch (error) {
-      const { code = "", message } = Object((error as Error | undefined)?.cause ?? error) as {
-        code?: string;
-        message?: string;
-      };
-      const reason = isSent ? message || code : `the option headers has failed: ${message || String(error)}`;
-      return { status: 503, error: "unreachable", message: reason, definite: !isSent || NOT_SENT.test(code) };
-    }
+/** Never rejects. */
+export async function sendRequest(
+  { fetch, headers, urls }: Endpoints,
+  member: number,
+  { accept = CBOR_TYPE, body, onEvents, path }: EndpointRequest,
+  limit: number,
+  connection: AbortController,
+  { onProgress, onStart }: RequestListener,
+): Promise<Reply> {
+  let isSent = false;
+  try {
+    const all = { ...(await headers()), accept, "content-type": CBOR_TYPE, [TIMEOUT_HEADER]: String(limit) };
+    const { signal } = connection;
+    signal.throwIfAborted();
+    isSent = true;
+    const init = { method: "POST", headers: all, body: body as Uint8Array<ArrayBuffer>, signal };
+    const response = await fetch(urls[member] + path, init);
+    const chunks = chunksOf(response, onProgress);
+    const type = response.headers.get("content-type") ?? "";
+    if (type === CBOR_SEQUENCE_TYPE) onStart();
+    if (onEvents === undefined || !type.startsWith(EVENT_STREAM_TYPE))
+      return await replyOf(response.status, type, chunks);
+    return await onEvents(chunks).finally(() => connection.abort());
+  } catch (error) {
+    const { code = "", message } = Object((error as Error | undefined)?.cause ?? error) as {
+      code?: string;
+      message?: string;
+    };
+    const reason = isSent ? message || code : `the option headers has failed: ${message || String(error)}`;
+    return { status: 503, error: "unreachable", message: reason, definite: !isSent || NOT_SENT.test(code) };
   }
 }
 

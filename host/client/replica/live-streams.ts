@@ -5,8 +5,8 @@
 
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { eventsOf } from "../event-stream.js";
+import { Attempts } from "./attempts.js";
 import {
-  Attempts,
   busyTimeoutOf,
   DEFAULT_ATTEMPT_TIMEOUT,
   type EndpointRequest,
@@ -22,18 +22,23 @@ import {
   Path,
   RENEW_EVENT,
   type Reply,
+  SLOW_EVENT,
   type StreamQuery,
   WATCH_MANY_PATH,
 } from "./protocol.js";
 
 const ENDED: Failure = { status: 503, error: "unreachable", message: "the live query has ended", definite: true };
-/** How long a change of the list waits for the first results of the list before it. Without a wait, steady changes would let none arrive. */
+/**
+ * How long a change of the list waits for the first results of the list before it. Without a wait, steady changes would let none arrive. The
+ * wait ends only at an event or a heartbeat, because a silent member may be running a query.
+ */
 const SETTLE_MS = 1000;
 
 export interface LiveQuery {
   readonly name: string;
   readonly input: Uint8Array;
   readonly consistency: StreamQuery[2];
+  readonly timeout: number;
   readonly search: NameSearch;
   /** The latest result, as CBOR in base64; undefined before the first. */
   readonly latest: string | undefined;
@@ -54,6 +59,8 @@ interface StreamRequest {
   readonly replaced: AbortController;
   /** It has had the time for its first results, so it may be replaced. */
   isSettled: boolean;
+  /** The member has reported a slow query. */
+  isSlow: boolean;
   /** The pause after the first query that has failed and needs another request. */
   retry: Promise<void> | undefined;
 }
@@ -62,16 +69,12 @@ export class LiveStreams {
   /** There are several only beyond the limits of one request. */
   readonly #shared = new Set<LiveStream>();
 
-  /** @param timeout the default time limit of calls, in ms */
-  constructor(
-    private readonly endpoints: Endpoints,
-    private readonly timeout: number,
-  ) {}
+  constructor(private readonly endpoints: Endpoints) {}
 
   add(query: LiveQuery): void {
     const stream =
       [...this.#shared].find((each) => each.hasRoomFor(query)) ??
-      new LiveStream(this.endpoints, this.timeout, "shared", () => this.#shared.delete(stream));
+      new LiveStream(this.endpoints, "shared", () => this.#shared.delete(stream));
     this.#shared.add(stream);
     stream.add(query);
   }
@@ -89,7 +92,6 @@ export class LiveStream {
 
   constructor(
     private readonly endpoints: Endpoints,
-    private readonly timeout: number,
     private readonly route: "shared" | "single",
     private readonly onEmpty?: () => void,
   ) {
@@ -145,16 +147,24 @@ export class LiveStream {
         unanswered: new Set(this.#queries),
         replaced: new AbortController(),
         isSettled: false,
+        isSlow: false,
         retry: undefined,
       };
       [this.#request, this.#isOutdated] = [request, false];
       const reply = await this.attempts.send(this.#endpointRequestOf(request));
       this.#request = undefined;
-      if (request.replaced.signal.aborted) continue;
+      if (request.replaced.signal.aborted) {
+        if (request.isSlow && request.retry === undefined) this.attempts.stay(this.#busyTimeoutOf(request));
+        continue;
+      }
       const failure = "result" in reply ? ENDED : reply;
       for (const query of request.queries) if (query.stream === this) this.#onRequestFailure(query, failure);
       await (request.retry ?? this.attempts.failed(failure, signal));
     }
+  }
+
+  #busyTimeoutOf({ queries }: StreamRequest): number {
+    return Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout)));
   }
 
   #endpointRequestOf(request: StreamRequest): EndpointRequest {
@@ -164,13 +174,13 @@ export class LiveStream {
       ({ consistency, input, latest, name }): StreamQuery => [name, input, latest ? "linearizable" : consistency],
     );
     const [[name, input, consistency]] = queries as [StreamQuery];
-    const begun = runtime.now();
+    const [begun, busyTimeout] = [runtime.now(), this.#busyTimeoutOf(request)];
     let silence: number | undefined;
     const maxSilence = () => {
-      if (request.unanswered.size > 0) return busyTimeoutOf(this.endpoints, this.timeout);
+      if (request.unanswered.size > 0) return busyTimeout;
       // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
       silence ??= Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, Math.ceil(2 * (runtime.now() - begun)));
-      return silence;
+      return request.isSlow ? Math.max(silence, busyTimeout) : silence;
     };
     const isShared = this.route === "shared";
     return {
@@ -178,18 +188,22 @@ export class LiveStream {
       body: isShared ? encodeData({ queries }) : input,
       signal: request.replaced.signal,
       maxSilence,
-      onEvents: (chunks) => this.#read(request, chunks).finally(runtime.after(SETTLE_MS, () => this.#settle(request))),
+      onEvents: (chunks) => this.#read(request, chunks),
     };
   }
 
   async #read(request: StreamRequest, chunks: AsyncIterable<Uint8Array>): Promise<Reply> {
+    const { runtime } = this.endpoints;
+    const settledAt = runtime.now() + SETTLE_MS;
     for await (const { data, event, id = 0 } of eventsOf(chunks)) {
       if (event === RENEW_EVENT) request.replaced.abort();
       // Results that arrive after those of the next request would be older.
       if (request !== this.#request || request.replaced.signal.aborted) break;
       const query = request.queries[Number(id)];
       if (data !== "" && query?.stream === this) this.#onEvent(request, query, event, data);
-      if (request.unanswered.size === 0) this.#settle(request);
+      // The result of the slow query follows its report.
+      if (event === SLOW_EVENT) request.isSlow = true;
+      else if (request.unanswered.size === 0 || runtime.now() >= settledAt) this.#settle(request);
     }
     return ENDED;
   }
@@ -215,7 +229,7 @@ export class LiveStream {
     const lacksRoute = isUnknownName(failure) || (failure.error === NOT_FROM_REPLICA && !isRetried(query, failure));
     if (this.route === "shared" && lacksRoute) {
       this.#remove(query);
-      new LiveStream(this.endpoints, this.timeout, "single").add(query);
+      new LiveStream(this.endpoints, "single").add(query);
     } else if (failure === ENDED) query.onInterruption();
     else this.#onFailure(query, failure);
   }

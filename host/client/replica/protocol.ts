@@ -28,6 +28,8 @@ export const HEARTBEAT_MS = 1500;
 export const FAILURE_EVENT = "failure";
 /** The last event of a stream that the client must open again, so that its queries are authorized again. */
 export const RENEW_EVENT = "renew";
+/** A query of a shared stream is slow, so its later runs may hold back the heartbeats. */
+export const SLOW_EVENT = "slow";
 
 /** The input is in CBOR. The query's position in the request is the id of its events. */
 export type StreamQuery = readonly [name: string, input: Uint8Array, consistency: "linearizable" | "local"];
@@ -49,6 +51,8 @@ export interface Failure {
   readonly message: string;
   /** Whether this request certainly had no effect. Missing if the handler threw. */
   readonly definite?: boolean;
+  /** An asynchronous schema or `authorize` was still running at the time limit. */
+  readonly slow?: true;
   readonly issues?: readonly InputIssue[];
   /** The handler's error: the name, message and plain fields of an Error, or any other value as `value`. */
   readonly thrown?: Readonly<Record<string, unknown>>;

@@ -3,7 +3,8 @@
 import { StoppedError } from "../../node/errors.js";
 import { type CallLimits, NotAppliedError } from "../../replica/calls/limits.js";
 import type { QueryOptions } from "../../replica/calls/queries.js";
-import { Attempts, busyTimeoutOf, type Endpoints, NameSearch } from "./endpoints.js";
+import { Attempts } from "./attempts.js";
+import { busyTimeoutOf, type Endpoints, NameSearch } from "./endpoints.js";
 import { errorOf, isTransient } from "./errors.js";
 import { decodeEvent, type LiveQuery, type LiveStream, LiveStreams, queryPathOf } from "./live-streams.js";
 import { CBOR_SEQUENCE_TYPE, CBOR_TYPE, Path, type Reply } from "./protocol.js";
@@ -28,7 +29,7 @@ export class QuerySender {
     private readonly timeout: number,
     private readonly signal: AbortSignal,
   ) {
-    this.#streams = new LiveStreams(endpoints, timeout);
+    this.#streams = new LiveStreams(endpoints);
     signal.addEventListener("abort", () => {
       for (const end of this.#running) end(new StoppedError("the client is closed"));
     });
@@ -46,7 +47,7 @@ export class QuerySender {
       signal,
       accept: `${CBOR_SEQUENCE_TYPE}, ${CBOR_TYPE}`,
       maxSilence: () => busyTimeoutOf(endpoints, options?.timeout ?? this.timeout),
-      onLateReply: (reply: Reply) => void (("result" in reply || reply.thrown !== undefined) && end(reply)),
+      onReply: (reply: Reply) => void (("result" in reply || reply.thrown !== undefined) && end(reply)),
     };
     this.#running.add(end);
     while (!signal.aborted) {
@@ -65,7 +66,7 @@ export class QuerySender {
   async *watch(name: string, input: Uint8Array, options: WatchOptions | undefined): AsyncGenerator<unknown, void> {
     const hasEnded = () => this.signal.aborted || options?.signal?.aborted === true;
     if (hasEnded()) return;
-    const watcher = new Watcher(name, input, options, new NameSearch(this.endpoints));
+    const watcher = new Watcher(name, input, options?.timeout ?? this.timeout, options, new NameSearch(this.endpoints));
     const expire = (error: Error) => watcher.onError(error);
     const obstacle = () => watcher.stream?.attempts.obstacle ?? "";
     watcher.release = this.#admit(name, input, { timeout: options?.timeout }, expire, obstacle);
@@ -117,6 +118,7 @@ class Watcher implements LiveQuery {
   constructor(
     readonly name: string,
     readonly input: Uint8Array,
+    readonly timeout: number,
     private readonly options: WatchOptions | undefined,
     readonly search: NameSearch,
   ) {

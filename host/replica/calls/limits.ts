@@ -26,6 +26,9 @@ export class NotAppliedError extends RaftError {
   readonly definite = true;
 }
 
+/** A call has ended while the application was still checking it. */
+export class SlowCheckError extends NotAppliedError {}
+
 /** Too many calls are pending on this replica. This one had no effect. */
 export class OverloadedError extends RaftError {
   override readonly name = "OverloadedError";
@@ -95,6 +98,7 @@ export class CallLimits {
     options: CallOptions | undefined,
     bytes: number,
     effect: string,
+    ExpiryError = NotAppliedError,
   ): Promise<[T, number]> {
     let admission: Admission | undefined;
     const begun = this.#runtime.now();
@@ -104,7 +108,7 @@ export class CallLimits {
         checkTimeout(options?.timeout);
         checkSignal(options?.signal);
         admission = this.admit(options, bytes, (reason, cause) =>
-          reject(new NotAppliedError(`${reason}, and ${effect}`, cause)),
+          reject(new ExpiryError(`${reason}, and ${effect}`, cause)),
         );
       });
       return [result, Math.max(0, Math.ceil(begun + (options?.timeout ?? this.#timeout) - this.#runtime.now()))];

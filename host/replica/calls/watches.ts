@@ -19,6 +19,8 @@ import type { Validation } from "./validation.js";
 const MAX_MS_PER_WATCHER = 0.5;
 /** Other work runs after queries have taken this long. */
 const SLICE_MS = 10;
+/** A query is slow once a run has taken this long. A client would leave its member at about eight times as much. */
+const SLOW_MS = 250;
 
 /** Shared by the watchers of a subscription. */
 export interface WatchResult {
@@ -29,6 +31,7 @@ export interface WatchResult {
 }
 
 interface Watcher {
+  readonly onSlow: (() => void) | undefined;
   last: WatchResult | undefined;
   /** The revision at which it asked for its next result. */
   revision: number;
@@ -46,6 +49,7 @@ interface Subscription extends EncodedQuery {
   /** The result is at least as new as this revision. */
   revision: number;
   isRunning: boolean;
+  isSlow: boolean;
 }
 
 export class Watches {
@@ -80,12 +84,14 @@ export class Watches {
   /**
    * Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start.
    * @param budget pays for the latest result. Without room, the live query fails with an OverloadedError
+   * @param onSlow called once, when the query is known to be slow
    */
   async *results(
     name: string,
     given: unknown,
     options?: QueryOptions & CallerOption,
     budget?: MemoryBudget,
+    onSlow?: () => void,
   ): AsyncGenerator<WatchResult, void> {
     const signal = options?.signal;
     const hasEnded = () => this.#isClosed || signal?.aborted === true;
@@ -94,7 +100,7 @@ export class Watches {
       if (wasClosed || !hasEnded()) throw error;
     });
     if (query === undefined || hasEnded()) return;
-    const watcher: Watcher = { last: undefined, revision: 0, resolve() {}, reject() {} };
+    const watcher: Watcher = { onSlow, last: undefined, revision: 0, resolve() {}, reject() {} };
     const subscription = this.#subscribe(query, watcher);
     if (budget !== undefined) subscription.reservation ??= new Reservation(budget, true);
     const leave = () => this.#leave(subscription, watcher);
@@ -147,9 +153,11 @@ export class Watches {
       result: undefined,
       revision: -1,
       isRunning: false,
+      isSlow: false,
     };
     this.#subscriptions.set(id, subscription);
     subscription.watchers.add(watcher);
+    if (subscription.isSlow) watcher.onSlow?.();
     return subscription;
   }
 
@@ -217,6 +225,7 @@ export class Watches {
     subscription.isRunning = true;
     try {
       const { bytes, ms } = await this.queries.refresh(subscription);
+      if (ms >= SLOW_MS) markSlow(subscription);
       charge(subscription, bytes);
       const [begun, count] = [this.runtime.now(), waiting.size];
       if (result === undefined || !equalBytes(result.bytes, bytes))
@@ -236,6 +245,12 @@ export class Watches {
 function isSameCall(one: EncodedQuery, other: EncodedQuery): boolean {
   const hasSameCaller = one.caller && other.caller ? equalBytes(one.caller, other.caller) : one.caller === other.caller;
   return hasSameCaller && equalBytes(one.input, other.input);
+}
+
+function markSlow(subscription: Subscription): void {
+  if (subscription.isSlow) return;
+  subscription.isSlow = true;
+  for (const watcher of subscription.watchers) watcher.onSlow?.();
 }
 
 /** @throws {OverloadedError} */

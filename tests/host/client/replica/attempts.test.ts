@@ -1,7 +1,9 @@
 /** Which member a client asks, for how long, and with which headers. */
 
+import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, NotAppliedError } from "../../../../host/client/replica/index.js";
+import { decodeData } from "../../../../host/machine/codec.js";
 import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
 
 const outcomeOf = (call: Promise<unknown>) => call.catch((error: unknown) => error);
@@ -46,6 +48,46 @@ describe("a silent member", () => {
     await pass(6000);
     requests[0]?.reply({ result: 1 });
     expect([await result, asked(), last().init.signal.aborted]).toEqual([1, "ab", true]);
+  });
+
+  it("runs each query once, however the queries queue behind each other", async () => {
+    const query = fc.record({ pause: fc.nat(5000), ms: fc.nat(9000) });
+    const property = fc.asyncProperty(fc.array(query, { minLength: 1, maxLength: 8 }), async (queries) => {
+      const [runs, freeAt] = [[] as number[], new Map<string, Promise<unknown>>()];
+      const run = async (request: ScriptedRequest) => {
+        if (request.init.signal.aborted) return;
+        const ms = decodeData(request.acknowledge().init.body) as number;
+        runs.push(ms);
+        await new Promise((resolve) => setTimeout(resolve, ms));
+        request.reply({ result: ms });
+      };
+      const enqueue = (request: ScriptedRequest) =>
+        freeAt.set(
+          request.url,
+          Promise.resolve(freeAt.get(request.url)).then(() => run(request)),
+        );
+      const { client } = scriptedClient(enqueue, { timeout: 100_000 });
+      const results = [];
+      for (const { ms, pause } of queries) {
+        results.push(client.queries.one(ms));
+        await pass(pause);
+      }
+      await pass(100_000);
+      expect(runs.sort()).toEqual((await Promise.all(results)).sort());
+    });
+    await fc.assert(property, { seed: 1 });
+  });
+
+  it("that starts the query late, and then dies, is left again", async () => {
+    const { asked, client, last, requests } = scriptedClient();
+    const result = client.queries.one();
+    await pass(5000);
+    requests[0]?.acknowledge();
+    await pass(19_000);
+    expect([asked(), last().init.signal.aborted]).toEqual(["ab", true]);
+    await pass(2000);
+    last().reply({ result: 3 });
+    expect([await result, asked()]).toEqual([3, "abc"]);
   });
 
   it("has at most one open request of a query that waits for ever", async () => {

@@ -5,6 +5,8 @@ import type { WatchOptions } from "../../../../host/client/replica/index.js";
 import { FAILURE_EVENT, MAX_STREAM_QUERIES, WATCH_MANY_PATH } from "../../../../host/client/replica/protocol.js";
 import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
 
+const SLOW = "event: slow\ndata:\n\n";
+
 type Watch = (input: unknown, options?: WatchOptions) => AsyncIterable<unknown>;
 
 /** The log has the results, the reports of the connection, and the error's status. */
@@ -98,6 +100,31 @@ it("waits for a slow first result, and expects that query to be slow again", asy
   expect([asked(), log]).toEqual(["a", [true, 1, 2]]);
   await pass(2000);
   expect([asked(), log]).toEqual(["ab", [true, 1, 2, false]]);
+});
+
+it("waits for a first result by the query's own time limit, also if the list changes", async () => {
+  const { asked, client, last } = scriptedClient((request) => request.begin());
+  const { log } = follow(client.watch.one, 1, { timeout: 90_000 });
+  await pass(500);
+  follow(client.watch.two, 2, { timeout: 90_000 });
+  await pass(50_000);
+  expect(asked()).toBe("a");
+  last().write(SLOW).event(0, 1);
+  await pass(10);
+  expect([asked(), log, last().queries.length]).toEqual(["aa", [true, 1], 2]);
+});
+
+it("stays with a member that has reported a slow query, until that must be dead", async () => {
+  const { asked, client, last } = scriptedClient();
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  last().begin().write(SLOW).event(0, 1);
+  await pass(19_000);
+  follow(client.watch.two);
+  await pass(19_000);
+  expect([asked(), log]).toEqual(["aa", [true, 1]]);
+  await pass(2000);
+  expect([asked(), log]).toEqual(["aab", [true, 1, false]]);
 });
 
 it("leaves a member whose heartbeats stop", async () => {

@@ -1,0 +1,139 @@
+/**
+ * A client's requests to the members. It stays with one member until that fails, and then takes the next.
+ *
+ * A member that runs a slow query is as silent as a dead one. So a member sends the head of its response before it starts a query, and after
+ * the head, the request decides how long silence may last.
+ */
+
+import { sleep } from "../../base/runtime.js";
+import { type EndpointRequest, type Endpoints, sendRequest } from "./endpoints.js";
+import { isUnknownName } from "./errors.js";
+import { type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
+
+/** The part of an attempt's time that is left for the network. */
+const GRACE_MS = 1500;
+const MIN_PAUSE_MS = 20;
+const MAX_PAUSE_MS = 1000;
+/** After a slow schema or `authorize`, the member's time is doubled this often. */
+const SLOW_CHECK_DOUBLINGS = 3;
+const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
+
+/** An open request. A silent one becomes overdue, and is awaited again if its member starts the query after all. */
+interface Attempt {
+  readonly member: number;
+  state: "waiting" | "overdue" | "ended";
+  isStarted: boolean;
+  /** Resolves when it leaves the state "waiting". */
+  reply: Promise<Reply>;
+  abort(): void;
+}
+
+/** A series of attempts, one at a time. */
+export class Attempts {
+  #lastFailure = "no member has responded";
+  /** The last refusal of a name. It explains more than the failure of a member that is down. */
+  #lastMiss: string | undefined;
+  #failures = 0;
+  #timeouts = 0;
+  #used = 0;
+  /** The member for the next attempt, if it must not follow the client's other calls. */
+  #next: number | undefined;
+  /** The least ms for which that member may be silent. */
+  #nextSilence = 0;
+  /** At most one is waiting. */
+  readonly #attempts = new Set<Attempt>();
+
+  constructor(private readonly endpoints: Endpoints) {}
+
+  /** Why there is no result yet. */
+  get obstacle(): string {
+    const isOther = this.#lastMiss !== undefined && this.#lastMiss !== this.#lastFailure;
+    return isOther ? `${this.#lastMiss}; ${this.#lastFailure}` : this.#lastFailure;
+  }
+
+  /** Never rejects. */
+  async send(request: EndpointRequest): Promise<Reply> {
+    const { attemptTimeout, current, runtime, urls } = this.endpoints;
+    const grace = Math.min(GRACE_MS, attemptTimeout >> 1);
+    // The member's time doubles when all members have exceeded it, so that slow commands complete too.
+    const doubled = (attemptTimeout - grace) * 2 ** Math.floor(this.#timeouts / urls.length);
+    const limit = Math.min(doubled, MAX_REQUEST_MS);
+    const begun = runtime.now();
+    const headTimeout = Math.max(limit + grace, attemptTimeout, this.#nextSilence);
+    const resumed = [...this.#attempts].find(({ state }) => state === "waiting");
+    const attempt = resumed ?? this.#open(this.#next ?? current, request, limit, headTimeout);
+    [this.#used, this.#next, this.#nextSilence] = [attempt.member, undefined, 0];
+    const reply = await attempt.reply;
+    if (runtime.now() - begun > limit / 2) this.#timeouts++;
+    return reply;
+  }
+
+  /** Sends the next request to the same member, which may be busy for this many ms. */
+  stay(silence: number): void {
+    [this.#next, this.#nextSilence] = [this.#used, silence];
+  }
+
+  succeeded(): void {
+    this.#failures = 0;
+    this.#timeouts = 0;
+    this.#lastMiss = undefined;
+  }
+
+  /** Moves on to the next member. Resolves when the next attempt may begin. */
+  failed(failure: Failure, signal: AbortSignal): Promise<void> {
+    const { endpoints } = this;
+    const { runtime, urls } = endpoints;
+    if (signal.aborted) return Promise.resolve();
+    const next = (this.#used + 1) % urls.length;
+    this.#lastFailure = `${urls[this.#used]}: ${failure.message}`;
+    if (isUnknownName(failure)) [this.#lastMiss, this.#next] = [this.#lastFailure, next];
+    if (failure.slow === true) this.#timeouts = Math.max(this.#timeouts, SLOW_CHECK_DOUBLINGS * urls.length);
+    if (endpoints.current === this.#used) endpoints.current = next;
+    const pause = Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
+    return sleep(runtime, Math.ceil((pause * (1 + runtime.random())) / 2), signal);
+  }
+
+  /** @param headTimeout ms until the head of the response must arrive */
+  #open(member: number, request: EndpointRequest, limit: number, headTimeout: number): Attempt {
+    const { attemptTimeout, runtime } = this.endpoints;
+    const { maxSilence = () => attemptTimeout, onReply, signal } = request;
+    const connection = new AbortController();
+    let resolve: (reply: Reply) => void;
+    const nextReply = () => new Promise<Reply>((settle) => (resolve = settle));
+    const end = (reply: Reply) => {
+      if (!this.#attempts.delete(attempt)) return;
+      attempt.state = "ended";
+      cancel();
+      signal.removeEventListener("abort", abort);
+      resolve(reply);
+      onReply?.(reply);
+    };
+    const abort = () => {
+      end(SILENT);
+      connection.abort(new Error(SILENT.message));
+    };
+    const onSilence = () => {
+      const isSecond = [...this.#attempts].some((other) => other !== attempt && other.member === member);
+      if (onReply === undefined || isSecond) return abort();
+      attempt.state = "overdue";
+      resolve(SILENT);
+    };
+    const onStart = () => {
+      if (attempt.state === "ended") return;
+      if (attempt.state === "overdue") [attempt.state, attempt.reply] = ["waiting", nextReply()];
+      attempt.isStarted = true;
+      // A member does not start a query whose caller has left.
+      for (const other of this.#attempts) if (!other.isStarted) other.abort();
+    };
+    const onProgress = () => {
+      cancel();
+      if (attempt.state === "waiting") cancel = runtime.after(maxSilence(), onSilence);
+    };
+    const attempt: Attempt = { member, state: "waiting", isStarted: false, reply: nextReply(), abort };
+    let cancel = runtime.after(headTimeout, onSilence);
+    this.#attempts.add(attempt);
+    signal.addEventListener("abort", abort);
+    void sendRequest(this.endpoints, member, request, limit, connection, { onProgress, onStart }).then(end);
+    return attempt;
+  }
+}
