@@ -1,10 +1,10 @@
 /** Asks the application's `authorize` about calls. It is foreign code: it may throw any value, or never finish. */
 
 import { reasonOf } from "../base/fs-errors.js";
-import { HttpError, notLoggedIn, unavailable } from "../http/http-error.js";
+import { HttpError, notLoggedIn } from "../http/http-error.js";
 import { isPromise } from "../machine/machine.js";
 import type { Runtime } from "../node/runtime.js";
-import { SlowCheckError } from "../replica/calls/limits.js";
+import { isSlowCheck, markSlowCheck, NotAppliedError } from "../replica/calls/limits.js";
 import type { CallContext } from "./call-context.js";
 import type { Notify } from "./notices.js";
 import type { Authorize, RequestedCall } from "./options.js";
@@ -18,7 +18,7 @@ export class Authorizer {
 
   /**
    * @returns the caller, or undefined for a call that is allowed without one
-   * @throws {HttpError}
+   * @throws {HttpError | NotAppliedError}
    */
   async callerOf(context: CallContext, call: RequestedCall): Promise<unknown> {
     const verdict = await this.#ask(context, call);
@@ -29,7 +29,7 @@ export class Authorizer {
 
   /**
    * A session takes an entry in the log and a slot in a table. So it is only for a caller who may send some command.
-   * @throws {HttpError}
+   * @throws {HttpError | NotAppliedError}
    */
   async checkSession(context: CallContext, commands: Iterable<string>): Promise<void> {
     let isLoggedIn = true;
@@ -41,7 +41,7 @@ export class Authorizer {
     throw refusal(isLoggedIn ? false : undefined, "commands");
   }
 
-  /** @throws {HttpError | SlowCheckError} that invites a retry, and lacks the text of the application's error */
+  /** @throws {NotAppliedError} that invites a retry, and lacks the text of the application's error */
   async #ask(context: CallContext, call: RequestedCall): Promise<unknown> {
     const { authorize } = this;
     const request = context.webRequest();
@@ -51,15 +51,17 @@ export class Authorizer {
     } catch (error) {
       const subject = `${call.kind} "${call.name}"`;
       this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
-      const message = `${subject} could not be authorized: try again`;
-      throw error instanceof SlowCheckError ? new SlowCheckError(message) : unavailable("not applied", message);
+      const failure = new NotAppliedError(`${subject} could not be authorized: try again`);
+      throw isSlowCheck(error) ? markSlowCheck(failure) : failure;
     }
   }
 
   #within(ms: number, verdict: PromiseLike<unknown>): Promise<unknown> {
     let cancel = () => {};
     return new Promise((resolve, reject) => {
-      cancel = this.runtime.after(ms, () => reject(new SlowCheckError(`it did not finish within ${ms} ms`)));
+      cancel = this.runtime.after(ms, () =>
+        reject(markSlowCheck(new NotAppliedError(`it did not finish within ${ms} ms`))),
+      );
       verdict.then(resolve, reject);
     }).finally(() => cancel());
   }

@@ -6,7 +6,7 @@ import { HttpError } from "../http/http-error.js";
 import { InputError } from "../machine/inputs.js";
 import { DataError } from "../machine/plain-data.js";
 import { RaftError, StoppedError, TooLargeError } from "../node/errors.js";
-import { OverloadedError, SlowCheckError } from "../replica/calls/limits.js";
+import { isSlowCheck, OverloadedError } from "../replica/calls/limits.js";
 import { KeyLimitError, KeyReusedError, SessionExpiredError, UpgradeNeededError } from "../replica/errors.js";
 import { decodeOutcome, encodeError, isHandlerError } from "../replica/state/outcome.js";
 
@@ -32,8 +32,7 @@ export function failureOf(error: unknown): Failure {
     return { status: 400, error: "bad input", message, definite: true, issues: error.issues };
   if (error instanceof DataError && error.path.startsWith("input"))
     return { status: 400, error: "bad request", message, definite: true };
-  if (error instanceof SlowCheckError)
-    return { status: 503, error: "not applied", message, definite: true, slow: true };
+  if (isSlowCheck(error)) return { status: 503, error: "not applied", message, definite: true, slow: true };
   if (!(error instanceof RaftError)) return handlerFailure();
   if (!error.definite) return { status: 504, error: "outcome unknown", message, definite: false };
   const [, status, name] = DEFINITE.find(([kind]) => error instanceof kind) ?? [undefined, 503, "not applied"];

@@ -26,8 +26,17 @@ export class NotAppliedError extends RaftError {
   readonly definite = true;
 }
 
-/** A call has ended while the application was still checking it. */
-export class SlowCheckError extends NotAppliedError {}
+const slowChecks = new WeakSet<object>();
+
+/** Marks the error of a call that has ended while the application was still checking it. */
+export function markSlowCheck(error: NotAppliedError): NotAppliedError {
+  slowChecks.add(error);
+  return error;
+}
+
+export function isSlowCheck(error: unknown): boolean {
+  return slowChecks.has(error as object);
+}
 
 /** Too many calls are pending on this replica. This one had no effect. */
 export class OverloadedError extends RaftError {
@@ -98,7 +107,7 @@ export class CallLimits {
     options: CallOptions | undefined,
     bytes: number,
     effect: string,
-    ExpiryError = NotAppliedError,
+    mark = (error: NotAppliedError) => error,
   ): Promise<[T, number]> {
     let admission: Admission | undefined;
     const begun = this.#runtime.now();
@@ -108,7 +117,7 @@ export class CallLimits {
         checkTimeout(options?.timeout);
         checkSignal(options?.signal);
         admission = this.admit(options, bytes, (reason, cause) =>
-          reject(new ExpiryError(`${reason}, and ${effect}`, cause)),
+          reject(mark(new NotAppliedError(`${reason}, and ${effect}`, cause))),
         );
       });
       return [result, Math.max(0, Math.ceil(begun + (options?.timeout ?? this.#timeout) - this.#runtime.now()))];

@@ -5,7 +5,7 @@ import { SchemaError, validateCaller, validateInput } from "../../machine/inputs
 import { isPromise, type Machine, type MaybePromise } from "../../machine/machine.js";
 import type { CommandOptions } from "./command-options.js";
 import type { HandlerMonitor } from "./handler-monitor.js";
-import { type CallerOption, type CallLimits, NotAppliedError, SlowCheckError } from "./limits.js";
+import { type CallerOption, type CallLimits, markSlowCheck, NotAppliedError } from "./limits.js";
 
 export type CallFunction<Options> = (input?: unknown, options?: Options) => Promise<unknown>;
 /**
@@ -64,7 +64,7 @@ export class Validation {
         earlier,
       ]).catch(fail);
       const effect = `${subject} did not run: an asynchronous schema has not finished`;
-      const waiting = limits.wait(ready, options, 0, effect, SlowCheckError);
+      const waiting = limits.wait(ready, options, 0, effect, markSlowCheck);
       const passed = waiting.then(([[checked, original, encoded], timeout]) => ({
         outcome: next(checked, { ...options, timeout } as Options, original, encoded),
       }));
