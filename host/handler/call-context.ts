@@ -122,7 +122,7 @@ export class CallContext implements Recipient {
     this.response.write(CBOR_NULL);
   }
 
-  /** Sends the response's head, before a slow query can hold the event loop. Afterwards, a client that has withdrawn the request is gone. */
+  /** Sends the response's head, before a slow query can hold the event loop. Afterwards, the response of a withdrawn request is closed. */
   async flush(): Promise<void> {
     const { runtime } = this.resources;
     for (let tick = 0; tick < FLUSH_TICKS; tick++) await new Promise<void>((resolve) => runtime.nextTurn(resolve));

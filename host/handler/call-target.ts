@@ -25,8 +25,8 @@ export interface ResultOptions extends TargetOptions {
 export interface LiveOptions extends TargetOptions {
   readonly consistency: Consistency;
   readonly signal: AbortSignal;
-  /** Called once, when the query is known to be slow. */
-  readonly onSlow?: (() => void) | undefined;
+  /** Called with the longest run of a slow query, and again when that grows. */
+  readonly onSlow?: ((ms: number) => void) | undefined;
 }
 
 /** The response that waits for a result. */

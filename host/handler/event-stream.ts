@@ -12,6 +12,8 @@ import { bytesOf, type Format } from "./formats.js";
 
 /** An event is usually no longer than this multiple of its result in CBOR. */
 const EVENT_GROWTH = 2;
+/** A run of a slow query is expected to take at most this multiple of the longest one so far. */
+const SLOW_GROWTH = 8;
 const COMMENT = ":\n\n";
 
 /** A result is encoded once for all its watchers. */
@@ -21,6 +23,8 @@ const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
 const queued = new WeakMap<WatchResult, number>();
 
 export class EventStream {
+  /** The ms for which its slow queries may block the member. */
+  maxDelay = 0;
   readonly #ended = new AbortController();
   /** Events are written one at a time, so a slow reader has only one of them encoded. */
   #sending: Promise<unknown> = Promise.resolve();
@@ -77,8 +81,12 @@ export class EventStream {
   }
 
   /** It is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
-  reportSlow(): void {
-    if (!this.signal.aborted) this.context.response.write(`event: ${SLOW_EVENT}\ndata:\n\n`);
+  reportSlow(runMs: number): void {
+    const { format, response } = this.context;
+    const delay = Math.ceil(SLOW_GROWTH * runMs);
+    if (delay <= this.maxDelay || this.signal.aborted) return;
+    this.maxDelay = delay;
+    response.write(`event: ${SLOW_EVENT}\ndata: ${format.eventData(encodeData(delay))}\n\n`);
   }
 
   /** Ends the stream, and asks the client to open it again. */

@@ -15,12 +15,17 @@ import type { Notify } from "./notices.js";
 export const MAX_LIVE_QUERIES = 16_384;
 /** A member that is cut off would show an old result for ever. After this many heartbeats, its clients go to another. */
 const MAX_UNREADY_HEARTBEATS = 2;
+/** A member is not ready after a slow query either, and no other member would be. So a slow stream gets up to this many more. */
+const MAX_SLOW_HEARTBEATS = 12;
 /** An authorized stream ends after four to five minutes. The jitter spreads the streams that were opened together. */
 const RENEWAL_MS = 240_000;
 const RENEWAL_JITTER_MS = 50_000;
 
 /** Authorizes a live query, and subscribes to it until the signal is aborted. */
-export type Subscribe = (signal: AbortSignal, onSlow?: () => void) => Promise<AsyncGenerator<WatchResult, void>>;
+export type Subscribe = (
+  signal: AbortSignal,
+  onSlow?: (ms: number) => void,
+) => Promise<AsyncGenerator<WatchResult, void>>;
 
 export class StreamLimitError extends HttpError {}
 
@@ -67,8 +72,8 @@ export class LiveQueries {
       const slow = new Set<number>();
       const follow = async (subscribe: Subscribe, id: number): Promise<void> => {
         const slowBefore = slow.size;
-        const onSlow = () => {
-          if (slow.size === 0) stream.reportSlow();
+        const onSlow = (ms: number) => {
+          stream.reportSlow(ms);
           slow.add(id);
           context.restartTimeLimit();
         };
@@ -143,7 +148,8 @@ export class LiveQueries {
     let unready = 0;
     const cancelHeartbeat = repeat(runtime, HEARTBEAT_MS, () => {
       unready = target.isReady || !stream.isOpen ? 0 : unready + 1;
-      if (unready >= MAX_UNREADY_HEARTBEATS) stream.end();
+      const more = Math.min(Math.floor(stream.maxDelay / HEARTBEAT_MS), MAX_SLOW_HEARTBEATS);
+      if (unready >= MAX_UNREADY_HEARTBEATS + more) stream.end();
       else stream.heartbeat();
     });
     if (!renews) return cancelHeartbeat;

@@ -3,7 +3,7 @@
  * stay the same.
  *
  * - zod starts several checks at once, and awaits them late or never. So each part's promise is marked as handled.
- * - At a synchronous error, zod drops the promises that it has derived from earlier parts. Those are out of reach, so they get no rejection.
+ * - At a synchronous error, zod 4 drops the promises that it has derived from earlier parts. So those parts stay pending instead of rejecting.
  */
 
 type Fields = Record<string, unknown>;
@@ -19,6 +19,7 @@ interface Part extends Fields {
 
 /** A getter may make new schemas without end. A larger schema counts as one with the application's code. */
 const MAX_PARTS = 10_000;
+const MAX_CHILD_PARTS = 20;
 /** The kinds of parts that run the application's code. */
 const CUSTOM_KINDS = new Set<unknown>(["custom", "transform", "pipe", "ZodEffects", "ZodLazy"]);
 
@@ -26,19 +27,21 @@ const visited = new WeakSet<object>();
 const guarded = new WeakSet<Part>();
 /** The scopes that a synchronous error has ended. A scope is one run of a schema, or the payload that a list of checks shares. */
 const failedScopes = new WeakSet<object>();
+/** It never fails. The application's functions run in it, so that their own calls of zod always settle. */
+const NO_SCOPE: object = {};
 /** The innermost scope on the stack. */
-let currentScope: object = {};
+let currentScope = NO_SCOPE;
 
 export function handleLostRejections(schema: object): void {
   if (visited.has(schema)) return;
-  if (hasCustomPart(schema as Part)) guard(schema as Part);
+  if (hasCustomPart(schema as Part, MAX_PARTS)) guard(schema as Part);
   visited.add(schema);
 }
 
-function hasCustomPart(schema: Part): boolean {
+function hasCustomPart(schema: Part, maxParts: number): boolean {
   const parts = new Set([schema]);
   for (const part of parts) {
-    if (parts.size > MAX_PARTS || isCustom(part)) return true;
+    if (parts.size > maxParts || isCustom(part)) return true;
     for (const child of childrenOf(part)) parts.add(child);
   }
   return false;
@@ -50,7 +53,8 @@ function definitionOf(value: unknown): Fields | undefined {
 }
 
 function isCustom(part: Part): boolean {
-  return ["type", "check", "typeName"].some((field) => CUSTOM_KINDS.has(definitionOf(part)?.[field]));
+  const definition = definitionOf(part) ?? {};
+  return "fn" in definition || ["type", "check", "typeName"].some((field) => CUSTOM_KINDS.has(definition[field]));
 }
 
 function childrenOf(part: Part): Part[] {
@@ -67,15 +71,15 @@ function guard(part: Part): Part {
   if (guarded.has(part)) return part;
   guarded.add(part);
   let hasRun = false;
-  const run = (call: Call, scope: object) => {
-    if (!hasRun) childrenOf(part).forEach(guard);
+  const run = (call: Call, payload?: object) => {
+    if (!hasRun) for (const child of childrenOf(part)) if (hasCustomPart(child, MAX_CHILD_PARTS)) guard(child);
     hasRun = true;
-    return runIn(scope, call);
+    return part._zod ? runInScope(call, payload) : runHandled(call);
   };
-  wrap(part._zod ?? part, part._zod ? "run" : "_parse", (call) => run(call, {}));
+  wrap(part._zod ?? part, part._zod ? "run" : "_parse", (call) => run(call));
   wrap(part._zod, "check", run);
   wrap(part._zod?.def, "when", run);
-  for (const name of ["fn", "transform"]) wrap(part._zod?.def, name, (call) => runIn({}, call));
+  for (const name of ["fn", "transform"]) wrap(part._zod?.def, name, (call) => runHandled(call));
   if (part._zod === undefined) guardGetters(part);
   return part;
 }
@@ -93,19 +97,28 @@ function wrap(owner: Fields | undefined, name: string, around: (call: Call, payl
   Reflect.set(owner, name, (...args: [object]) => around(() => method.apply(owner, args), args[0]));
 }
 
-function runIn(scope: object, call: Call): unknown {
+/** @param payload that of a check. It is the scope of the check's whole list */
+function runInScope(call: Call, payload: object = NO_SCOPE): unknown {
+  const [outer, scope] = [currentScope, {}];
+  try {
+    const result = runHandled(call, scope);
+    if (!(result instanceof Promise)) return result;
+    const isDropped = () => failedScopes.has(outer) || failedScopes.has(payload);
+    return runHandled(() => result.catch((error) => (isDropped() ? new Promise(() => {}) : Promise.reject(error))));
+  } catch (error) {
+    failedScopes.add(scope);
+    if (payload !== NO_SCOPE) failedScopes.add(payload);
+    throw error;
+  }
+}
+
+function runHandled(call: Call, scope = NO_SCOPE): unknown {
   const outer = currentScope;
   currentScope = scope;
   try {
     const result = call();
-    if (!(result instanceof Promise)) return result;
-    const isDropped = () => failedScopes.has(scope) || failedScopes.has(outer);
-    const passed = new Promise((resolve, reject) => result.then(resolve, (error) => isDropped() || reject(error)));
-    passed.catch(() => undefined);
-    return passed;
-  } catch (error) {
-    failedScopes.add(scope);
-    throw error;
+    if (result instanceof Promise) result.catch(() => undefined);
+    return result;
   } finally {
     currentScope = outer;
   }

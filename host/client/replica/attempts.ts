@@ -14,8 +14,8 @@ import { type Failure, MAX_REQUEST_MS, type Reply } from "./protocol.js";
 const GRACE_MS = 1500;
 const MIN_PAUSE_MS = 20;
 const MAX_PAUSE_MS = 1000;
-/** After a slow schema or `authorize`, the member's time is doubled this often. */
-const SLOW_CHECK_DOUBLINGS = 3;
+/** After a slow schema or `authorize`, the member's time has doubled at least this many times. */
+const SLOW_CHECK_DOUBLINGS = 2;
 const SILENT: Failure = { status: 503, error: "unreachable", message: "no response in time", definite: false };
 
 /** An open request. A silent one becomes overdue, and is awaited again if its member starts the query after all. */
@@ -28,7 +28,7 @@ interface Attempt {
   abort(): void;
 }
 
-/** A series of attempts, one at a time. */
+/** A series of attempts. One is awaited at a time, and overdue ones may stay open. */
 export class Attempts {
   #lastFailure = "no member has responded";
   /** The last refusal of a name. It explains more than the failure of a member that is down. */
@@ -38,7 +38,7 @@ export class Attempts {
   #used = 0;
   /** The member for the next attempt, if it must not follow the client's other calls. */
   #next: number | undefined;
-  /** The least ms for which that member may be silent. */
+  /** The minimum ms for which that member may be silent. */
   #nextSilence = 0;
   /** At most one is waiting. */
   readonly #attempts = new Set<Attempt>();
@@ -87,7 +87,9 @@ export class Attempts {
     const next = (this.#used + 1) % urls.length;
     this.#lastFailure = `${urls[this.#used]}: ${failure.message}`;
     if (isUnknownName(failure)) [this.#lastMiss, this.#next] = [this.#lastFailure, next];
-    if (failure.slow === true) this.#timeouts = Math.max(this.#timeouts, SLOW_CHECK_DOUBLINGS * urls.length);
+    // A slow check counts as a whole round of timeouts.
+    if (failure.slow === true)
+      this.#timeouts = Math.max(this.#timeouts + urls.length - 1, SLOW_CHECK_DOUBLINGS * urls.length);
     if (endpoints.current === this.#used) endpoints.current = next;
     const pause = Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
     return sleep(runtime, Math.ceil((pause * (1 + runtime.random())) / 2), signal);

@@ -17,6 +17,7 @@ import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.
 import {
   FAILURE_EVENT,
   type Failure,
+  HEARTBEAT_MS,
   MAX_BATCH_BYTES,
   MAX_STREAM_QUERIES,
   Path,
@@ -59,8 +60,10 @@ interface StreamRequest {
   readonly replaced: AbortController;
   /** It has had the time for its first results, so it may be replaced. */
   isSettled: boolean;
-  /** The member has reported a slow query. */
-  isSlow: boolean;
+  /** The ms of silence that its slow queries explain; 0 if the member has reported none. */
+  slowSilence: number;
+  /** The time of the last event or heartbeat. */
+  heardAt: number;
   /** The pause after the first query that has failed and needs another request. */
   retry: Promise<void> | undefined;
 }
@@ -147,14 +150,16 @@ export class LiveStream {
         unanswered: new Set(this.#queries),
         replaced: new AbortController(),
         isSettled: false,
-        isSlow: false,
+        slowSilence: 0,
+        heardAt: 0,
         retry: undefined,
       };
       [this.#request, this.#isOutdated] = [request, false];
       const reply = await this.attempts.send(this.#endpointRequestOf(request));
       this.#request = undefined;
       if (request.replaced.signal.aborted) {
-        if (request.isSlow && request.retry === undefined) this.attempts.stay(this.#busyTimeoutOf(request));
+        const left = request.heardAt + request.slowSilence - this.endpoints.runtime.now();
+        if (left > 0 && request.retry === undefined) this.attempts.stay(Math.ceil(left));
         continue;
       }
       const failure = "result" in reply ? ENDED : reply;
@@ -180,7 +185,7 @@ export class LiveStream {
       if (request.unanswered.size > 0) return busyTimeout;
       // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
       silence ??= Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, Math.ceil(2 * (runtime.now() - begun)));
-      return request.isSlow ? Math.max(silence, busyTimeout) : silence;
+      return Math.max(silence, request.slowSilence);
     };
     const isShared = this.route === "shared";
     return {
@@ -199,11 +204,14 @@ export class LiveStream {
       if (event === RENEW_EVENT) request.replaced.abort();
       // Results that arrive after those of the next request would be older.
       if (request !== this.#request || request.replaced.signal.aborted) break;
+      request.heardAt = runtime.now();
+      if (event === SLOW_EVENT) {
+        request.slowSilence = Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), this.#busyTimeoutOf(request));
+        continue;
+      }
       const query = request.queries[Number(id)];
       if (data !== "" && query?.stream === this) this.#onEvent(request, query, event, data);
-      // The result of the slow query follows its report.
-      if (event === SLOW_EVENT) request.isSlow = true;
-      else if (request.unanswered.size === 0 || runtime.now() >= settledAt) this.#settle(request);
+      if (request.unanswered.size === 0 || request.heardAt >= settledAt) this.#settle(request);
     }
     return ENDED;
   }

@@ -28,7 +28,7 @@ export const HEARTBEAT_MS = 1500;
 export const FAILURE_EVENT = "failure";
 /** The last event of a stream that the client must open again, so that its queries are authorized again. */
 export const RENEW_EVENT = "renew";
-/** A query of a shared stream is slow, so its later runs may hold back the heartbeats. */
+/** A query of a shared stream is slow. The event's data is the ms by which its later runs may delay a heartbeat. */
 export const SLOW_EVENT = "slow";
 
 /** The input is in CBOR. The query's position in the request is the id of its events. */

@@ -19,7 +19,7 @@ import type { Validation } from "./validation.js";
 const MAX_MS_PER_WATCHER = 0.5;
 /** Other work runs after queries have taken this long. */
 const SLICE_MS = 10;
-/** A query is slow once a run has taken this long. A client would leave its member at about eight times as much. */
+/** A query is slow once a run has taken this long. */
 const SLOW_MS = 250;
 
 /** Shared by the watchers of a subscription. */
@@ -31,7 +31,7 @@ export interface WatchResult {
 }
 
 interface Watcher {
-  readonly onSlow: (() => void) | undefined;
+  readonly onSlow: ((ms: number) => void) | undefined;
   last: WatchResult | undefined;
   /** The revision at which it asked for its next result. */
   revision: number;
@@ -49,7 +49,8 @@ interface Subscription extends EncodedQuery {
   /** The result is at least as new as this revision. */
   revision: number;
   isRunning: boolean;
-  isSlow: boolean;
+  /** The longest run, if the query is slow; otherwise 0. */
+  slowMs: number;
 }
 
 export class Watches {
@@ -84,14 +85,14 @@ export class Watches {
   /**
    * Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start.
    * @param budget pays for the latest result. Without room, the live query fails with an OverloadedError
-   * @param onSlow called once, when the query is known to be slow
+   * @param onSlow called with the longest run of a slow query, and again when that grows
    */
   async *results(
     name: string,
     given: unknown,
     options?: QueryOptions & CallerOption,
     budget?: MemoryBudget,
-    onSlow?: () => void,
+    onSlow?: (ms: number) => void,
   ): AsyncGenerator<WatchResult, void> {
     const signal = options?.signal;
     const hasEnded = () => this.#isClosed || signal?.aborted === true;
@@ -153,11 +154,11 @@ export class Watches {
       result: undefined,
       revision: -1,
       isRunning: false,
-      isSlow: false,
+      slowMs: 0,
     };
     this.#subscriptions.set(id, subscription);
     subscription.watchers.add(watcher);
-    if (subscription.isSlow) watcher.onSlow?.();
+    if (subscription.slowMs > 0) watcher.onSlow?.(subscription.slowMs);
     return subscription;
   }
 
@@ -225,7 +226,7 @@ export class Watches {
     subscription.isRunning = true;
     try {
       const { bytes, ms } = await this.queries.refresh(subscription);
-      if (ms >= SLOW_MS) markSlow(subscription);
+      recordRun(subscription, ms);
       charge(subscription, bytes);
       const [begun, count] = [this.runtime.now(), waiting.size];
       if (result === undefined || !equalBytes(result.bytes, bytes))
@@ -247,10 +248,10 @@ function isSameCall(one: EncodedQuery, other: EncodedQuery): boolean {
   return hasSameCaller && equalBytes(one.input, other.input);
 }
 
-function markSlow(subscription: Subscription): void {
-  if (subscription.isSlow) return;
-  subscription.isSlow = true;
-  for (const watcher of subscription.watchers) watcher.onSlow?.();
+function recordRun(subscription: Subscription, ms: number): void {
+  if (ms < SLOW_MS || ms <= subscription.slowMs) return;
+  subscription.slowMs = ms;
+  for (const watcher of subscription.watchers) watcher.onSlow?.(ms);
 }
 
 /** @throws {OverloadedError} */

@@ -46,7 +46,7 @@ async function serve(authorizeMs = 0) {
     const read = await clock.settle(Promise.all(Array.from({ length: count }, () => events.next())));
     return read.map(({ value }) => value?.event || value?.value);
   };
-  return { asked, client, clock, watch };
+  return { asked, client, clock, replica, watch };
 }
 
 it.each([
@@ -67,6 +67,18 @@ it("a stream reports a slow query, also to a watcher who gets the stored result"
 it("a slow query does not use up the time of the others in its stream", async () => {
   const { watch } = await serve();
   expect(await watch(3, ["block", 6000], ["read", 200])).toEqual(["slow", 6000, 200]);
+});
+
+it.each([
+  [100, 3000],
+  [1000, 10_500],
+])("a stream with a query of %d ms leaves a member that is not ready after %d ms", async (queryMs, ms) => {
+  const { asked, client, clock, replica } = await serve();
+  const begun = Date.now();
+  vi.spyOn(replica, "isReady", "get").mockReturnValue(false);
+  await clock.settle(client.watch.block(queryMs)[Symbol.asyncIterator]().next());
+  await clock.until(() => asked.has("b"));
+  expect(Date.now() - begun).toBeCloseTo(ms, -3);
 });
 
 it("a query does not start if its client has left while the request waited in the socket", async () => {

@@ -100,3 +100,16 @@ for (const z of [z4, z3]) {
   console.log([...seen].sort().join(" "));
   await replica.stop();
 }
+
+// The application's own call inside a check settles, although zod drops that check.
+for (const z of [z4, z3]) {
+  const [user, own] = [z.string().refine(() => Promise.reject(DOWN)), []];
+  const nested = z.string().refine((text) => own[own.push(user.parseAsync(text).catch((error) => error)) - 1]);
+  const inputs = { add: z.tuple([nested, user]) };
+  const machine = defineMachine({ name: "m", initial: () => ({}), inputs, commands: { add() {} } });
+  const replica = await startReplica(machine, { onNotice() {} });
+  await assert.rejects(replica.commands.add(["a", "b"]));
+  await replica.stop();
+  assert.throws(() => nested.parse("a"));
+  assert.deepEqual(await Promise.all(own), [DOWN, DOWN]);
+}

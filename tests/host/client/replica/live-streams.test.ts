@@ -2,10 +2,13 @@
 
 import { expect, it } from "vitest";
 import type { WatchOptions } from "../../../../host/client/replica/index.js";
-import { FAILURE_EVENT, MAX_STREAM_QUERIES, WATCH_MANY_PATH } from "../../../../host/client/replica/protocol.js";
+import {
+  FAILURE_EVENT,
+  MAX_STREAM_QUERIES,
+  SLOW_EVENT,
+  WATCH_MANY_PATH,
+} from "../../../../host/client/replica/protocol.js";
 import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
-
-const SLOW = "event: slow\ndata:\n\n";
 
 type Watch = (input: unknown, options?: WatchOptions) => AsyncIterable<unknown>;
 
@@ -109,21 +112,24 @@ it("waits for a first result by the query's own time limit, also if the list cha
   follow(client.watch.two, 2, { timeout: 90_000 });
   await pass(50_000);
   expect(asked()).toBe("a");
-  last().write(SLOW).event(0, 1);
+  last().event(undefined, 400_000, SLOW_EVENT).event(0, 1);
   await pass(10);
   expect([asked(), log, last().queries.length]).toEqual(["aa", [true, 1], 2]);
 });
 
-it("stays with a member that has reported a slow query, until that must be dead", async () => {
+it.each([
+  [8000, 9500],
+  [48_000, 20_000],
+])("stays with a member that reports delays of %d ms for %d ms, also if the list changes", async (delay, ms) => {
   const { asked, client, last } = scriptedClient();
   const { log } = follow(client.watch.one);
   await pass(10);
-  last().begin().write(SLOW).event(0, 1);
-  await pass(19_000);
+  last().begin().event(undefined, delay, SLOW_EVENT).event(0, 1);
+  await pass(5000);
   follow(client.watch.two);
-  await pass(19_000);
+  await pass(ms - 5100);
   expect([asked(), log]).toEqual(["aa", [true, 1]]);
-  await pass(2000);
+  await pass(200);
   expect([asked(), log]).toEqual(["aab", [true, 1, false]]);
 });
 
