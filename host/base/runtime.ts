@@ -19,6 +19,11 @@ export function sleep(runtime: Alarms, ms: number, signal?: AbortSignal): Promis
   });
 }
 
+/** Resolves in the next tick of the event loop. */
+export function yieldTick(runtime: { nextTurn(task: () => void): void }): Promise<void> {
+  return new Promise((resolve) => runtime.nextTurn(resolve));
+}
+
 /**
  * Runs a task every `ms` ms.
  * @returns a function that cancels it

@@ -3,6 +3,7 @@
 import { concat } from "../base/bytes.js";
 import { reasonOf } from "../base/fs-errors.js";
 import type { Transfer } from "../base/memory-budget.js";
+import { yieldTick } from "../base/runtime.js";
 import { DEFINITE_HEADER } from "../client/headers.js";
 import { CBOR_SEQUENCE_TYPE, type Failure } from "../client/replica/protocol.js";
 import { type ClientResources, FREE_RESPONSE_BYTES, sendPieces } from "../http/backpressure.js";
@@ -125,7 +126,7 @@ export class CallContext implements Recipient {
   /** Sends the response's head, before a slow query can hold the event loop. Afterwards, the response of a withdrawn request is closed. */
   async flush(): Promise<void> {
     const { runtime } = this.resources;
-    for (let tick = 0; tick < FLUSH_TICKS; tick++) await new Promise<void>((resolve) => runtime.nextTurn(resolve));
+    for (let tick = 0; tick < FLUSH_TICKS; tick++) await yieldTick(runtime);
   }
 
   /** Sends a reply in the response's format. */

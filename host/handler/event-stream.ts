@@ -80,7 +80,7 @@ export class EventStream {
     return this.#send(EVENT_GROWTH * bytes.length, id, event);
   }
 
-  /** It is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
+  /** The event is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
   reportSlow(runMs: number): void {
     const { format, response } = this.context;
     const delay = Math.ceil(SLOW_GROWTH * runMs);

@@ -148,8 +148,8 @@ export class LiveQueries {
     let unready = 0;
     const cancelHeartbeat = repeat(runtime, HEARTBEAT_MS, () => {
       unready = target.isReady || !stream.isOpen ? 0 : unready + 1;
-      const more = Math.min(Math.floor(stream.maxDelay / HEARTBEAT_MS), MAX_SLOW_HEARTBEATS);
-      if (unready >= MAX_UNREADY_HEARTBEATS + more) stream.end();
+      const slowHeartbeats = Math.min(Math.floor(stream.maxDelay / HEARTBEAT_MS), MAX_SLOW_HEARTBEATS);
+      if (unready >= MAX_UNREADY_HEARTBEATS + slowHeartbeats) stream.end();
       else stream.heartbeat();
     });
     if (!renews) return cancelHeartbeat;

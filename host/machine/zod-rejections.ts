@@ -19,15 +19,18 @@ interface Part extends Fields {
 
 /** A getter may make new schemas without end. A larger schema counts as one with the application's code. */
 const MAX_PARTS = 10_000;
+/** The same limit for a child. It is small, because that search is repeated at each level. */
 const MAX_CHILD_PARTS = 20;
 /** The kinds of parts that run the application's code. */
 const CUSTOM_KINDS = new Set<unknown>(["custom", "transform", "pipe", "ZodEffects", "ZodLazy"]);
 
 const visited = new WeakSet<object>();
 const guarded = new WeakSet<Part>();
+/** The clones of a schema share its definition, whose functions need only one wrapper. */
+const wrappers = new WeakSet<object>();
 /** The scopes that a synchronous error has ended. A scope is one run of a schema, or the payload that a list of checks shares. */
 const failedScopes = new WeakSet<object>();
-/** It never fails. The application's functions run in it, so that their own calls of zod always settle. */
+/** A scope that never fails. The application's functions run in it, so that their own calls of zod always settle. */
 const NO_SCOPE: object = {};
 /** The innermost scope on the stack. */
 let currentScope = NO_SCOPE;
@@ -93,11 +96,13 @@ function guardGetters(part: Part): void {
 
 function wrap(owner: Fields | undefined, name: string, around: (call: Call, payload: object) => unknown): void {
   const method = owner?.[name];
-  if (owner === undefined || typeof method !== "function") return;
-  Reflect.set(owner, name, (...args: [object]) => around(() => method.apply(owner, args), args[0]));
+  if (owner === undefined || typeof method !== "function" || wrappers.has(method)) return;
+  const wrapper = (...args: [object]) => around(() => method.apply(owner, args), args[0]);
+  wrappers.add(wrapper);
+  Reflect.set(owner, name, wrapper);
 }
 
-/** @param payload that of a check. It is the scope of the check's whole list */
+/** @param payload a check's payload, which is the scope of all checks in its list */
 function runInScope(call: Call, payload: object = NO_SCOPE): unknown {
   const [outer, scope] = [currentScope, {}];
   try {

@@ -5,6 +5,7 @@
 
 import { isBytes, notBytesError } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
+import { yieldTick } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
 import { EventKind, Header, MessageFormat, MessageKind, StatusCode, TimerKind } from "../core/abi.js";
@@ -559,7 +560,7 @@ export class Engine<Result> implements NodeContext {
     const first = await this.#settleOwner(isNew);
     this.repairs.comparison?.load();
     const bootstrap = joins ? new Uint8Array(0) : encodeConfiguration(members);
-    const pause = () => new Promise<void>((resolve) => this.runtime.nextTurn(resolve));
+    const pause = () => yieldTick(this.runtime);
     const restored = restoreCore(this.core, storage, recovered, newest, bootstrap, notice, pause);
     const grown = await restored.catch((error: unknown) => {
       const isRefused = error instanceof CoreError && error.status === StatusCode.BAD_CONFIGURATION;

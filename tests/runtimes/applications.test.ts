@@ -55,7 +55,31 @@ it("an asynchronous check of zod runs once, and may throw", { timeout: EXAMPLE_T
   expect(output).toBe("1\nNotAppliedError\nInputError\n".repeat(2));
 });
 
-it("any checks of zod may throw in one call", { timeout: EXAMPLE_TIMEOUT }, async () => {
+it("several checks of zod may throw in one call", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const output = projectWith("zod")(`
+    import { setTimeout } from "node:timers/promises";
+    import { defineMachine, startReplica } from "metalraft";
+    import { z as z4 } from "zod";
+    import { z as z3 } from "zod/v3";
+    const [slow, isUrl] = [() => setTimeout(20, true), async (text) => new URL(text)];
+    for (const z of [z4, z3]) {
+      const url = () => z.string().refine(isUrl);
+      for (const shape of [
+        { a: url().refine(isUrl) },
+        { a: z.string().refine(slow).superRefine(isUrl).optional() },
+        { a: url(), b: z.array(z.object({ c: url() })) },
+      ]) {
+        const machine = defineMachine({ name: "m", initial: () => ({}), inputs: { add: z.object(shape) }, commands: { add: () => 1 } });
+        const { commands } = await startReplica(machine, { onNotice() {} });
+        const add = (a) => commands.add({ a, b: [{ c: a }] }).catch(({ name }) => name);
+        console.log(await add("a"), await slow(), await add("https://a"));
+      }
+    }
+    process.exit();`);
+  expect(output).toBe("NotAppliedError true 1\n".repeat(6));
+});
+
+it("seeded schemas of zod leave no rejection unhandled", { timeout: EXAMPLE_TIMEOUT }, async () => {
   const project = projectWithPrograms({ zod: join(RUNTIMES_DIRECTORY, "node_modules/zod") });
   const output = await run(project, process.execPath, ["zod-checks.mjs"]);
   expect(output.split("\n")).toEqual(Array(2).fill("InputError NotAppliedError result"));

@@ -103,7 +103,8 @@ export class Attempts {
     let resolve: (reply: Reply) => void;
     const nextReply = () => new Promise<Reply>((settle) => (resolve = settle));
     const end = (reply: Reply) => {
-      if (!this.#attempts.delete(attempt)) return;
+      if (attempt.state === "ended") return;
+      this.#attempts.delete(attempt);
       attempt.state = "ended";
       cancel();
       signal.removeEventListener("abort", abort);

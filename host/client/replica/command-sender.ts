@@ -3,6 +3,7 @@
  * batch is in flight at a time. It acknowledges the outcomes before it, so the cluster stores only those of the last batch.
  */
 
+import { yieldTick } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
 import { OutcomeUnknownError, StoppedError } from "../../node/errors.js";
 import type { CommandOptions } from "../../replica/calls/command-options.js";
@@ -82,7 +83,7 @@ export class CommandSender {
     if (runtime.timeOfDay() - this.#idleSince > MAX_IDLE_MS) this.#session = 0;
     for (;;) {
       // The calls of one tick share a batch.
-      await new Promise<void>((resolve) => runtime.nextTurn(resolve));
+      await yieldTick(runtime);
       if (this.#pending.size === 0) break;
       const failure = await (this.#session === 0 ? this.#openSession() : this.#sendBatch());
       if (failure !== undefined) await this.#attempts.failed(failure, this.signal);

@@ -3,6 +3,7 @@
  * request is replaced by one with the new list. A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
  */
 
+import { yieldTick } from "../../base/runtime.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { eventsOf } from "../event-stream.js";
 import { Attempts } from "./attempts.js";
@@ -58,12 +59,14 @@ interface StreamRequest {
   /** The queries without a result or a failure in this request. */
   readonly unanswered: Set<LiveQuery>;
   readonly replaced: AbortController;
+  /** The ms for which a member may be silent while it runs one of the queries. */
+  readonly busyTimeout: number;
   /** It has had the time for its first results, so it may be replaced. */
   isSettled: boolean;
   /** The ms of silence that its slow queries explain; 0 if the member has reported none. */
   slowSilence: number;
   /** The time of the last event or heartbeat. */
-  heardAt: number;
+  lastEventAt: number;
   /** The pause after the first query that has failed and needs another request. */
   retry: Promise<void> | undefined;
 }
@@ -143,22 +146,24 @@ export class LiveStream {
     const { signal } = this.#emptied;
     for (;;) {
       // The changes of one tick share a request.
-      await new Promise<void>((resolve) => this.endpoints.runtime.nextTurn(resolve));
+      await yieldTick(this.endpoints.runtime);
       if (signal.aborted) return;
+      const queries = [...this.#queries];
       const request: StreamRequest = {
-        queries: [...this.#queries],
+        queries,
         unanswered: new Set(this.#queries),
         replaced: new AbortController(),
+        busyTimeout: Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout))),
         isSettled: false,
         slowSilence: 0,
-        heardAt: 0,
+        lastEventAt: 0,
         retry: undefined,
       };
       [this.#request, this.#isOutdated] = [request, false];
       const reply = await this.attempts.send(this.#endpointRequestOf(request));
       this.#request = undefined;
       if (request.replaced.signal.aborted) {
-        const left = request.heardAt + request.slowSilence - this.endpoints.runtime.now();
+        const left = request.lastEventAt + request.slowSilence - this.endpoints.runtime.now();
         if (left > 0 && request.retry === undefined) this.attempts.stay(Math.ceil(left));
         continue;
       }
@@ -168,10 +173,6 @@ export class LiveStream {
     }
   }
 
-  #busyTimeoutOf({ queries }: StreamRequest): number {
-    return Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout)));
-  }
-
   #endpointRequestOf(request: StreamRequest): EndpointRequest {
     const { attemptTimeout, runtime } = this.endpoints;
     // A resumed query is linearizable, so its first result is not older than any from another member.
@@ -179,10 +180,10 @@ export class LiveStream {
       ({ consistency, input, latest, name }): StreamQuery => [name, input, latest ? "linearizable" : consistency],
     );
     const [[name, input, consistency]] = queries as [StreamQuery];
-    const [begun, busyTimeout] = [runtime.now(), this.#busyTimeoutOf(request)];
+    const begun = runtime.now();
     let silence: number | undefined;
     const maxSilence = () => {
-      if (request.unanswered.size > 0) return busyTimeout;
+      if (request.unanswered.size > 0) return request.busyTimeout;
       // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
       silence ??= Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, Math.ceil(2 * (runtime.now() - begun)));
       return Math.max(silence, request.slowSilence);
@@ -204,14 +205,14 @@ export class LiveStream {
       if (event === RENEW_EVENT) request.replaced.abort();
       // Results that arrive after those of the next request would be older.
       if (request !== this.#request || request.replaced.signal.aborted) break;
-      request.heardAt = runtime.now();
+      request.lastEventAt = runtime.now();
       if (event === SLOW_EVENT) {
-        request.slowSilence = Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), this.#busyTimeoutOf(request));
+        request.slowSilence = Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), request.busyTimeout);
         continue;
       }
       const query = request.queries[Number(id)];
       if (data !== "" && query?.stream === this) this.#onEvent(request, query, event, data);
-      if (request.unanswered.size === 0 || request.heardAt >= settledAt) this.#settle(request);
+      if (request.unanswered.size === 0 || request.lastEventAt >= settledAt) this.#settle(request);
     }
     return ENDED;
   }

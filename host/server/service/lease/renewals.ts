@@ -1,5 +1,6 @@
 /** The batching of lease renewals. Clients renew often, so concurrent renewals share a log entry. */
 
+import { yieldTick } from "../../../base/runtime.js";
 import type { Lease } from "../../../kv/types.js";
 import type { ServerRuntime } from "../../environment/runtime.js";
 import type { CallLimits } from "../backend.js";
@@ -39,7 +40,7 @@ export class Renewals {
   #open(): Batch {
     const ids = new Set<bigint>();
     const callers: CallLimits[] = [];
-    const done = new Promise<void>((resolve) => this.runtime.nextTurn(resolve)).then(() => {
+    const done = yieldTick(this.runtime).then(() => {
       if (this.#batch === batch) this.#batch = undefined;
       return this.submit([...ids], sharedLimits(callers));
     });
