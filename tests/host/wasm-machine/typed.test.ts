@@ -11,6 +11,7 @@ import { CallCode } from "../../../host/wasm-machine/program.js";
 import type { Call } from "../../../host/wasm-machine/schema.js";
 import { type TypedMachine, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
+import { identified } from "../replica/identified.js";
 import { buildTallies, COMPILE_TIMEOUT, instanceOf, type Tally } from "./sources.js";
 
 const SAMPLE = { small: -128, wide: 2n ** 64n - 1n, signed: -(2n ** 63n), ratio: 0.25, isOn: true, label: "é☃abc" };
@@ -129,7 +130,9 @@ describe("a replica of a typed machine", () => {
   }
 
   it("runs its timer, and refuses an argument before the log", async () => {
-    const { commands, node, queries } = await start(first, temporaryDirectory());
+    const replica = await start(first, temporaryDirectory());
+    await identified([replica]);
+    const { commands, node, queries } = replica;
     await commands.arm({ delay: 20 });
     await eventually("the timer", async () => (await queries.rung()) === 1 || undefined);
     const { lastIndex } = node.status;

@@ -57,6 +57,11 @@ function startAll(machine, directories) {
   return Promise.all(directories.map((data, at) => start(machine, data, { ...options, id: at + 1 })));
 }
 
+/** Waits for the entry with the cluster's identity, which the leader appends in the background. */
+async function identified(replica) {
+  while (replica.operations.parts.record.identity === 0n) await sleep(10);
+}
+
 /** Zeroes a page of the table `big`. */
 function damage(data) {
   const bytes = readFileSync(fileIn(data));
@@ -181,6 +186,7 @@ test("atomic undoes a command that throws, and no other", async () => {
   const machine = define({ atomic: true, commands: { exec, later, unsendable } });
   const data = newDirectory();
   const replica = await start(machine, data);
+  await identified(replica);
   const { commands } = replica;
   await Promise.all([
     commands.exec("INSERT INTO orders VALUES (1)"),
