@@ -79,6 +79,22 @@ it("several checks of zod may throw in one call", { timeout: EXAMPLE_TIMEOUT }, 
   expect(output).toBe("NotAppliedError true 1\n".repeat(6));
 });
 
+it("a listener keeps the process running if a check of an inner schema throws", { timeout: EXAMPLE_TIMEOUT }, () => {
+  const output = projectWith("zod")(`
+    import { setImmediate } from "node:timers/promises";
+    import { defineMachine, startReplica } from "metalraft";
+    import { z } from "zod";
+    process.on("unhandledRejection", ({ code }) => console.log(code));
+    process.on("rejectionHandled", () => {});
+    const inner = z.string().refine(() => setImmediate(true)).refine(async (text) => new URL(text));
+    const inputs = { add: z.string().transform((text) => inner.parseAsync(text)) };
+    const machine = defineMachine({ name: "m", initial: () => ({}), inputs, commands: { add: () => 1 } });
+    const replica = await startReplica(machine, { onNotice() {} });
+    for (const text of ["a", "https://a"]) console.log(await replica.commands.add(text).catch(({ name }) => name));
+    await replica.stop();`);
+  expect(output).toBe("ERR_INVALID_URL\nNotAppliedError\n1\n");
+});
+
 it("seeded schemas of zod leave no rejection unhandled", { timeout: EXAMPLE_TIMEOUT }, async () => {
   const project = projectWithPrograms({ zod: join(RUNTIMES_DIRECTORY, "node_modules/zod") });
   const output = await run(project, process.execPath, ["zod-checks.mjs"]);
