@@ -54,6 +54,7 @@ export type ReplicaNoticeKind =
   | "commands-withdrawn"
   | "programs-differ"
   | "previous-differs"
+  | "history-replayed"
   | "not-migrated"
   | "fields-missing"
   | "state-needed"

@@ -72,6 +72,11 @@ export interface ReplicaSettings {
    * commands wait meanwhile, and otherwise "periodic". The same on all members.
    */
   readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
+  /**
+   * For a replica that is alone, while you edit its code. The start first stops an earlier replica of this process on the same directory, as a
+   * hot reload leaves one behind. After a crash, it replays the log even if the code was edited. Default false.
+   */
+  readonly development?: boolean | undefined;
   /** With `join`: the id of a dead member whose place this one takes. It may have the same address. Later starts ignore it. */
   readonly replaces?: NodeId | undefined;
   /** Ends the wait for the data directory, or for a cluster to join. */

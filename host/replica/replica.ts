@@ -36,6 +36,7 @@ import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { restoreIfNew } from "./operations/restore.js";
 import { DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { Shutdown } from "./shutdown.js";
+import { LoneStart } from "./start/lone-start.js";
 import { followsSnapshots, nodeOptionsOf } from "./start/node-options.js";
 import { StartSteps } from "./start/start-steps.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
@@ -92,6 +93,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #leadership: Leadership;
   readonly #guards: ProgramGuards;
   readonly #identity: IdentityMonitor;
+  readonly #lone: LoneStart;
   readonly #timers: SkippingTimers;
 
   constructor(machine: Machine, parts: ReplicaParts, store: StateStore, storedIndex: number, slicer: TimeSlicer) {
@@ -105,7 +107,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#shutdown = new Shutdown(this.#events, (isGraceful) => this.#close(isGraceful));
     this.stopped = this.#shutdown.stopped;
     const { fail, signal } = this.#shutdown;
-    const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
+    const notice: ProgramContext["notice"] = (each) => {
+      this.#lone.noticed(each);
+      this.#events.notice(each);
+    };
     parts.disk?.noticeListeners.add(notice);
 
     const interpreter = this.#createInterpreter(machine, store, storedIndex);
@@ -127,6 +132,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const context = { ...member, machine, store, interpreter, queue, peers: () => this.#lifecycle.roster.peers() };
     this.node = node;
     this.#context = context;
+    this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
 
     const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
     this.operations = new Operations({
@@ -221,6 +227,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       lifecycle: this.#lifecycle,
       membership: this.#membership,
       leadership: this.#leadership,
+      lone: this.#lone,
       timers: this.#timers,
       onLoaded: () => {
         this.#guards.start();

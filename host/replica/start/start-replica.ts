@@ -12,6 +12,7 @@ import type { NodeId } from "../../traits/transport.js";
 import type { Replica } from "../api.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
+import { startIn } from "./open-directories.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
 
@@ -32,7 +33,7 @@ export function startReplica<State, C, Q, Caller = unknown>(
   machine: Machine<State, C, Q, Caller>,
   options: ReplicaOptions = {},
 ): Promise<Replica<Machine<State, C, Q, Caller>>> {
-  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore };
+  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore, startIn };
   return startOn(platform, machine as Machine, options) as Promise<never>;
 }
 
@@ -48,14 +49,23 @@ async function openData(
       return await openDataDirectory(directory, machine, id);
     } catch (error) {
       if (!(error instanceof DirectoryInUseError)) throw error;
-      const hint =
-        lockTimeout === 0
-          ? "If this process replaces that one, as under pm2 reload, give the option lockTimeout to wait for it."
-          : `It has not ended within the lockTimeout of ${lockTimeout} ms.`;
-      if (PROCESS_RUNTIME.now() >= deadline) throw new StorageError(`${error.message} ${hint}`, error.file);
+      if (PROCESS_RUNTIME.now() >= deadline)
+        throw new StorageError(`${error.message} ${lockHint(error, options)}`, error.file);
     }
     await sleep(PROCESS_RUNTIME, RETRY_MS, signal);
   }
+}
+
+function lockHint({ isOwnProcess }: DirectoryInUseError, { development, lockTimeout = 0 }: ReplicaOptions): string {
+  const waited = lockTimeout > 0 ? `It has not ended within the lockTimeout of ${lockTimeout} ms.` : "";
+  if (!isOwnProcess)
+    return (
+      waited || "If this process replaces that one, as under pm2 reload, give the option lockTimeout to wait for it."
+    );
+  const cause = development
+    ? "The option development cannot stop a replica of another thread or sandbox."
+    : "If a development server such as Vite or Next.js has loaded your module again, give the option development.";
+  return `${waited} ${cause}`.trim();
 }
 
 function prepareRestore(file: string, machine: Machine, directory: string | undefined): () => BackupContents {

@@ -11,6 +11,7 @@ import type { ProgramContext } from "../context.js";
 import type { Events } from "../events.js";
 import { DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import { type MachineVersion, versionOf } from "../state/versions.js";
+import type { LoneStart } from "./lone-start.js";
 
 export interface StartStepsOptions {
   readonly parts: ReplicaParts;
@@ -18,6 +19,7 @@ export interface StartStepsOptions {
   readonly lifecycle: MemberLifecycle<MachineVersion>;
   readonly membership: MemberChanges;
   readonly leadership: Leadership;
+  readonly lone: LoneStart;
   readonly timers: SkippingTimers;
   /** The state has everything that the disk gives it. */
   onLoaded(): void;
@@ -56,6 +58,7 @@ export class StartSteps implements StartHooks {
 
   async accepted(): Promise<void> {
     await this.context.queue.drained();
+    this.options.lone.check();
     this.options.onLoaded();
   }
 
@@ -69,7 +72,7 @@ export class StartSteps implements StartHooks {
   }
 
   get #isAlone(): boolean {
-    return this.options.parts.join === undefined && this.context.peers().length === 0;
+    return this.options.lone.isAlone;
   }
 
   async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {
@@ -97,5 +100,6 @@ export class StartSteps implements StartHooks {
     // The next member that joins must learn this address.
     const advertised = leadership.next(0).then(() => lifecycle.advertise());
     await Promise.race([advertised, joined]).finally(() => events.off("members", check));
+    await this.options.lone.finish();
   }
 }

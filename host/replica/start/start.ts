@@ -26,6 +26,7 @@ import {
 import { openReplica } from "../replica.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { readEarlierColumns } from "../upgrades/previous-schema.js";
+import { notAloneError } from "./lone-start.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
@@ -70,6 +71,8 @@ export interface ConnectionRequest {
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions): Promise<ReplicaData>;
+  /** See open-directories.ts. */
+  startIn?(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica>;
   /** Checks a backup that the directory will need, before anything is written. */
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   connect(request: ConnectionRequest): Promise<Connection>;
@@ -78,6 +81,7 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
 const OPTIONS = Object.keys({
   id: 0,
   data: 0,
+  development: 0,
   lockTimeout: 0,
   members: 0,
   join: 0,
@@ -103,8 +107,20 @@ const OPTIONS = Object.keys({
 export async function startOn(platform: Platform, machine: Machine, options: ReplicaOptions): Promise<Replica> {
   expectMachine("the first argument of startReplica", machine);
   checkOptions(options);
-  const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
+  const { data, development = false, id = 1, join } = options;
   const members = membersOf(id, options);
+  if (development && (members.length > 1 || join !== undefined)) throw notAloneError();
+  const start = () => assemble(platform, machine, members, options);
+  return data === undefined || platform.startIn === undefined ? start() : platform.startIn(data, development, start);
+}
+
+async function assemble(
+  platform: Platform,
+  machine: Machine,
+  members: Member[],
+  options: ReplicaOptions,
+): Promise<Replica> {
+  const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, machine, options);
@@ -123,6 +139,7 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
     ...parts,
     ...connection,
     ...settings,
+    development: options.development,
     keys: options.keys,
     replaces: options.replaces,
     id,
@@ -200,6 +217,8 @@ function checkOptions(options: ReplicaOptions): void {
   if (options.network !== undefined) expectObject("network", options.network, ["attach", "carry"]);
   if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
   if (options.lockTimeout !== undefined) expectWhole("lockTimeout", options.lockTimeout, 0, Number.MAX_SAFE_INTEGER);
+  if (options.development !== undefined && typeof options.development !== "boolean")
+    throw new TypeError(`development is ${kindOf(options.development)}: give true or false`);
   expectFunction("transport", options.transport);
   expectFunction("onNotice", options.onNotice);
   if (options.compare !== undefined && !COMPARE_MODES.includes(options.compare))

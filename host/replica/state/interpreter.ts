@@ -176,6 +176,8 @@ export class Interpreter {
   responses: ResponseFiles | undefined;
   /** Called when the state may have changed, before any caller hears of it. */
   onChanged: (() => void) | undefined;
+  /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
+  acceptsEdit: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
   /** The session that was opened last. */
   lastSession = 0;
   identity = NO_IDENTITY;
@@ -497,7 +499,12 @@ export class Interpreter {
     const { state, durability } = this.#options.store;
     const { name } = entry;
     const handler = handlerOf(machine.commands, name);
+    if (this.acceptsEdit?.(name, index, handler !== undefined)) {
+      this.journal.ignore(index);
+      if (handler === undefined) return keep(null);
+    }
     if (handler === undefined) {
+      this.versions.expectCode();
       const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
       throw new StateNeededError(reason, "add it");
     }

@@ -42,7 +42,7 @@ export class ChangedOutcomeError extends Error {
     super(
       `command "${command}" at index ${index} has another outcome than when it first ran: the program was edited, or the command is not ` +
         "deterministic. Start the earlier program once and stop it cleanly, or give the edited machine a higher version and the earlier one " +
-        `as previous. To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory`,
+        `as previous. To accept the changed history, delete the file "${OUTCOMES_FILE}" in the data directory, or give the option development`,
     );
   }
 }
@@ -133,10 +133,13 @@ export class OutcomeJournal {
 
   /** Forgets the records up to an index, for this run. */
   ignoreUpTo(last: number): void {
-    for (let index = Math.max(0, Math.max(last, this.last) - SLOTS + 1); index <= last; index++) {
-      const at = this.#offsetOf(index);
-      this.#view.setBigInt64(at, 0n);
-    }
+    for (let index = Math.max(0, Math.max(last, this.last) - SLOTS + 1); index <= last; index++) this.ignore(index);
+  }
+
+  /** Forgets one record, so that its command may have another outcome. */
+  ignore(index: number): void {
+    const at = this.#offsetOf(index);
+    this.#view.setBigInt64(at, 0n);
   }
 
   /** The writes that bring the file up to date. */

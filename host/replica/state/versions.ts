@@ -76,6 +76,10 @@ function describeOtherCode({ codeDigest, version }: MachineVersion): string {
 export class Versions {
   /** A {@link ClusterVersion}. */
   clusterVersion: number = ClusterVersion.V0_2;
+  /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
+  mayLackCode = () => false;
+  /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
+  hasPassedUnknownVersion = false;
   /** Newest first. */
   readonly #machines: Machine[] = [];
   readonly #store: StateStore;
@@ -101,6 +105,16 @@ export class Versions {
   /** The code that runs: that of the active version, or else the oldest later one. The state has its shape. */
   get machine(): Machine {
     return this.#machine;
+  }
+
+  /** Whether {@link machine} is a placeholder, which can run nothing. */
+  get lacksCode(): boolean {
+    return !this.#machines.includes(this.#machine);
+  }
+
+  /** @throws if the program {@link lacksCode} */
+  expectCode(): void {
+    if (this.lacksCode) throw this.#lacksPrevious(this.#version);
   }
 
   /** Whether the state has the shape of a version that is not active yet. The earlier program could not load a snapshot of it. */
@@ -153,8 +167,14 @@ export class Versions {
     const { commands, needsPrevious, version } = activation;
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
-    this.#expectCode(activation);
-    if (version > before && needsPrevious && from.version !== before) throw this.#lacksPrevious(before);
+    this.#expectDigest(activation);
+    if (version > before && before > 0) {
+      const isStoredAlone = !changesState && this.mayLackCode();
+      if (needsPrevious && from.version !== before && !isStoredAlone) throw this.#lacksPrevious(before);
+      this.hasPassedUnknownVersion ||= from.version !== before || this.lacksCode;
+    }
+    // `initial` and `migrate` are part of a version's code.
+    if (changesState && !this.#machines.includes(this.#find(version))) throw this.#lacksPrevious(version);
     const to = this.#use(version, commands, version === before ? from.version : version);
     if (!changesState) return;
     if (before === 0) return this.#change((state) => to.initial?.(state) ?? state);
@@ -181,7 +201,7 @@ export class Versions {
    */
   async load(saved: SavedVersions, restore: () => Promise<void>): Promise<void> {
     const { commands, stateVersion, version } = saved;
-    this.#expectCode(saved);
+    this.#expectDigest(saved);
     const needed = Math.max(version, stateVersion);
     this.#find(needed);
     await restore();
@@ -189,7 +209,7 @@ export class Versions {
     if (version > 0) await this.#migrate(stateVersion);
   }
 
-  #expectCode(release: MachineVersion): void {
+  #expectDigest(release: MachineVersion): void {
     if (this.#machine.codeDigest === undefined || release.version === 0) return;
     const own = this.#machines.find(({ version }) => version === release.version)?.codeDigest;
     if (own === undefined || own !== (release.codeDigest ?? own)) throw new Error(describeOtherCode(release));
@@ -212,8 +232,10 @@ export class Versions {
     }
     // A durable store can be migrated only once, at the activation.
     const migratesEarly = version > 0 && machine.version > version && machine.migrate !== undefined;
-    if (migratesEarly && this.#store.durability !== undefined) throw this.#lacksPrevious(version);
-    return machine;
+    if (!migratesEarly || this.#store.durability === undefined) return machine;
+    if (!this.mayLackCode()) throw this.#lacksPrevious(version);
+    const { name, openStore } = machine;
+    return { name, version, previous: undefined, commands: {}, queries: {}, openStore };
   }
 
   /** Runs the migrations from a version up to the code that runs. */

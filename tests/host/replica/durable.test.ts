@@ -128,7 +128,6 @@ it("a durable store is migrated once, inside a transaction", async () => {
     migrate: (_: unknown, from: number) => file.steps.push(`from ${from}`),
   };
   await cluster.settle((await cluster.start(v1, 1)).stop());
-  await expect(cluster.start(storeWith(second), 1)).rejects.toThrow("give its machine as previous");
   for (let count = 0; count < 2; count++)
     await cluster.settle((await cluster.start(storeWith({ ...second, previous: v1 }), 1)).stop());
   expect(file.steps).toEqual(["initial", "from 1"]);

@@ -31,7 +31,15 @@ const STEP_BACK_MS = 200;
 const DEFAULT_TIMEOUT_MS = 60_000;
 
 /** A process that runs holds the directory. */
-export class DirectoryInUseError extends StorageError {}
+export class DirectoryInUseError extends StorageError {
+  constructor(
+    message: string,
+    file: string,
+    readonly isOwnProcess: boolean,
+  ) {
+    super(message, file);
+  }
+}
 
 export interface LockWaiting {
   /** ms to wait for an owner in another container or on another host to end. Default 60,000. */
@@ -180,6 +188,9 @@ function describe(directory: string, { owner }: FoundLock, isHere: boolean): str
 
 function inUse(directory: string, lock: FoundLock, isHere: boolean, timeoutMs: number): StorageError {
   const waited = isHere || timeoutMs === 0 ? "" : `, which has not ended within ${timeoutMs / 1000} s`;
-  const hint = `Stop it, or choose another directory. If it is not a node, remove ${lock.file}`;
-  return new DirectoryInUseError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file);
+  const isOwnProcess = isHere && lock.owner.pid === process.pid;
+  const hint = isOwnProcess
+    ? "Stop the node that this process has started there, or choose another directory"
+    : `Stop it, or choose another directory. If it is not a node, remove ${lock.file}`;
+  return new DirectoryInUseError(`${describe(directory, lock, isHere)}${waited}. ${hint}.`, lock.file, isOwnProcess);
 }
