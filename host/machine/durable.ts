@@ -13,6 +13,7 @@ import {
   type MaybePromise,
   type Queries,
   type QueriesFor,
+  type TaggedDefinition,
 } from "./machine.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 
@@ -51,6 +52,7 @@ export function defineDurableMachine<
   I extends Inputs = NoInputs,
   S extends InputSchema | undefined = undefined,
   D extends string = string,
+  T extends string = string,
 >(
   definition: DurableDefinition<
     Store,
@@ -59,7 +61,8 @@ export function defineDurableMachine<
     I,
     S
   > &
-    KnownNames<D, I, C, Q>,
+    KnownNames<D, I, C, Q> &
+    TaggedDefinition<T, C, Q, I, S>,
 ): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
   definition: DurableDefinition<Store, C, Q>,

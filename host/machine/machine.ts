@@ -32,6 +32,7 @@ interface Handlers<State, Input = unknown, Caller = unknown> {
   query(state: State, input: Input, ...context: never[]): unknown;
   queryWithCaller(state: State, input: Input, context: QueryContext<Caller>): unknown;
   due(state: State): MaybePromise<number | null | undefined>;
+  tags(input: Input, context: QueryContext<Caller> & { readonly result: unknown }): readonly string[];
 }
 
 /** The commands of a machine, by name. Each may change the state. */
@@ -42,6 +43,8 @@ export type Commands<State, Input = unknown, Caller = unknown> = Readonly<
 export type Queries<State, Input = unknown> = Readonly<Record<string, Handlers<State, Input>["query"]>>;
 /** The timers of a machine, by the name of a command. None may change the state. */
 export type Due<State> = Readonly<Record<string, Handlers<State>["due"]>>;
+/** The tag functions of a machine, by the name of a command or a query. */
+export type Tags = Readonly<Record<string, Handlers<unknown>["tags"]>>;
 
 /** Any name. The intersection keeps the names with a schema from merging into `string`. */
 type NameIn<I> = keyof I | (string & {});
@@ -66,6 +69,30 @@ export interface KnownNames<D extends string, I, C, Q> {
 type Without<Names extends PropertyKey, Known> = string extends Names
   ? unknown
   : { readonly [Name in Exclude<Names, Known>]?: never };
+
+/** The field `tags` of a definition, with the names `T`. Its types follow from the handlers and the schemas. */
+export interface TaggedDefinition<T extends string, C, Q, I, S> {
+  /**
+   * For a query, what it shows; for a command, what it may have changed. After a command, a member reruns only the live queries that share
+   * a tag with it. A command or query without an entry matches everything. Put this field after `commands` and `queries`.
+   * @example tags: { inbox: (_, { caller }) => [`inbox/${caller?.id}`], send: ({ to }) => [`inbox/${to}`] }
+   */
+  readonly tags?: TagsFor<T, C, Q, I, S> & NoInfer<Without<T, keyof C | keyof Q>>;
+}
+type TagsFor<T extends string, C, Q, I, S> = {
+  readonly [Name in T]?: (
+    input: Name extends keyof I ? OutputOf<I, Name> : InputIn<C, Name> | InputIn<Q, Name>,
+    context: QueryContext<CallerOf<S>> & (Name extends keyof Q ? Partial<ResultIn<C, Name>> : ResultIn<C, Name>),
+  ) => readonly string[];
+};
+type InputIn<H, Name> = Name extends keyof H
+  ? H[Name] extends (state: never, ...rest: infer Rest) => unknown
+    ? Rest[0]
+    : never
+  : never;
+type ResultIn<C, Name> = Name extends keyof C
+  ? { readonly result: C[Name] extends (...all: never[]) => infer Result ? Awaited<Result> : never }
+  : unknown;
 
 /** The fields that the definitions of all kinds share. */
 export interface BaseDefinition<C, Q, State = never, I = Inputs, S = InputSchema> {
@@ -106,6 +133,7 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly inputs?: Inputs | undefined;
   readonly caller?: InputSchema<Caller, unknown> | undefined;
   readonly due?: Due<State> | undefined;
+  readonly tags?: Tags | undefined;
   /** Draws an input for each command and query. `simulate` uses these unless it is given its own. */
   readonly generate?: Readonly<Record<string, (random: { below(bound: number): number; float(): number }) => unknown>>;
   /**
@@ -199,7 +227,7 @@ export interface CommandIsolation {
 /** Names are stored with a length of one byte. */
 const MAX_NAME_BYTES = 255;
 const MAX_VERSION = 0xffffffff;
-const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "caller", "due"];
+const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inputs", "caller", "due", "tags"];
 
 /**
  * Checks the fields that all kinds share, and fills in their defaults.
@@ -208,12 +236,12 @@ const BASE_FIELDS = ["name", "version", "previous", "commands", "queries", "inpu
  * @throws {TypeError | RangeError} that names the field
  */
 export function checkDefinition<C, Q, State>(
-  definition: BaseDefinition<C, Q, State>,
+  definition: BaseDefinition<C, Q, State> & { readonly tags?: Tags },
   functions: Readonly<Record<string, boolean>>,
   others: readonly string[] = [],
 ) {
   expectObject("the definition of a machine", definition);
-  const { caller, commands, due, inputs, name, previous, queries = {} as Q, version = 1 } = definition;
+  const { caller, commands, due, inputs, name, previous, queries = {} as Q, tags, version = 1 } = definition;
   expectText("the name of a machine", name);
   const what = `machine "${name}"`;
   expectKnownFields(what, definition, [...BASE_FIELDS, ...Object.keys(functions), ...others]);
@@ -233,13 +261,18 @@ export function checkDefinition<C, Q, State>(
   }
   checkHandlers("commands", what, commands);
   checkHandlers("queries", what, queries);
-  if (inputs !== undefined) checkInputs(what, inputs, Object.keys({ ...commands, ...queries } as object));
+  const names = Object.keys({ ...commands, ...queries } as object);
+  if (inputs !== undefined) checkInputs(what, inputs, names);
   if (caller !== undefined) expectSchema(`caller of ${what}`, caller);
   if (due !== undefined) {
     checkHandlers("due", what, due);
     expectNames("due", what, due, "command", Object.keys(commands as object));
   }
-  return { name, version, previous, commands, queries, inputs, caller, due };
+  if (tags !== undefined) {
+    checkHandlers("tags", what, tags);
+    expectNames("tags", what, tags, "command or query", names);
+  }
+  return { name, version, previous, commands, queries, inputs, caller, due, tags };
 }
 
 /** @throws {TypeError} */

@@ -14,6 +14,7 @@ import {
   type Queries,
   type QueriesFor,
   type StateStore,
+  type TaggedDefinition,
   type Undo,
 } from "./machine.js";
 import type { WithNewFields } from "./new-fields.js";
@@ -56,6 +57,7 @@ export function defineMachine<
   S extends InputSchema | undefined = undefined,
   Initial = unknown,
   D extends string = string,
+  T extends string = string,
 >(
   definition: MachineDefinition<
     WithNewFields<State, NoInfer<Initial>>,
@@ -64,7 +66,8 @@ export function defineMachine<
     I,
     P,
     S
-  > & { initial(): Initial } & KnownNames<D, I, C, Q>,
+  > & { initial(): Initial } & KnownNames<D, I, C, Q> &
+    TaggedDefinition<T, C, Q, I, S>,
 ): Machine<WithNewFields<State, Initial>, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineMachine<State, C extends Commands<State>, Q extends Queries<State>>(
   definition: MachineDefinition<State, C, Q>,
