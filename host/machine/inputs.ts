@@ -57,6 +57,12 @@ export function validateCaller({ caller: schema }: Pick<Machine, "caller">, call
   return schema === undefined || caller === undefined ? undefined : validate(schema, caller, undefined);
 }
 
+/** The only safe way to run a schema: the standard entry of zod loses the rejections of asynchronous checks. */
+export function runSchema(schema: InputSchema<unknown, unknown>, value: unknown): MaybePromise<SchemaResult> {
+  const standard = schema["~standard"];
+  return standard.vendor === "zod" ? validateWithZod(schema, value) : standard.validate(value);
+}
+
 /** @param name of the command or query; undefined for a caller */
 function validate(
   schema: InputSchema<unknown, unknown>,
@@ -72,8 +78,7 @@ function validate(
   };
   let result: MaybePromise<SchemaResult>;
   try {
-    const standard = schema["~standard"];
-    result = standard.vendor === "zod" ? validateWithZod(schema, value) : standard.validate(value);
+    result = runSchema(schema, value);
   } catch (error) {
     const message = refusalIn(error) ?? fail(error);
     throw inputError(name, [{ message }]);

@@ -1,6 +1,7 @@
 /** Draws the inputs and callers of one run: from functions, from arbitraries of fast-check, or from schemas. */
 
 import { reasonOf } from "../../../host/base/fs-errors.js";
+import { runSchema } from "../../../host/machine/inputs.js";
 import { isPromise } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
@@ -159,7 +160,7 @@ export class Inputs {
       const value = isUndefined ? undefined : copyValue(drawValue(schema, this.#context));
       // A replay gets no further try.
       if (this.#drawing.planned.draws.length > 0) return value;
-      const result = within(this.#environment(name), () => validator["~standard"].validate(value));
+      const result = within(this.#environment(name), () => runSchema(validator, value));
       // A draw cannot wait, so an asynchronous schema gets one try.
       if (isPromise(result)) Promise.resolve(result).catch(() => undefined);
       else if (result.issues !== undefined) this.#drawing.isRefused = true;
