@@ -4,6 +4,8 @@
  *
  * - zod starts several checks at once, and awaits them late or never. So each part's promise is marked as handled.
  * - At a synchronous error, zod 4 drops the promises that it has derived from earlier parts. So those parts stay pending instead of rejecting.
+ *
+ * The wrappers also slow down the application's own calls of a schema. So they stay only on a schema that is asynchronous.
  */
 
 type Fields = Record<string, unknown>;
@@ -23,9 +25,12 @@ const MAX_PARTS = 10_000;
 const MAX_CHILD_PARTS = 20;
 /** The kinds of parts that run the application's code. */
 const CUSTOM_KINDS = new Set<unknown>(["custom", "transform", "pipe", "ZodEffects", "ZodLazy"]);
+/** The fields of a definition that hold the application's functions. */
+const OWN_FUNCTIONS = ["fn", "transform"];
 
-const visited = new WeakSet<object>();
 const guarded = new WeakSet<Part>();
+/** The parts whose children are guarded too. */
+const expanded = new WeakSet<Part>();
 /** The clones of a schema share its definition, whose functions need only one wrapper. */
 const wrappers = new WeakSet<object>();
 /** The scopes that a synchronous error has ended. A scope is one run of a schema, or the payload that a list of checks shares. */
@@ -34,17 +39,38 @@ const failedScopes = new WeakSet<object>();
 const NO_SCOPE: object = {};
 /** The innermost scope on the stack. */
 let currentScope = NO_SCOPE;
+/** During a trial: the steps that remove its wrappers, and whether a part has returned a promise. */
+let trial: { readonly undo: (() => void)[]; hasPromise: boolean } | undefined;
 
+/** Wraps the parts of a schema for good. */
 export function handleLostRejections(schema: object): void {
-  if (visited.has(schema)) return;
-  if (hasCustomPart(schema as Part, MAX_PARTS)) guard(schema as Part);
-  visited.add(schema);
+  if (hasPart(schema as Part, isCustom, MAX_PARTS)) guard(schema as Part);
 }
 
-function hasCustomPart(schema: Part, maxParts: number): boolean {
+export function hasAsyncFunction(schema: object): boolean {
+  const isAsync = (part: Part) =>
+    OWN_FUNCTIONS.some((name) => Object(part._zod?.def?.[name])[Symbol.toStringTag] === "AsyncFunction");
+  return hasPart(schema as Part, isAsync, MAX_PARTS);
+}
+
+/** Runs a schema whose plain functions may return promises. The wrappers are removed afterwards, unless one did. */
+export function runOnTrial<T>(schema: object, run: () => T): T {
+  const outer = trial;
+  const own: typeof trial = { undo: [], hasPromise: false };
+  trial = own;
+  try {
+    handleLostRejections(schema);
+    return run();
+  } finally {
+    trial = outer;
+    if (!own.hasPromise) for (const undo of own.undo) undo();
+  }
+}
+
+function hasPart(schema: Part, matches: (part: Part) => boolean, maxParts: number): boolean {
   const parts = new Set([schema]);
   for (const part of parts) {
-    if (parts.size > maxParts || isCustom(part)) return true;
+    if (parts.size > maxParts || matches(part)) return true;
     for (const child of childrenOf(part)) parts.add(child);
   }
   return false;
@@ -72,19 +98,25 @@ function childrenOf(part: Part): Part[] {
 /** The part's children follow at its first run, so that a recursive schema is guarded as deep as its inputs go. */
 function guard(part: Part): Part {
   if (guarded.has(part)) return part;
-  guarded.add(part);
-  let hasRun = false;
+  mark(guarded, part);
   const run = (call: Call, payload?: object) => {
-    if (!hasRun) for (const child of childrenOf(part)) if (hasCustomPart(child, MAX_CHILD_PARTS)) guard(child);
-    hasRun = true;
+    if (!expanded.has(part)) {
+      for (const child of childrenOf(part)) if (hasPart(child, isCustom, MAX_CHILD_PARTS)) guard(child);
+      mark(expanded, part);
+    }
     return part._zod ? runInScope(call, payload) : runHandled(call);
   };
   wrap(part._zod ?? part, part._zod ? "run" : "_parse", (call) => run(call));
   wrap(part._zod, "check", run);
   wrap(part._zod?.def, "when", run);
-  for (const name of ["fn", "transform"]) wrap(part._zod?.def, name, (call) => runHandled(call));
+  for (const name of OWN_FUNCTIONS) wrap(part._zod?.def, name, (call) => runHandled(call));
   if (part._zod === undefined) guardGetters(part);
   return part;
+}
+
+function mark(parts: WeakSet<Part>, part: Part): void {
+  parts.add(part);
+  trial?.undo.push(() => parts.delete(part));
 }
 
 /** In zod 3, a lazy schema and a getter in a shape make a new child in each run. */
@@ -100,6 +132,7 @@ function wrap(owner: Fields | undefined, name: string, around: (call: Call, payl
   const wrapper = (...args: [object]) => around(() => method.apply(owner, args), args[0]);
   wrappers.add(wrapper);
   Reflect.set(owner, name, wrapper);
+  trial?.undo.push(() => Reflect.set(owner, name, method));
 }
 
 /** @param payload a check's payload, which is the scope of all checks in its list */
@@ -122,7 +155,10 @@ function runHandled(call: Call, scope = NO_SCOPE): unknown {
   currentScope = scope;
   try {
     const result = call();
-    if (result instanceof Promise) result.catch(() => undefined);
+    if (result instanceof Promise) {
+      result.catch(() => undefined);
+      if (trial) trial.hasPromise = true;
+    }
     return result;
   } finally {
     currentScope = outer;

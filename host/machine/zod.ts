@@ -5,7 +5,7 @@
 
 import { isPromise, type MaybePromise } from "./machine.js";
 import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
-import { handleLostRejections } from "./zod-rejections.js";
+import { handleLostRejections, hasAsyncFunction, runOnTrial } from "./zod-rejections.js";
 
 interface Payload {
   readonly value: unknown;
@@ -19,18 +19,34 @@ interface ZodSchema extends InputSchema<unknown, unknown> {
   readonly _zod?: { run?(payload: Payload, context: { async: true }): MaybePromise<Payload> };
 }
 
-const asynchronous = new WeakSet<ZodSchema>();
+/** What is known of a schema. It is on trial until it has accepted a value or returned a promise. */
+const modes = new WeakMap<ZodSchema, "synchronous" | "asynchronous">();
 
 export function validateWithZod(schema: ZodSchema, value: unknown): MaybePromise<SchemaResult> {
-  handleLostRejections(schema);
-  if (schema.safeParseAsync === undefined) return schema["~standard"].validate(value);
-  if (schema._zod?.run === undefined || asynchronous.has(schema)) return parseAsync(schema, value);
-  const payload = schema._zod.run({ value, issues: [] }, { async: true });
+  const { _zod: internals } = schema;
+  if (internals?.run === undefined || schema.safeParseAsync === undefined || modes.get(schema) === "asynchronous") {
+    markAsynchronous(schema);
+    return schema.safeParseAsync === undefined ? schema["~standard"].validate(value) : parseAsync(schema, value);
+  }
+  const run = () => (internals as Required<typeof internals>).run({ value, issues: [] }, { async: true });
+  const payload = modes.has(schema) ? run() : runOnTrial(schema, run);
+  if (isPromise(payload)) {
+    markAsynchronous(schema);
+    return payload.then((done) => (done.issues.length === 0 ? { value: done.value } : parseAsync(schema, value)));
+  }
   // A refused value is checked again, for the messages.
-  if (!isPromise(payload))
-    return payload.issues.length === 0 ? { value: payload.value } : schema["~standard"].validate(value);
-  asynchronous.add(schema);
-  return payload.then((done) => (done.issues.length === 0 ? { value: done.value } : parseAsync(schema, value)));
+  if (payload.issues.length > 0) return schema["~standard"].validate(value);
+  if (!modes.has(schema)) {
+    modes.set(schema, "synchronous");
+    // This value has not reached the function, but the next one may.
+    if (hasAsyncFunction(schema)) handleLostRejections(schema);
+  }
+  return { value: payload.value };
+}
+
+function markAsynchronous(schema: ZodSchema): void {
+  if (modes.get(schema) !== "asynchronous") handleLostRejections(schema);
+  modes.set(schema, "asynchronous");
 }
 
 async function parseAsync(schema: ZodSchema, value: unknown): Promise<SchemaResult> {

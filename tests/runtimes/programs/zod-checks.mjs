@@ -113,3 +113,19 @@ for (const z of [z4, z3]) {
   assert.throws(() => nested.parse("a"));
   assert.deepEqual(await Promise.all(own), [DOWN, DOWN]);
 }
+
+// A synchronous schema stays as it was. Plain functions that return promises are safe from the first call on.
+{
+  const name = z4.string().refine((text) => text !== "");
+  const [slow, failing] = [() => setImmediate(true), () => Promise.reject(DOWN)];
+  const inputs = { add: z4.object({ name }), look: z4.string().refine(slow).refine(failing) };
+  const functions = () => [inputs.add._zod.run, name._zod.run, name._zod.def.checks[0]._zod.def.fn];
+  const before = functions();
+  const machine = defineMachine({ name: "m", initial: () => ({}), inputs, commands: { add() {}, look() {} } });
+  const replica = await startReplica(machine, { onNotice() {} });
+  await assert.rejects(replica.commands.add({ name: "" }));
+  await replica.commands.add({ name: "ada" });
+  assert.deepEqual(functions(), before);
+  await assert.rejects(replica.commands.look("ada"), { cause: DOWN });
+  await replica.stop();
+}
