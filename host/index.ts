@@ -40,7 +40,29 @@ export { KvMachine, type KvResult } from "./kv/machine.js";
 export type { KvEntry, KvStoreResult } from "./kv/store.js";
 export { BoardIdentityFile } from "./member/directory/identity-file.js";
 export type { MemberNotice } from "./member/notices.js";
-export * from "./node/errors.js";
+export {
+  BadChangeError,
+  BadConfigurationError,
+  BusyError,
+  ChangePendingError,
+  CorruptError,
+  LostError,
+  NodeFailedError,
+  NoQuorumError,
+  NotCaughtUpError,
+  NotLeaderError,
+  NotReadyError,
+  NoVoterError,
+  OutcomeUnknownError,
+  RaftError,
+  ReadRefusedError,
+  SnapshotError,
+  StoppedError,
+  TooLargeError,
+  TransferFailedError,
+  TransferringError,
+  UnknownNodeError,
+} from "./node/errors.js";
 export {
   type ChangeOptions,
   type Corruption,
@@ -88,7 +110,7 @@ export { MemoryStorage } from "./storage/memory.js";
 export { DiskSnapshotStore, type DiskSnapshotStoreOptions } from "./storage/snapshot/disk.js";
 export { type SnapshotImage, splitImage } from "./storage/snapshot/image.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
-export * from "./storage/snapshot/store.js";
+export type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "./storage/snapshot/store.js";
 export type { TornTail } from "./storage/wal/recovery.js";
 export { type WalOptions, WalStorage } from "./storage/wal/wal.js";
 export { type ArmedTimer, ManualTimers, type ManualTimersOptions } from "./timer/manual.js";
@@ -103,9 +125,21 @@ export type {
   StateMachine,
 } from "./traits/machine.js";
 export type { Observer } from "./traits/observer.js";
-export * from "./traits/storage.js";
+export {
+  DamageError,
+  type EntryRun,
+  type HardState,
+  type OwnerNote,
+  READ_COMPACTED,
+  READ_FAILED,
+  READ_LATER,
+  type Recovered,
+  type Storage,
+  StorageError,
+  type StorageEvents,
+} from "./traits/storage.js";
 export type { Timers } from "./traits/timer.js";
-export * from "./traits/transport.js";
+export { type NodeId, type Transport, TransportError, type TransportEvents } from "./traits/transport.js";
 export { parseAddress, type SocketAddress } from "./transport/address.js";
 export {
   MemoryNetwork,

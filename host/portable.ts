@@ -15,7 +15,29 @@ export { InputError } from "./machine/inputs.js";
 export { defineMachine } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export { LostDataError } from "./member/roster.js";
-export * from "./node/errors.js";
+export {
+  BadChangeError,
+  BadConfigurationError,
+  BusyError,
+  ChangePendingError,
+  CorruptError,
+  LostError,
+  NodeFailedError,
+  NoQuorumError,
+  NotCaughtUpError,
+  NotLeaderError,
+  NotReadyError,
+  NoVoterError,
+  OutcomeUnknownError,
+  RaftError,
+  ReadRefusedError,
+  SnapshotError,
+  StoppedError,
+  TooLargeError,
+  TransferFailedError,
+  TransferringError,
+  UnknownNodeError,
+} from "./node/errors.js";
 export { RaftNode } from "./node/raft-node.js";
 export { NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
 export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
@@ -23,8 +45,20 @@ export { MemoryStorage } from "./storage/memory.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
 export { ManualTimers } from "./timer/manual.js";
 export { RealTimers } from "./timer/real.js";
-export * from "./traits/storage.js";
-export * from "./traits/transport.js";
+export {
+  DamageError,
+  type EntryRun,
+  type HardState,
+  type OwnerNote,
+  READ_COMPACTED,
+  READ_FAILED,
+  READ_LATER,
+  type Recovered,
+  type Storage,
+  StorageError,
+  type StorageEvents,
+} from "./traits/storage.js";
+export { type NodeId, type Transport, TransportError, type TransportEvents } from "./traits/transport.js";
 export { MemoryNetwork, MemoryTransport } from "./transport/memory.js";
 export { PeerRequestError, PeerRequests, RequestKind } from "./transport/requests/peer-requests.js";
 

@@ -3,13 +3,79 @@
 export { Digest } from "./base/digest.js";
 export { FaultListError, type FaultMix } from "./base/fault-list.js";
 export { LogPath, LogTree } from "./base/log-tree.js";
-export * from "./base/messages.js";
+export {
+  type Address,
+  type AppendReplySpec,
+  type AppendSpec,
+  describeConfiguration,
+  describeMessage,
+  type EntrySpec,
+  encodeAppend,
+  encodeAppendReply,
+  encodeEntries,
+  encodeVoteReply,
+  encodeVoteRequest,
+  type MemberRow,
+  membersOf,
+  type VoteRequestSpec,
+  voterSets,
+} from "./base/messages.js";
 export { Random } from "./base/random.js";
 export { type Circumstances, InvariantViolation } from "./base/violation.js";
-export * from "./checkers/behaviour.js";
-export * from "./checkers/history.js";
-export * from "./checkers/invariants.js";
-export * from "./checkers/linearizability/linearizability.js";
+export {
+  ChunksOfOneLeader,
+  Compaction,
+  LeaderStickiness,
+  Loyalty,
+  PreVote,
+  RemovedLeadersLeave,
+  VoterChanges,
+  type VoterSets,
+} from "./checkers/behaviour.js";
+export {
+  assertConsistent,
+  type Call,
+  type Completion,
+  fromJsonLines,
+  History,
+  HistoryError,
+  type Operation,
+  type OperationHandle,
+  type Result,
+  toJsonLines,
+  type Value,
+} from "./checkers/history.js";
+export {
+  AcknowledgedMatches,
+  ApplyOrder,
+  CommitQuorum,
+  CommittedLog,
+  CoreInvariants,
+  type Durable,
+  DurableBeforeSent,
+  ElectionSafety,
+  FlushOrder,
+  FlushStep,
+  LeaderAppendOnly,
+  LeaderCompleteness,
+  LinearizableReads,
+  Monotonic,
+  OneVoteATerm,
+  Rules,
+  SnapshotsAgree,
+  StateMachineSafety,
+} from "./checkers/invariants.js";
+export {
+  type CheckResult,
+  checkLinearizable,
+  DEFAULT_LIMITS,
+  type Effect,
+  type Explanation,
+  type Limits,
+  type Model,
+  registerModel,
+  type Undecided,
+} from "./checkers/linearizability/linearizability.js";
 export type { ConformanceCase } from "./conformance/case.js";
 export { type StorageFixture, type StoragePlace, storageConformance } from "./conformance/storage.js";
 export { type TransportFixture, type TransportPlace, transportConformance } from "./conformance/transport.js";
@@ -18,26 +84,61 @@ export { formatFaultMix, parseFaultMix, weightsOf } from "./core-world/faults/fa
 export { FAULTS, type Fault, RARER_FAULTS, USUAL_FAULTS } from "./core-world/faults/faults.js";
 export { type Applied, RecordingMachine, type SimMachine } from "./core-world/machine.js";
 export type { NodeSetup } from "./core-world/node/setup.js";
-export * from "./core-world/run.js";
+export {
+  MAX_NODES,
+  MEMBERSHIPS,
+  type Membership,
+  MOST_NODES,
+  ROOMY_CAPACITY,
+  runSimulation,
+  type Settings,
+  SimulationError,
+  type SimulationOptions,
+  type SimulationResult,
+  TINY_CAPACITY,
+} from "./core-world/run.js";
 export { type SettingsOptions, settle } from "./core-world/settings.js";
 export { FailingEffect, SimNode } from "./core-world/sim-node.js";
 export { World, type WorldOptions } from "./core-world/world.js";
-export type * from "./engines/core-under-test.js";
+export type { CoreEffects, CoreState, CoreUnderTest, NodeUnderTest, Region } from "./engines/core-under-test.js";
 export { V8Core } from "./engines/v8-core.js";
-export * from "./real-time/index.js";
 export {
+  type CheckerOptions,
+  type Life,
+  Links,
+  MAX_REAL_TIME_NODES,
+  MAX_REAL_TIME_SECONDS,
+  MOST_REAL_TIME_NODES,
   MOST_REAL_TIME_NODES as MOST_TIMEFULL_NODES,
+  MOST_REAL_TIME_SECONDS,
   MOST_REAL_TIME_SECONDS as MOST_TIMEFULL_SECONDS,
+  type NodeIncarnation,
+  PatienceError,
+  REAL_TIME_CAPACITY,
   /** @deprecated Use `REAL_TIME_CAPACITY`. */
   REAL_TIME_CAPACITY as TIMEFULL_CAPACITY,
+  REAL_TIME_FAULTS,
   REAL_TIME_FAULTS as TIMEFULL_FAULTS,
+  RealTimeChecker,
+  RealTimeCluster,
   RealTimeCluster as TimefullCluster,
+  type RealTimeFault,
   type RealTimeFault as TimefullFault,
+  type RealTimeNodeOptions,
   type RealTimeNodeOptions as TimefullNodeOptions,
+  type RealTimeOptions,
   type RealTimeOptions as TimefullOptions,
+  type RealTimeRunOptions,
   type RealTimeRunOptions as TimefullRunOptions,
+  type RealTimeRunResult,
   type RealTimeRunResult as TimefullRunResult,
+  runRealTime,
   runRealTime as runTimefull,
+  TRANSPORTS,
+  type TransportName,
+  WaitTimeoutError,
+  Watch,
+  type WatchOptions,
 } from "./real-time/index.js";
 export type {
   Arbitrary,
