@@ -9,6 +9,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join } from "node:path";
 import { embedCore } from "./embed-core.mjs";
 import { withLock } from "./lock.mjs";
+import { ignoreUnreachableDeclarations } from "./package/declarations.mjs";
 import { progress, ROOT, runNode } from "./process.mjs";
 
 /**
@@ -22,6 +23,7 @@ import { progress, ROOT, runNode } from "./process.mjs";
  * @property {(source: string) => readonly string[]} outputsOf The outputs of one source alone: removed with it.
  * @property {readonly [string, ...string[]]} command
  * @property {readonly string[]} afresh Further arguments to make all outputs anew.
+ * @property {() => void} [finish] Runs when the command has succeeded.
  */
 
 /**
@@ -85,6 +87,7 @@ const BUILD_STEPS = [
     // The pages' types are those of a browser; they are checked against what the rest is compiled to.
     command: ["node_modules/typescript-native/bin/tsc", "--build", ...PAGES, "--pretty", "false"],
     afresh: ["--force"],
+    finish: ignoreUnreachableDeclarations,
   },
   {
     name: "command",
@@ -194,6 +197,7 @@ async function runStep(step) {
   const all = stamp.isInFlight ? [...args, ...step.afresh] : args;
   const { status, output } = await runNode(compiler, all, { capture: true });
   const ok = status === 0;
+  if (ok) step.finish?.();
   writeStamp(step, ok ? { files, content } : { files });
   return { name: step.name, ok, output };
 }
