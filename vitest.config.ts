@@ -4,13 +4,11 @@
  */
 
 import { availableParallelism } from "node:os";
-import { relative } from "node:path";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
-import { finishedFiles, REST_FLAG } from "./host/tools/testing/quick-record.mjs";
-import { LONG_FILES, TIER_VARIABLE } from "./host/tools/testing/tiers.mjs";
+import { CURRENT_TIER, includes, LONG_FILES, OWN_SUITES, QUICK_FILES } from "./host/tools/testing/tiers.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 300_000;
@@ -30,30 +28,21 @@ const APART = [
 /** Files that wait for the processes that they start. */
 const WAITING = /[\\/]tests[\\/](e2e|firmware|smoke)[\\/]/;
 
-const isQuick = process.env[TIER_VARIABLE] === "quick";
-const isRest = process.argv.includes(REST_FLAG);
+const isQuick = CURRENT_TIER === "quick";
+const apart = APART.filter((file) => !isQuick || QUICK_FILES.includes(file));
+const together = isQuick ? QUICK_FILES : [ALL];
 
 const exclude = [
   ...configDefaults.exclude,
-  "tests/sim/explorer/browser/**",
-  "tests/e2e/etcd/**",
-  "tests/e2e/guide/**",
-  "tests/e2e/kubernetes/**",
-  "tests/e2e/upgrade/**",
-  "tests/runtimes/**",
-  ...(isQuick ? LONG_FILES : []),
+  ...Object.values(OWN_SUITES).map((directory) => `${directory}/**`),
+  ...(includes(CURRENT_TIER, "long") ? [] : LONG_FILES),
   ...skippedOn().flatMap(({ files }) => files),
-  ...(isRest ? finishedFiles().map((file) => relative(".", file)) : []),
 ];
 const common = {
   pool: "forks" as const,
   testTimeout: TIMEOUT,
   hookTimeout: TIMEOUT,
-  setupFiles: [
-    "tests/support/held-output.ts",
-    "tests/support/wait-bounds.ts",
-    ...(isRest ? ["tests/support/passed-before.ts"] : []),
-  ],
+  setupFiles: ["tests/support/held-output.ts", "tests/support/wait-bounds.ts"],
   expect: { poll: { timeout: 60_000 } },
   // What is built is loaded as Node loads it.
   server: { deps: { external: [/\/(dist|build)\//] } },
@@ -81,10 +70,10 @@ export default defineConfig({
     slowTestThreshold: TIMEOUT,
     sequence: { sequencer: Sequencer },
     projects: [
-      { test: { ...common, name: "apart", include: APART, exclude } },
+      { test: { ...common, name: "apart", include: apart, exclude } },
       {
         plugins,
-        test: { ...common, name: "together", include: [ALL], exclude: [...exclude, ...APART], isolate: false },
+        test: { ...common, name: "together", include: together, exclude: [...exclude, ...APART], isolate: false },
       },
     ],
   },

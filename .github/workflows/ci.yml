@@ -12,7 +12,7 @@ permissions:
   contents: read
 
 jobs:
-  quick:
+  portable:
     strategy:
       fail-fast: false
       matrix:
@@ -24,9 +24,20 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 20
-      - run: npm test
+      - run: npm test -- --portable
 
+  # Together, these jobs run the parts of .ci/run that the job above does not. Once a week, they run the last tier.
   long:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { parts: firmware vitest --shard=1/3, weekly: spec }
+          - { parts: firmware vitest --shard=2/3, weekly: spec }
+          - { parts: firmware vitest --shard=3/3, weekly: spec }
+          - { parts: firmware firmware-c fuzz-targets guide upgrade }
+          - { parts: campaign, weekly: etcd kubernetes windows }
+          - { parts: runtimes package reference explorer }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container: rust:1-bookworm
@@ -41,7 +52,7 @@ jobs:
         with:
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
-      - run: bash .ci/run
+      - run: npm test -- --long ${{ matrix.parts }}
         if: github.event_name == 'push' || github.event_name == 'pull_request'
-      - run: npm run test:all
+      - run: npm test -- --all ${{ matrix.parts }} ${{ matrix.weekly }}
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -19,9 +19,9 @@ jobs:
           node-version: 20
       - name: The tag names the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
-      - run: npm test
+      - run: npm test -- --portable
       - run: npm test package
       - run: npm pack
-      - run: gh release create "$GITHUB_REF_NAME" metalraft-*.tgz --verify-tag --notes "Read docs/reference/releases.md before you upgrade."
+      - run: gh release create "$GITHUB_REF_NAME" metalraft-*.tgz --verify-tag --notes "Read CHANGELOG.md before you upgrade."
         env:
           GH_TOKEN: ${{ github.token }}

@@ -14,9 +14,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   start [arguments]     build, then run a three-node durable cluster on loopback (metalraft cluster)
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run benchmarks; --help lists them
-  test [part ...]       build, then run the quick tests, or the named parts; with --long, install programs and run all tests
-                        of our own code; with --all, also those with outside counterparts; with --rest, all but what the last
-                        npm test has passed
+  test [part|path ...]  build, then run the quick tests, the named parts, or the tests under a path; --portable, --long and
+                        --all choose a larger tier, and the last two install the programs that it needs
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   fuzz-firmware [target ...]
                         build, then run libFuzzer on the firmware's parsers; takes --seconds n
@@ -108,9 +107,7 @@ const TASKS = {
   },
   async test(args) {
     const { test } = await import("./testing/test.mjs");
-    const names = args.filter((argument) => !["--long", "--all", "--rest"].includes(argument));
-    const tier = args.includes("--all") ? "all" : names.length < args.length ? "long" : "quick";
-    process.exitCode = (await test(names, tier, args.includes("--rest"))) ? 0 : 1;
+    process.exitCode = (await test(args)) ? 0 : 1;
   },
   async build() {
     const { buildOrThrow } = await import("./build.mjs");

@@ -72,8 +72,8 @@ export async function checkHost(
   { worlds }: CheckRuns,
 ): Promise<Finding> {
   if (check === "tests") {
-    // The test of a rule may be a long one.
-    const env = { METALRAFT_TESTS: "long" };
+    // The test of a rule may be a long one, or need its full size.
+    const env = { METALRAFT_TESTS: "all" };
     return runTests({ root: directory, directory, env, files: tests, title, together: false, limit: LIMITS.tests });
   }
   const module = join(directory, "build/metalraft.wasm");

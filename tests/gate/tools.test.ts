@@ -11,7 +11,7 @@ import { withLock } from "../../host/tools/lock.mjs";
 import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
-import { conclude } from "../../host/tools/testing/test.mjs";
+import { conclude, planRun } from "../../host/tools/testing/test.mjs";
 import { readVitest } from "../../host/tools/testing/vitest.mjs";
 import { jsonOf, runProcess, temporaryDirectory } from "../support/processes/harness.js";
 
@@ -225,17 +225,6 @@ describe("the end of npm test", () => {
     });
   });
 
-  it("names the parts of the later tiers, which fail no run", () => {
-    const { ok, text } = conclude(
-      [passed],
-      true,
-      PARTS.filter(({ name }) => ["firmware", "spec"].includes(name)),
-    );
-    expect(text).toContain("left out: firmware, and the long tests. bash .ci/run");
-    expect(text).toContain("left out: spec, and further engines. npm run test:all");
-    expect(ok).toBe(true);
-  });
-
   it("takes a part left out for a failure under CI only", () => {
     expect(conclude([passed, leftOut], false).ok).toBe(true);
     expect(conclude([passed, leftOut], true).ok).toBe(false);
@@ -246,7 +235,7 @@ describe("the end of npm test", () => {
 describe("the package's files", () => {
   const whole = [
     ...["package.json", "README.md", "LICENSE", "build/metalraft.wasm"],
-    ...["build/packages/LICENCES.md", "build/program/main.js"],
+    ...["build/packages/LICENCES.md", "build/program/page.js"],
     "dist/host/cli/main.js",
     ...["firmware/ports/esp-idf/main/main.c", "firmware/ports/esp-idf/sdkconfig.defaults"],
     ...["docs/guide/embedding.md", "docs/guide/operations.md"],
@@ -322,4 +311,23 @@ it("a build of the firmware begins anew once its directory has been moved or cop
   expect(wasMoved(directory)).toBe(false);
   cache("/elsewhere/build/firmware/posix-fast");
   expect(wasMoved(directory)).toBe(true);
+});
+
+describe("the arguments of npm test", () => {
+  const partsOf = (...args: string[]) => planRun(args).parts.map(({ name }) => name);
+
+  it("choose a tier, or the tests under a path", () => {
+    expect(partsOf()).toEqual(["build", "vitest", "as-pect"]);
+    expect(partsOf("--portable")).toContain("style");
+    expect(partsOf("tests/core")).toEqual(["build", "vitest"]);
+    expect(planRun(["tests/core"])).toMatchObject({ tier: "long", selection: ["tests/core"] });
+    expect(() => planRun(["tests/cor"])).toThrow("tests/cor does not exist");
+    expect(() => planRun(["./tests/runtimes/"])).toThrow("npm test -- --long runtimes");
+  });
+
+  it("name every part in the workflow on GitHub", () => {
+    const jobs = readFileSync(".github/workflows/ci.yml", "utf8").match(/\{ parts:.*/g) ?? [];
+    const named = [...partsOf("--portable"), ...jobs.flatMap((job) => job.split(/[ ,]/))];
+    expect(named).toEqual(expect.arrayContaining(partsOf("--all")));
+  });
 });

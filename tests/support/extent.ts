@@ -1,22 +1,24 @@
 /** The extent of a test run, which follows from its tier (host/tools/testing/tiers.mjs). */
 
 import { type TestAPI, test } from "vitest";
-import { getCurrentTest } from "vitest/suite";
-import { includes, TIER_VARIABLE } from "../../host/tools/testing/tiers.mjs";
+import { CURRENT_TIER, includes } from "../../host/tools/testing/tiers.mjs";
 
-/** Whether this run takes all tests of the project's own code. It chooses which tests exist. */
-export const TAKES_ALL = includes(process.env[TIER_VARIABLE], "long");
+/** Whether this run includes the long tests, as CI does. */
+export const TAKES_ALL = includes(CURRENT_TIER, "long");
 
-/** Whether this run also takes the outside counterparts. */
-export const TAKES_COUNTERPARTS = includes(process.env[TIER_VARIABLE], "all");
+/** Whether this is `npm run test:all`, with further seeds, sizes, engines and runtimes, and the outside counterparts. */
+export const TAKES_COUNTERPARTS = includes(CURRENT_TIER, "all");
 
-/** The size of the running test. Such a test runs again after `npm test`, at full size. */
+/** Chooses a test's size or its cases. Only `npm run test:all` takes the larger choice. */
 export function byExtent<T>(choice: { readonly quick: T; readonly all: T }): T {
-  const running = getCurrentTest();
-  if (running === undefined) throw new Error("byExtent belongs inside a test: choose among tests with TAKES_ALL");
-  Object.assign(running.meta, { isScaled: true });
-  return TAKES_ALL ? choice.all : choice.quick;
+  return TAKES_COUNTERPARTS ? choice.all : choice.quick;
 }
 
-/** A test that takes many seconds, in a file whose other tests cover its area: `npm test` skips it. */
-export const longTest: TestAPI = test.runIf(TAKES_ALL) as TestAPI;
+/** Defines nothing, also through `each` and the like. So a test of a later tier is not reported as skipped. */
+const noTest: TestAPI = new Proxy(test, { apply: () => noTest, get: () => noTest });
+
+/** A test that takes many seconds, in a file whose other tests cover its area. It runs from the long tier on. */
+export const longTest = TAKES_ALL ? test : noTest;
+
+/** A test that only `npm run test:all` runs. */
+export const exhaustiveTest = TAKES_COUNTERPARTS ? test : noTest;

@@ -24,7 +24,7 @@ async function hasLibFuzzer() {
 }
 
 /** @type {import("../firmware.mjs").Image} */
-const IMAGE = {
+export const FUZZ_IMAGE = {
   name: "fuzz",
   port: "fuzz",
   engine: "hybrid",
@@ -52,9 +52,9 @@ export async function fuzzFirmware(args) {
     throw new Error(`--seconds is ${JSON.stringify(seconds)}: give a whole number above 0`);
   const unknown = positionals.find((name) => !TARGETS.includes(name));
   if (unknown !== undefined) throw new Error(`there is no target ${unknown}: there are ${TARGETS.join(", ")}`);
-  const line = await missing([IMAGE]);
+  const line = await missing([FUZZ_IMAGE]);
   if (line !== undefined) throw new Error(`programs are missing: install them with ${line}`);
-  const [built] = await buildFirmware([IMAGE]);
+  const [built] = await buildFirmware([FUZZ_IMAGE]);
   if (built?.ok !== true) throw new Error(`the targets do not compile:\n${built?.output}`);
   let isClean = true;
   for (const name of positionals.length > 0 ? positionals : TARGETS) isClean = (await fuzz(name, seconds)) && isClean;

@@ -10,7 +10,6 @@ import { stripVTControlCharacters } from "node:util";
 import { build } from "../build.mjs";
 import { style } from "../lint/lint.mjs";
 import { runNode } from "../process.mjs";
-import { REST_FLAG } from "./quick-record.mjs";
 import { runVitest } from "./vitest.mjs";
 
 /** @import { Tier } from "./tiers.mjs" */
@@ -21,7 +20,6 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} failed
  * @property {number} [skipped]
  * @property {readonly string[]} [failures] A text for each failure that has a name.
- * @property {import("./quick-record.mjs").PassedFiles} [files] Of a run of vitest.
  *
  * @typedef {object} Part
  * @property {string} name Its name on the command line and in the summary.
@@ -29,10 +27,10 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
  * @property {Tier} tier The first tier that runs it. A run that names it runs it in any case.
- * @property {boolean} [isScaled] `npm test` runs only some of it.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
- * @property {(tier: Tier, isRest: boolean) => Promise<Tally>} run Shows what failed on standard error.
+ * @property {(tier: Tier, selection: readonly string[]) => Promise<Tally>} run Shows what failed on standard error. The selection
+ *   has paths and `--shard` for vitest's main suite.
  */
 
 /**
@@ -171,10 +169,10 @@ async function firmwareIsMissing() {
   return missing();
 }
 
-/** @returns {Promise<Tally>} */
-async function compileFirmware() {
+/** @param {readonly import("../firmware.mjs").Image[]} [images] */
+async function compileFirmware(images) {
   const { buildFirmware } = await import("../firmware.mjs");
-  const outcomes = await buildFirmware();
+  const outcomes = await buildFirmware(images);
   return sum(outcomes.map(({ name, ok, output }) => verdict(ok, `${name}:\n${output}`)));
 }
 
@@ -222,6 +220,17 @@ async function runFirmwareTests() {
   return runThem();
 }
 
+async function fuzzerIsMissing() {
+  const { missing } = await import("../firmware.mjs");
+  const { FUZZ_IMAGE } = await import("../firmware/firmware-fuzz.mjs");
+  return missing([FUZZ_IMAGE]);
+}
+
+async function compileFuzzTargets() {
+  const { FUZZ_IMAGE } = await import("../firmware/firmware-fuzz.mjs");
+  return compileFirmware([FUZZ_IMAGE]);
+}
+
 async function tlcIsMissing() {
   const { missing } = await import("../tlc/setup.mjs");
   return missing();
@@ -234,19 +243,19 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** How many seeds the campaign runs. Together they reach every rare path. */
-const CAMPAIGN_RUNS = 6000;
+/** How many seeds the campaign runs. The larger number reaches every rare path. */
+const CAMPAIGN_RUNS = { long: 1000, all: 6000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
 
 /**
- * The same seeds on every machine. A broken rule fails it, and so does a rare path that no seed reaches.
+ * The same seeds on every machine. A broken rule fails it, and in the last tier so does a rare path that no seed reaches.
  * @returns {Promise<Tally>}
  */
-async function runCampaign() {
+async function runCampaign(/** @type {Tier} */ tier) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
-    const runs = CAMPAIGN_RUNS;
+    const runs = CAMPAIGN_RUNS[tier === "all" ? "all" : "long"];
     const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
     const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
@@ -282,7 +291,7 @@ export const PARTS = [
     title: "the firmware's ports compile",
     cores: 2,
     missing: firmwareIsMissing,
-    run: compileFirmware,
+    run: () => compileFirmware(),
   },
   {
     name: "spec",
@@ -300,8 +309,7 @@ export const PARTS = [
     cores: 2,
     // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
-    isScaled: true,
-    run: (tier, isRest) => runVitest(tier, ...(isRest ? [REST_FLAG] : [])),
+    run: (tier, selection) => runVitest(tier, ...selection),
   },
   {
     name: "campaign",
@@ -355,12 +363,12 @@ export const PARTS = [
   },
   {
     name: "windows",
-    tier: "long",
+    tier: "all",
     title: "the storage tests on a disk with the rules of Windows",
     cores: 1,
     run: () => runVitest("quick", "--config", "tests/host/storage/vitest.config.ts"),
   },
-  { name: "style", tier: "quick", title: "lint and format", cores: 1, run: checkStyle },
+  { name: "style", tier: "portable", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", tier: "quick", title: "white-box tests of the core", cores: 1, run: runAsPect },
   { name: "package", tier: "long", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
   {
@@ -372,8 +380,17 @@ export const PARTS = [
     run: runFirmwareTests,
   },
   {
+    name: "fuzz-targets",
+    tier: "long",
+    title: "the firmware's fuzz targets compile",
+    cores: 1,
+    after: ["firmware"],
+    missing: fuzzerIsMissing,
+    run: compileFuzzTargets,
+  },
+  {
     name: "generated",
-    tier: "quick",
+    tier: "portable",
     title: "generated files agree with their sources",
     cores: 1,
     run: checkGenerated,

@@ -3,14 +3,15 @@
  * took and, in the last line, how many tests passed and failed.
  */
 
+import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { join, resolve } from "node:path";
 import { allowInstalling } from "../packages.mjs";
-import { progress } from "../process.mjs";
+import { progress, ROOT } from "../process.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
-import { readQuickRecord, writeQuickRecord } from "./quick-record.mjs";
 import { runSideBySide } from "./schedule.mjs";
-import { includes } from "./tiers.mjs";
+import { includes, OWN_SUITES, TIERS } from "./tiers.mjs";
 
 /** @import { Part, Tally } from "./parts.mjs" */
 /** @import { Tier } from "./tiers.mjs" */
@@ -18,8 +19,7 @@ import { includes } from "./tiers.mjs";
 /** The part that all others need. */
 const BUILD = "build";
 
-/** For the summary: the further tests of each later tier, and its command. */
-const LATER_TIERS = { long: "and the long tests. bash .ci/run", all: "and further engines. npm run test:all" };
+const MORE_TESTS = "more tests: npm test -- DIRECTORY, bash .ci/run, npm run test:all";
 
 /**
  * @typedef {object} Result
@@ -46,10 +46,10 @@ function missingAfterInstalling({ missing = async () => undefined }) {
 /**
  * @param {Part} part
  * @param {Tier} tier
- * @param {boolean} isRest
+ * @param {readonly string[]} selection
  * @returns {Promise<Result>}
  */
-async function runPart(part, tier, isRest) {
+async function runPart(part, tier, selection) {
   const { name } = part;
   const begun = performance.now();
   const ended = (/** @type {Tally} */ tally, /** @type {string | undefined} */ leftOut = undefined) => {
@@ -60,7 +60,7 @@ async function runPart(part, tier, isRest) {
     const leftOut = await missingAfterInstalling(part);
     if (leftOut !== undefined) return ended({ passed: 0, failed: 0 }, leftOut);
     progress(`${name}: ${part.title}`);
-    return ended(await part.run(tier, isRest));
+    return ended(await part.run(tier, selection));
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ended({ passed: 0, failed: 1 });
@@ -77,7 +77,7 @@ function chosenParts(names, tier) {
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new Error(`no part of the tests is called "${unknown}": there are ${known.join(", ")}`);
-  if (names.length > 0) return PARTS.filter(({ name }) => names.includes(name));
+  if (names.length > 0) return PARTS.filter(({ name }) => name === BUILD || names.includes(name));
   return PARTS.filter((part) => includes(tier, part.tier));
 }
 
@@ -101,19 +101,14 @@ function underCi() {
  * The final summary, and whether the run has passed.
  * @param {readonly Result[]} results
  * @param {boolean} ci Whether a part left out is a failure.
- * @param {readonly Part[]} [notRun] The parts of the later tiers.
  * @returns {{ text: string, ok: boolean }}
  */
-export function conclude(results, ci, notRun = []) {
+export function conclude(results, ci) {
   const { passed, failed } = sum(results.map(({ tally }) => tally));
   const leftOut = results.some((result) => result.leftOut !== undefined);
   // The output of an early part is far above by now.
   const failures = results.flatMap(({ tally }) => tally.failures ?? []).map((line) => `failed: ${line}`);
   const lines = [...failures, ...results.map(summaryLine)];
-  for (const [tier, rest] of Object.entries(LATER_TIERS)) {
-    const names = notRun.filter((part) => part.tier === tier).map(({ name }) => name);
-    if (names.length > 0) lines.push(`left out: ${names.join(", ")}, ${rest} installs their programs and runs them`);
-  }
   const text = `\n${lines.join("\n")}\n\n${passed} passed, ${failed} failed\n`;
   return { text, ok: failed === 0 && !(leftOut && ci) };
 }
@@ -133,38 +128,47 @@ async function announceInstalling(parts) {
   allowInstalling(true);
 }
 
-/** @returns {Result} */
-function quickResult() {
-  const { passed, seconds } = readQuickRecord();
-  return { name: "npm test", leftOut: undefined, tally: { passed, failed: 0 }, seconds };
+/**
+ * Reads the arguments of `npm test`: a tier as a flag, names of parts, and paths or `--shard=1/3` for vitest's main suite.
+ * @param {readonly string[]} args
+ * @returns {{ tier: Tier, parts: readonly Part[], selection: readonly string[] }}
+ */
+export function planRun(args) {
+  const selection = args.filter((argument) => /[\\/]/.test(argument));
+  const names = args.filter(
+    (argument) => !selection.includes(argument) && !TIERS.some((tier) => argument === `--${tier}`),
+  );
+  const tier = TIERS.findLast((each) => args.includes(`--${each}`)) ?? (selection.length > 0 ? "long" : "quick");
+  for (const path of selection.filter((argument) => !argument.startsWith("--"))) checkPath(path);
+  return { tier, parts: chosenParts(selection.length > 0 ? ["vitest", ...names] : names, tier), selection };
+}
+
+/** @param {string} path */
+function checkPath(path) {
+  const whole = resolve(ROOT, path);
+  if (!existsSync(whole)) throw new Error(`${path} does not exist: name a directory or a file under tests/`);
+  for (const [name, directory] of Object.entries(OWN_SUITES)) {
+    if (whole.startsWith(join(ROOT, directory)))
+      throw new Error(`the tests in ${directory} need further programs: run npm test -- --long ${name}`);
+  }
 }
 
 /**
- * @param {readonly string[]} names The parts to run; all when empty.
- * @param {Tier} tier
- * @param {boolean} [isRest] Leaves out what the last `npm test` has passed, and counts it in the summary.
+ * @param {readonly string[]} args
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
-export async function test(names, tier, isRest = false) {
-  const isQuickRun = names.length === 0 && tier === "quick";
-  if (isQuickRun) writeQuickRecord(undefined);
-  const earlier = isRest ? [quickResult()] : [];
-  const parts = chosenParts(names, tier).filter((part) => !isRest || part.tier !== "quick" || part.isScaled);
+export async function test(args) {
+  const { parts, selection, tier } = planRun(args);
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
-  if (tier !== "quick") await announceInstalling(parts);
+  if (includes(tier, "long")) await announceInstalling(parts);
   const jobs = parts.map((part) => {
     const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
-    return { name: part.name, cores: part.cores, after, run: () => runPart(part, tier, isRest) };
+    return { name: part.name, cores: part.cores, after, run: () => runPart(part, tier, selection) };
   });
-  const notRun = names.length === 0 ? PARTS.filter((part) => !includes(tier, part.tier)) : [];
   const results = await runSideBySide(jobs, availableParallelism());
-  const { text, ok } = conclude([...earlier, ...results], underCi(), notRun);
-  if (isQuickRun && ok) {
-    const tallies = results.map(({ tally }) => tally);
-    const files = Object.assign({}, ...tallies.map((tally) => tally.files));
-    writeQuickRecord({ passed: sum(tallies).passed, seconds: Math.round(process.uptime()), files });
-  }
+  const { text, ok } = conclude(results, underCi());
+  if (args.length === 0) progress(MORE_TESTS);
   process.stdout.write(text);
   return ok;
 }

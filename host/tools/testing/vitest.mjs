@@ -14,10 +14,13 @@ import { UNHANDLED_VARIABLE } from "./unhandled-reporter.mjs";
 
 /**
  * @typedef {{ status: string }} Outcome
- * @typedef {Outcome & { fullName: string, failureMessages: string[], meta: { isScaled?: boolean } }} TestOutcome
+ * @typedef {Outcome & { fullName: string, failureMessages: string[] }} TestOutcome
  */
 
-const REPORTERS = ["default", "json", join(ROOT, "host/tools/testing/unhandled-reporter.mjs")];
+const REPORTERS = [
+  "json",
+  ...["progress", "unhandled"].map((name) => join(ROOT, `host/tools/testing/${name}-reporter.mjs`)),
+];
 const MAX_REASON_LENGTH = 200;
 const SHARED_MEMORY = "/dev/shm";
 const MIN_TEMPORARY_BYTES = 2 * 2 ** 30;
@@ -61,22 +64,6 @@ export function readVitest(report, status, unhandled = []) {
   };
 }
 
-/**
- * @param {string | undefined} report
- * @returns {import("./quick-record.mjs").PassedFiles}
- */
-function passedFiles(report) {
-  /** @type {{ name: string, assertionResults: TestOutcome[] }[]} */
-  const files = report === undefined ? [] : JSON.parse(report).testResults;
-  const entries = files.map(({ assertionResults, name }) => {
-    const names = assertionResults
-      .filter(({ meta, status }) => status === "passed" && meta.isScaled !== true)
-      .map(({ fullName }) => fullName);
-    return [name, { names, isWhole: names.length === assertionResults.length }];
-  });
-  return Object.fromEntries(entries);
-}
-
 /** @param {string} name */
 function failureLine(name, message = "") {
   const [reason = ""] = stripVTControlCharacters(message).split("\n");
@@ -115,10 +102,12 @@ export async function runVitest(tier, ...args) {
       [UNHANDLED_VARIABLE]: unhandledFile,
       TMPDIR: root,
     };
-    const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...reporters], { env });
+    // All tests of a group may belong to a later tier. A run without any test still fails, in readVitest.
+    const flags = ["--passWithNoTests", ...reporters];
+    const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...flags], { env });
     const report = readIfThere(file);
     const unhandled = JSON.parse(readIfThere(unhandledFile) ?? "[]");
-    return { ...readVitest(report, status, unhandled), files: passedFiles(report) };
+    return readVitest(report, status, unhandled);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

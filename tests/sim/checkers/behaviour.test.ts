@@ -212,20 +212,21 @@ describe("in whole runs they catch a core", () => {
 /** Bound on compiling a core, in ms: against hanging. */
 const COMPILING = 120_000;
 
-describe.runIf(TAKES_ALL).each([
-  ["no-pre-vote", "stale reads", /^pre-vote: /],
-  ["loyal-takes-the-term-over", "stale reads", /^loyalty: .* takes over term/],
-  ["install-keeps-what-conflicts", "snapshots", /^compaction: .* do not continue/],
-  ["removed-leader-stays", "rival changes", /^removed leaders leave: /],
-  ["two-learners-promoted-at-once", "joint leases", /^voter changes: /],
-] as const)("in whole runs they catch the core without a rule: %s", (name, mix, violation) => {
-  let module: CoreModule;
-  beforeAll(async () => {
-    module = await compileNamed(name);
-  }, COMPILING);
+if (TAKES_ALL)
+  describe.each([
+    ["no-pre-vote", "stale reads", /^pre-vote: /],
+    ["loyal-takes-the-term-over", "stale reads", /^loyalty: .* takes over term/],
+    ["install-keeps-what-conflicts", "snapshots", /^compaction: .* do not continue/],
+    ["removed-leader-stays", "rival changes", /^removed leaders leave: /],
+    ["two-learners-promoted-at-once", "joint leases", /^voter changes: /],
+  ] as const)("in whole runs they catch the core without a rule: %s", (name, mix, violation) => {
+    let module: CoreModule;
+    beforeAll(async () => {
+      module = await compileNamed(name);
+    }, COMPILING);
 
-  it("the mutant is caught, and the core as it is is not", () => {
-    expect(findInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
-    expect(findInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
+    it("the mutant is caught, and the core as it is is not", () => {
+      expect(findInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
+      expect(findInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
+    });
   });
-});

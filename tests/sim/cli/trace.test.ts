@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { wasmFile } from "../../../host/core/wasm-file.js";
 import { MAX_FAILURES } from "../../../sim/campaign/seeds.js";
-import { TAKES_ALL } from "../../support/extent.js";
+import { longTest } from "../../support/extent.js";
 import { MAIN, runCli, temporaryDirectory } from "../../support/processes/harness.js";
 import { brokenTrace } from "../trace/broken-trace.js";
 
@@ -83,39 +83,36 @@ describe("metalraft sim --trace", () => {
 });
 
 describe("metalraft sim --campaign", () => {
-  it.runIf(TAKES_ALL)(
-    "runs seeds on several workers, reports them, and names the rare paths that it did not reach",
-    async () => {
-      const directory = join(temporaryDirectory(), "failures");
-      const common = [
-        "sim",
-        "--campaign",
-        "--seed",
-        "500",
-        "--runs",
-        "6",
-        "--minutes",
-        "10",
-        "--json",
-        "--out",
-        directory,
-      ];
-      const args = [...common, "--allow", "electability", "--verbose"];
-      const report = async (jobs: number) => {
-        const { code, stderr, stdout } = await runCli([...args, "--jobs", `${jobs}`]);
-        expect(code, stderr).toBe(0);
-        expect(stderr).toContain("a rare path was never reached: ");
-        return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
-      };
-      const alone = await report(1);
-      const together = await report(2);
-      expect(alone).toMatchObject({ runs: 6, failures: [], passed: true });
-      for (const key of ["runs", "actions", "events", "faults", "probes", "slowestRecovery"]) {
-        expect(together[key]).toEqual(alone[key]);
-      }
-      expect(existsSync(directory)).toBe(false);
-    },
-  );
+  longTest("runs seeds on several workers, reports them, and names the rare paths that it did not reach", async () => {
+    const directory = join(temporaryDirectory(), "failures");
+    const common = [
+      "sim",
+      "--campaign",
+      "--seed",
+      "500",
+      "--runs",
+      "6",
+      "--minutes",
+      "10",
+      "--json",
+      "--out",
+      directory,
+    ];
+    const args = [...common, "--allow", "electability", "--verbose"];
+    const report = async (jobs: number) => {
+      const { code, stderr, stdout } = await runCli([...args, "--jobs", `${jobs}`]);
+      expect(code, stderr).toBe(0);
+      expect(stderr).toContain("a rare path was never reached: ");
+      return JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "");
+    };
+    const alone = await report(1);
+    const together = await report(2);
+    expect(alone).toMatchObject({ runs: 6, failures: [], passed: true });
+    for (const key of ["runs", "actions", "events", "faults", "probes", "slowestRecovery"]) {
+      expect(together[key]).toEqual(alone[key]);
+    }
+    expect(existsSync(directory)).toBe(false);
+  });
 
   it("has errors among its failures, as many as it bears, and ends with a report", async () => {
     const [file, out] = [join(temporaryDirectory(), "empty.wasm"), join(temporaryDirectory(), "failures")];

@@ -20,7 +20,7 @@ import { HOST_FAULTS, parseHostFaults } from "../../../sim/host-world/kernel/fau
 import type { Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSimulator } from "../../../sim/host-world/simulator.js";
 import { missedBy } from "../../../sim/host-world/tally.js";
-import { longTest, TAKES_ALL } from "../../support/extent.js";
+import { longTest } from "../../support/extent.js";
 import { runSome } from "../campaign/campaign-runs.js";
 import { withoutSync } from "./sabotage.js";
 
@@ -58,7 +58,7 @@ describe("a campaign", () => {
     expect(tally.events).toBeGreaterThan(600);
   });
 
-  it.runIf(TAKES_ALL)("shrinks what fails, and draws it", async () => {
+  longTest("shrinks what fails, and draws it", async () => {
     const settingsOf = (seed: number) => ({ ...BROKEN, seed });
     const { failures, tally } = await runSome(hostSimulator(shippedCore(), settingsOf), 2, 5);
     expect(tally.runs).toBe(2);

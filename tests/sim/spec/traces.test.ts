@@ -13,7 +13,7 @@ import type { SimulationOptions } from "../../../sim/index.js";
 import { recordSpecTrace } from "../../../sim/spec/record.js";
 import { formatSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/trace.js";
 import { recordRun } from "../../../sim/trace/index.js";
-import { TAKES_COUNTERPARTS } from "../../support/extent.js";
+import { exhaustiveTest, TAKES_COUNTERPARTS } from "../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 /** For one run of TLC, in ms: a bound on hanging, not on speed. */
@@ -56,7 +56,7 @@ describe("a run of the simulator", () => {
     }
   });
 
-  it.skipIf(!runsTlc).each([
+  exhaustiveTest.skipIf(!runsTlc).each([
     ["with every usual fault", { ...seed7 }],
     ["with changes of members, snapshots and crashes", { seed: 22, nodes: 4, steps: 250 }],
     [
@@ -74,7 +74,7 @@ describe("a run of the simulator", () => {
     TIMEOUT,
   );
 
-  it.skipIf(!runsTlc)(
+  exhaustiveTest.skipIf(!runsTlc)(
     "is none if an acknowledgement does not wait for the disk, and the line is named",
     async () => {
       const acknowledges = ({ sends }: SpecLine) => sends.some(({ message }) => message.kind === "AppendReply");
@@ -91,7 +91,7 @@ describe("a run of the simulator", () => {
     TIMEOUT,
   );
 
-  it.skipIf(!runsTlc)(
+  exhaustiveTest.skipIf(!runsTlc)(
     "is none if a node holds more as committed than it was told",
     async () => {
       const follows = ({ memory }: SpecLine) =>
