@@ -10,7 +10,7 @@ import { type CommandOptions, checkCommandOptions } from "../../replica/calls/co
 import { CallLimits, checkCallOptions } from "../../replica/calls/limits.js";
 import type { QueryOptions } from "../../replica/calls/queries.js";
 import { CommandSender } from "./command-sender.js";
-import { type ClientOptions, endpointsOf } from "./options.js";
+import { type ClientOptions, checkPaths, endpointsOf } from "./options.js";
 import { QuerySender, type WatchOptions } from "./query-sender.js";
 
 const DEFAULT_TIMEOUT = 30_000;
@@ -62,6 +62,7 @@ export function connectOn<M extends Handlers>(
   options: ClientOptions,
 ): Client<M> {
   const endpoints = endpointsOf(runtime, urls, options);
+  const pathError = checkPaths(endpoints, options);
   const { maxPending = DEFAULT_MAX_PENDING, timeout = DEFAULT_TIMEOUT } = options;
   const open = new AbortController();
   const limits = new CallLimits(runtime, timeout, maxPending);
@@ -69,6 +70,7 @@ export function connectOn<M extends Handlers>(
   const queries = new QuerySender(endpoints, limits, timeout, open.signal);
   const encode = (subject: string, input: unknown) => {
     if (open.signal.aborted) throw new StoppedError("the client is closed");
+    if (pathError !== undefined) throw new TypeError(pathError);
     checkData(input, subject, "input");
     return encodeData(input);
   };

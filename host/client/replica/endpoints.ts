@@ -145,9 +145,7 @@ async function replyOf(status: number, type: string, chunks: AsyncIterable<Uint8
   if (type === CBOR_TYPE) return decodeData(bytes) as Reply;
   if (type === CBOR_SEQUENCE_TYPE) return decodeData(bytes.subarray(1)) as Reply;
   // The listener refuses in JSON, and a proxy in any form.
-  const body: Partial<Failure> = type.startsWith("application/json")
-    ? Object(JSON.parse(new TextDecoder().decode(bytes)))
-    : {};
+  const body = type.startsWith("application/json") ? parseFailure(bytes) : {};
   const { definite, error, message } = body;
   if (typeof error === "string" && typeof definite === "boolean" && typeof message === "string")
     return { status, error, message, definite };
@@ -157,4 +155,13 @@ async function replyOf(status: number, type: string, chunks: AsyncIterable<Uint8
     message: `HTTP status ${status}, not from a replica${typeof message === "string" ? `: ${message}` : ""}`,
     definite: status >= 400 && status < 500,
   };
+}
+
+/** A body that is empty or malformed must not hide the response's status. */
+function parseFailure(json: Uint8Array): Partial<Failure> {
+  try {
+    return Object(JSON.parse(new TextDecoder().decode(json)));
+  } catch {
+    return {};
+  }
 }

@@ -15,6 +15,7 @@ import {
   type NameSearch,
 } from "./endpoints.js";
 import { errorOf, isTransient, isUnknownName, NOT_FROM_REPLICA } from "./errors.js";
+import { LoginMonitor } from "./login-monitor.js";
 import {
   FAILURE_EVENT,
   type Failure,
@@ -88,6 +89,7 @@ export class LiveStreams {
 
 export class LiveStream {
   readonly attempts: Attempts;
+  readonly #login: LoginMonitor;
   readonly #queries = new Set<LiveQuery>();
   /** Aborted when the last query has left. The stream is not used again. */
   readonly #emptied = new AbortController();
@@ -102,6 +104,7 @@ export class LiveStream {
     private readonly onEmpty?: () => void,
   ) {
     this.attempts = new Attempts(endpoints);
+    this.#login = new LoginMonitor(endpoints);
     void this.#run();
   }
 
@@ -168,7 +171,12 @@ export class LiveStream {
         continue;
       }
       const failure = "result" in reply ? ENDED : reply;
-      for (const query of request.queries) if (query.stream === this) this.#onRequestFailure(query, failure);
+      const isLoggedOut = this.#login.hasExpiredAfter(failure);
+      for (const query of request.queries) {
+        if (query.stream !== this) continue;
+        if (isLoggedOut) this.#fail(query, failure);
+        else this.#onRequestFailure(query, failure);
+      }
       await (request.retry ?? this.attempts.failed(failure, signal));
     }
   }
@@ -201,6 +209,7 @@ export class LiveStream {
   async #read(request: StreamRequest, chunks: AsyncIterable<Uint8Array>): Promise<Reply> {
     const { runtime } = this.endpoints;
     const settledAt = runtime.now() + SETTLE_MS;
+    this.#login.reset();
     for await (const { data, event, id = 0 } of eventsOf(chunks)) {
       if (event === RENEW_EVENT) request.replaced.abort();
       // Results that arrive after those of the next request would be older.
@@ -249,13 +258,17 @@ export class LiveStream {
       query.onInterruption();
       return true;
     }
+    this.#fail(query, failure);
+    return false;
+  }
+
+  #fail(query: LiveQuery, failure: Failure): void {
     this.#remove(query);
     query.onError(errorOf({ ...failure, definite: true }));
-    return false;
   }
 }
 
-/** After a result, the URL is known to be right. A proxy's error is then a passing one, whatever its status. */
+/** After a result, the URL is known to be right. A proxy's error is then temporary, unless the login has expired. */
 function isRetried({ latest }: LiveQuery, failure: Failure): boolean {
   return isTransient(failure) || (latest !== undefined && failure.error === NOT_FROM_REPLICA);
 }

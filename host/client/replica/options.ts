@@ -48,13 +48,24 @@ export function endpointsOf(
   const bearer = token === undefined ? {} : { authorization: `Bearer ${token}` };
   const fixed = typeof headers === "function" ? bearer : { ...bearer, ...checkHeaders(headers) };
   return {
-    urls: list.map((url) => resolveUrl(url, options.fetch !== undefined).replace(/\/+$/, "")),
+    urls: list.map((url) => resolveUrl(url).replace(/\/+$/, "")),
     current: 0,
     fetch: credentials === undefined ? send : (url, init) => send(url, { ...init, credentials }),
     headers: async () => (typeof headers === "function" ? { ...fixed, ...checkHeaders(await headers()) } : fixed),
     attemptTimeout,
     runtime,
   };
+}
+
+/**
+ * Outside a page, only the application's own `fetch` can resolve a path. That fails the calls and not `connect`, because a server
+ * also loads a page's modules to render it.
+ * @returns why the client cannot make calls, if it cannot
+ */
+export function checkPaths({ urls }: Endpoints, options: ClientOptions): string | undefined {
+  const path = urls.find((url) => !URL.canParse(url));
+  if (path === undefined || options.fetch !== undefined) return undefined;
+  return `the URL "${path || "/"}" of connect works only in a browser: on a server, call the replica itself, or give an absolute URL`;
 }
 
 function checkOptions(options: ClientOptions): void {
@@ -83,13 +94,12 @@ function checkHeaders(headers: ClientHeaders): Record<string, string> {
 }
 
 /** A path is resolved at once, because a page's own address changes as it navigates. */
-function resolveUrl(url: string, hasOwnFetch: boolean): string {
+function resolveUrl(url: string): string {
   if (/^https?:\/\/[^\s?#@]+$/i.test(url) && URL.canParse(url)) return String(url);
   if (typeof url === "string" && /^\.{0,2}\/[^\s?#]*$/.test(url)) {
     const page = globalThis as { document?: { baseURI: string }; location?: { href: string } };
     const base = page.document?.baseURI ?? page.location?.href;
-    if (base !== undefined) return new URL(url, base).href;
-    if (hasOwnFetch) return url;
+    return base === undefined ? url : new URL(url, base).href;
   }
   throw new TypeError(`a URL of connect is ${kindOf(url)}: ${URL_HINT}`);
 }

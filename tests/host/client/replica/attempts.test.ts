@@ -178,8 +178,17 @@ describe("a request", () => {
     expect([last().url, last().init.headers["x-user"], "credentials" in last().init]).toEqual([url, "ada", false]);
   });
 
+  it.each(["/api", "/"])("takes the path %s during server rendering, and refuses only the calls", async (path) => {
+    const { client } = scriptedClient(undefined, { fetch: undefined }, [path]);
+    const message = `the URL "${path}" of connect works only in a browser`;
+    await expect(client.commands.add()).rejects.toThrow(message);
+    await expect(client.queries.one()).rejects.toThrow(message);
+    expect(() => client.watch.one()).toThrow(message);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   it.each([
-    ["/api", {}, "or in a page a path"],
+    ["api", {}, "or in a page a path"],
     ["http://a", { headers: { token: "secret\nline" } }, /^the header "token" does not fit HTTP: give one line/],
     ["http://a", { headers: "cookie" }, "headers is the string"],
     ["http://a", { credentials: true }, 'give "omit"'],

@@ -163,6 +163,44 @@ it.each([
   expect(log).toEqual([true, 1, false, true, 2, false, "error 401"]);
 });
 
+it.each([
+  ["text/plain", "Unauthorized"],
+  ["application/json", '{"statusCode":401,"error":"Unauthorized","message":"expired"}'],
+  ["application/json", ""],
+])("ends when middleware keeps answering 401 in %s with '%s', although a member is down", async (type, text) => {
+  const { client, requests } = scriptedClient((request) => {
+    if (requests.length === 1) answerAll(request);
+    else if (request.url.startsWith("http://b")) request.fail(new Error("down"));
+    else request.begin(type, 401).write(text).end();
+  });
+  const logs = [follow(client.watch.one).log, follow(client.watch.two).log];
+  await pass(10);
+  requests[0]?.end();
+  await pass(7000);
+  expect(logs).toEqual(["one", "two"].map((name) => [true, name, false, "error 401"]));
+});
+
+it("carries on each time that headers supplies a fresh token", async () => {
+  const tokens = { sent: "0", valid: "0" };
+  const { client, last } = scriptedClient(
+    (request) =>
+      request.init.headers["token"] === tokens.valid
+        ? request.begin().event(0, tokens.valid)
+        : request.begin("text/plain", 401).end(),
+    { headers: () => ({ token: tokens.sent }) },
+  );
+  const { log } = follow(client.watch.one);
+  await pass(10);
+  for (const token of ["1", "2"]) {
+    tokens.valid = token;
+    last().end();
+    await pass(4000);
+    tokens.sent = token;
+    await pass(1500);
+  }
+  expect(log).toEqual([true, "0", false, true, "1", false, true, "2"]);
+});
+
 it("fails at once at a URL that is no replica's", async () => {
   const { client } = scriptedClient((request) => request.begin("text/html", 404).end());
   const { log } = follow(client.watch.one);
