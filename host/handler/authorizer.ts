@@ -9,6 +9,8 @@ import type { CallContext } from "./call-context.js";
 import type { Notify } from "./notices.js";
 import type { Authorize, RequestedCall } from "./options.js";
 
+class WithheldContextError extends Error {}
+
 export class Authorizer {
   constructor(
     private readonly authorize: Authorize,
@@ -46,9 +48,10 @@ export class Authorizer {
     const { authorize } = this;
     const request = context.webRequest();
     try {
-      const verdict = authorize(request, call);
+      const verdict = authorize(request, withServerContext(call, context));
       return isPromise(verdict) ? await this.#within(context.timeLeft(), verdict) : verdict;
     } catch (error) {
+      if (error instanceof WithheldContextError) throw notLoggedIn(error.message);
       const subject = `${call.kind} "${call.name}"`;
       this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
       const failure = new NotAppliedError(`${subject} could not be authorized: try again`);
@@ -65,6 +68,19 @@ export class Authorizer {
       verdict.then(resolve, reject);
     }).finally(() => cancel());
   }
+}
+
+function withServerContext(call: RequestedCall, { origin, request, serverContext }: CallContext): RequestedCall {
+  if (serverContext === undefined) return call;
+  // Middleware has turned the cookies into a session, which a page that only "*" allows must not use.
+  if (!origin.allowsCookies && request.headers.cookie !== undefined)
+    return Object.defineProperty({ ...call }, "context", { get: withholdContext });
+  // Applications log the call as JSON, and a server's request has cycles and secrets.
+  return Object.defineProperty({ ...call, context: serverContext }, "toJSON", { value: () => call });
+}
+
+function withholdContext(): never {
+  throw new WithheldContextError("this page may not log in with cookies: add its origin to allowedOrigins");
 }
 
 function refusal(verdict: unknown, subject: string): HttpError {

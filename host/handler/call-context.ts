@@ -54,6 +54,8 @@ export class CallContext implements Recipient {
     readonly request: HttpRequest,
     readonly response: HttpResponse,
     private readonly resources: ContextResources,
+    /** The request object of the application's server, which `authorize` gets as `context`. */
+    readonly serverContext?: unknown,
   ) {
     this.format = responseFormat(request);
     this.#started = resources.runtime.now();

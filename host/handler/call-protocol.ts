@@ -65,8 +65,13 @@ export class CallProtocol {
   }
 
   /** @returns the status, when the response has ended */
-  async serve(route: CallRoute, request: HttpRequest, response: HttpResponse): Promise<number> {
-    const context = new CallContext(route, request, response, this.#resources);
+  async serve(
+    route: CallRoute,
+    request: HttpRequest,
+    response: HttpResponse,
+    serverContext?: unknown,
+  ): Promise<number> {
+    const context = new CallContext(route, request, response, this.#resources, serverContext);
     try {
       this.#check(context);
       if (request.method === "OPTIONS") await context.send("", preflightHeaders(request));

@@ -2,31 +2,44 @@
 
 import { expectFunction, kindOf } from "../base/checks.js";
 
-/** The call that `authorize` decides. A live query has the kind "query". */
-export interface RequestedCall {
+/**
+ * The call that `authorize` decides. A live query has the kind "query".
+ *
+ * `context` is the server's own request: the first argument of `handler.node`, or the second of `handler`. `serveReplica` has none.
+ * @example authorize: (_, { context }: RequestedCall<express.Request>) => context.session.user
+ */
+export type RequestedCall<Context = unknown> = {
   readonly kind: "command" | "query";
   readonly name: string;
-}
+  readonly context?: Context;
+} & (undefined extends Context ? unknown : { readonly context: Context });
 
 /**
- * Decides a call by the URL and the headers of its request. The body is not for it to read.
+ * Decides a call by its request's URL and headers, or by its context. It must not read the body.
  * @returns the caller; `true` to allow the call without a caller; `false` to refuse it with 403; `undefined` to refuse it with 401
  */
-export type Authorize<Caller = unknown> = (
+export type Authorize<Caller = unknown, Context = unknown> = (
   request: Request,
-  call: RequestedCall,
+  call: RequestedCall<Context>,
 ) => Verdict<Caller> | PromiseLike<Verdict<Caller>>;
 
 type Verdict<Caller> = Caller | boolean | "" | null | undefined;
 
-export interface CallHandlerOptions<Caller = unknown> {
+export interface CallHandlerOptions<Caller = unknown, Context = unknown> {
   /** The commands and queries to serve: true for all, or their names. */
   readonly calls: true | readonly string[];
+  /** The whole path before `/v1`, such as "/api". Without it, calls are served below any path. */
+  readonly prefix?: string | undefined;
   /** Decides each call, and names its caller. Without it, every request that reaches the handler may call. */
-  readonly authorize?: Authorize<Caller> | undefined;
+  readonly authorize?: Authorize<Caller, Context> | undefined;
   /** The other origins whose web pages may make calls, such as "https://shop.example.org". With "*" all may, but without cookies. */
   readonly allowedOrigins?: readonly string[] | undefined;
 }
+
+/** Lets TypeScript infer the context from the parameter of `authorize`, while the caller's type comes from the machine alone. */
+export type ContextSource<Context> = {
+  readonly authorize?: ((request: Request, call: RequestedCall<Context>) => unknown) | undefined;
+};
 
 /**
  * Refuses a name in `calls` that is neither among the commands `C` nor among the queries `Q`. A list of the type `string[]` is checked
@@ -52,6 +65,15 @@ export function checkHandlerOptions(options: CallHandlerOptions, known: readonly
       `allowedOrigins has ${kindOf(origin)}: give a scheme and a host without a path, such as "https://shop.example.org"`,
     );
   }
+}
+
+/**
+ * @returns the prefix without a trailing slash
+ * @throws {TypeError}
+ */
+export function parsePrefix(prefix: string): string {
+  if (typeof prefix === "string" && /^(\/[\w.~%@+$-]+)*\/?$/.test(prefix)) return prefix.replace(/\/$/, "");
+  throw new TypeError(`prefix is ${kindOf(prefix)}: give a percent-encoded path without patterns, such as "/api"`);
 }
 
 function checkNames(calls: readonly string[], known: readonly string[]): void {

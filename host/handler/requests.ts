@@ -50,6 +50,12 @@ export function routeOf(url: string): CallRoute | undefined {
   return undefined;
 }
 
+/** @returns undefined if the path is not that of a call directly below this prefix */
+export function routeBelow(prefix: string, url: string): CallRoute | undefined {
+  const route = url.startsWith(prefix) ? routeOf(url.slice(prefix.length)) : undefined;
+  return route?.prefix === "" ? { ...route, prefix } : undefined;
+}
+
 export function nameOf({ name }: CallRoute): string {
   try {
     return name.includes("%") ? decodeURIComponent(name) : name;

@@ -1,6 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, expectTypeOf, it } from "vitest";
 import type { Reply } from "../../../host/client/replica/protocol.js";
-import { type Authorize, callHandler } from "../../../host/index.js";
+import { type Authorize, callHandler, type RequestedCall } from "../../../host/index.js";
 import { encodeData } from "../../../host/machine/codec.js";
 import { identified } from "../replica/identified.js";
 import { ADAPTERS, eventsIn, replyOf, type Served, serve, streamOf } from "./adapters.js";
@@ -143,11 +143,48 @@ describe("callHandler", () => {
     expect((await request("commands/write", { method: "POST", body })).status).toBe(413);
   });
 
+  it.each([
+    ["/api", "/api"],
+    ["/api/v1/", "/api/v1"],
+    ["/", ""],
+  ])("serves only the paths directly below the prefix %s", async (prefix, path) => {
+    const handler = callHandler((await serve("callHandler")).replica, { calls: true, prefix });
+    for (const start of [path, `${path}/x`, `${path}/`, `/x${path}`, "/apis", "/API"]) {
+      const { status } = await handler(new Request(`http://app.example${start}/v1/queries/user`, { method: "POST" }));
+      expect(status, start).toBe(start === path ? 200 : 404);
+    }
+  });
+
+  it("passes the context on, unless it may stem from the cookies of a page that only * allows", async () => {
+    const handler = callHandler((await serve("callHandler")).replica, {
+      calls: true,
+      allowedOrigins: [PARTNER, "*"],
+      authorize: async (_, { context }: RequestedCall<{ user: string }>) => context,
+    });
+    expectTypeOf(handler).parameters.toEqualTypeOf<[Request, { user: string }]>();
+    const ask = async (headers: Headers) => {
+      const request = new Request("http://app.example/v1/queries/user", { method: "POST", headers });
+      return (await handler(request, { user: "ada" })).json();
+    };
+    const origin = "https://other.example";
+    for (const headers of [ADA, { ...ADA, origin: PARTNER }, { origin, authorization: "Bearer ada" }])
+      expect(await ask(headers)).toEqual({ result: "ada" });
+    expect(await ask({ ...ADA, origin })).toMatchObject({ status: 401 });
+  });
+
+  it("leaves the context out of a call that is logged as JSON", async () => {
+    const { post } = await serve("handler.node", { authorize: (_, call) => ({ user: JSON.stringify(call) }) });
+    const call: RequestedCall = { kind: "query", name: "user" };
+    expect(await replyOf(post("queries/user"))).toEqual({ result: JSON.stringify(call) });
+  });
+
   it("names a mistake in its arguments", async () => {
     const { replica } = await serve("callHandler");
     expect(() => callHandler(replica, {} as never)).toThrow("calls is undefined: give true, or a list of names");
     expect(() => callHandler(replica, { calls: true, token: "a" } as never)).toThrow("token");
     expect(() => callHandler(Promise.resolve(replica) as never, { calls: true })).toThrow("await startReplica()");
+    for (const prefix of ["api", "/api/*", "/:tenant", "https://app.example/api", null as never])
+      expect(() => callHandler(replica, { calls: true, prefix })).toThrow('such as "/api"');
     // @ts-expect-error: the machine's schema gives the caller its type
     callHandler(replica, { calls: true, authorize: () => ({ user: 5 }) });
     const handler = callHandler(replica, { calls: true, authorize: async () => ({ user: "ada" }) });
