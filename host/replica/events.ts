@@ -74,6 +74,8 @@ export type ReplicaNoticeKind =
   | "request-failed"
   | "authorize-failed"
   | "live-queries-refused"
+  | "live-queries-behind"
+  | "tags-failed"
   | "restore-ignored";
 
 export interface ReplicaNotice {

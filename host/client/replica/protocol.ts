@@ -30,6 +30,8 @@ export const FAILURE_EVENT = "failure";
 export const RENEW_EVENT = "renew";
 /** A query of a shared stream is slow. The event's data is the ms by which its later runs may delay a heartbeat. */
 export const SLOW_EVENT = "slow";
+/** A slow run counts for this long. Afterwards, a frozen member is detected as quickly as before it. */
+export const SLOW_WINDOW_MS = 60_000;
 
 /** The input is in CBOR. The query's position in the request is the id of its events. */
 export type StreamQuery = readonly [name: string, input: Uint8Array, consistency: "linearizable" | "local"];

@@ -62,7 +62,7 @@ export class Calls {
     this.#queryRunner = queryRunner;
     this.#encoder = new CommandEncoder(submitter, limits, keys);
     this.#handlers = handlers;
-    this.watches = new Watches(queryRunner, validation, runtime);
+    this.watches = new Watches({ ...options, handlers, queries: queryRunner, validation });
     this.commands = byName(machine.commands, (name) =>
       monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.functionOf(name))),
     );
@@ -73,10 +73,8 @@ export class Calls {
     forwarding.keyLimiter = new KeyLimiter(node, interpreter);
     interpreter.client = submitter;
     interpreter.handlers = handlers;
-    interpreter.onChanged = () => {
-      this.watches.changed();
-      this.#scheduler?.changed();
-    };
+    interpreter.liveQueries = this.watches;
+    interpreter.onChanged = () => this.#scheduler?.changed();
   }
 
   /** Resolves when the query could run. A local query that follows has the same consistency. */

@@ -50,6 +50,11 @@ export class HandlerMonitor {
     this.#report("schema-failed", failure, () => `${failure}: ${textOf(cause)}`, cause);
   }
 
+  tagsFailed(name: string, cause: unknown): void {
+    const describe = () => `tags.${name} has failed, so live queries rerun as if it were missing: ${textOf(cause)}`;
+    this.#report("tags-failed", name, describe, cause);
+  }
+
   #report(kind: KnownNotice["kind"], subject: string, describe: () => string, error?: unknown): void {
     const [key, time] = [`${kind} ${subject}`, this.now()];
     const last = this.#notices.get(key);

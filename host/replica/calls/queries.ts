@@ -143,25 +143,31 @@ export class QueryRunner {
       });
   }
 
-  /** Runs a live query again, on this member's state. */
-  refresh({ caller, input, name }: EncodedQuery): Promise<EncodedResult> {
-    return new Promise<unknown>((resolve, reject) => {
-      const pending: Pending = {
-        purpose: "refresh",
-        name,
-        input,
-        caller,
-        delivery: undefined,
-        isLocal: true,
-        admission: undefined,
-        resolve,
-        reject,
-        obstacle: "",
-        hasAskedForRoom: false,
-      };
-      this.#pending.add(pending);
-      this.#attempt(pending);
-    }) as Promise<EncodedResult>;
+  /**
+   * Runs a live query on this member's state. Call it from a task of the machine's queue, and let that task wait for it. A query that cannot
+   * run yet is tried again outside that task.
+   * @param resolve called before the state changes again
+   */
+  refresh(
+    { caller, input, name }: EncodedQuery,
+    resolve: (result: EncodedResult) => void,
+    reject: (error: unknown) => void,
+  ): MaybePromise<void> {
+    const pending: Pending = {
+      purpose: "refresh",
+      name,
+      input,
+      caller,
+      delivery: undefined,
+      isLocal: true,
+      admission: undefined,
+      resolve: resolve as Pending["resolve"],
+      reject,
+      obstacle: "",
+      hasAskedForRoom: false,
+    };
+    this.#pending.add(pending);
+    return this.#options.node.isCorrupt || this.#awaitsRepair() ? this.#attempt(pending) : this.#start(pending);
   }
 
   /** Rejects all pending queries. */
@@ -184,11 +190,16 @@ export class QueryRunner {
     };
     pending.obstacle = "no leader has confirmed that this member is up to date";
     if (node.isCorrupt) this.#settle(pending, { error: new CorruptError() });
-    else if (pending.isLocal && node.health.isDamaged && !node.status.running) {
+    else if (pending.isLocal && this.#awaitsRepair()) {
       pending.obstacle = "this member waits for the repair of its disk";
       this.#retry(pending);
     } else if (pending.isLocal && !this.#isReplaying()) enqueue();
     else node.read("index").then(confirmed, () => this.#retry(pending));
+  }
+
+  #awaitsRepair(): boolean {
+    const { node } = this.#options;
+    return node.health.isDamaged && !node.status.running;
   }
 
   /** After a restart, the state may lack commands that this member had completed, and only a leader can commit them again. */

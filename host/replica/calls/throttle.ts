@@ -1,6 +1,6 @@
 /** Limits work that follows each change of the state to a share of the time. Cheap or rare work never waits. */
 
-const SHARE = 0.1;
+const DEFAULT_SHARE = 0.1;
 /** The work that may be done at once after a quiet time. */
 const BURST_MS = 50;
 const MAX_DELAY_MS = 1000;
@@ -9,7 +9,10 @@ export class Throttle {
   /** The time at which all work so far is paid for. */
   #paidAt = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly clock: { now(): number }) {}
+  constructor(
+    private readonly clock: { now(): number },
+    private readonly share = DEFAULT_SHARE,
+  ) {}
 
   /** The ms that further work must wait. */
   get delay(): number {
@@ -18,6 +21,6 @@ export class Throttle {
 
   charge(ms: number): void {
     const now = this.clock.now();
-    this.#paidAt = Math.min(Math.max(this.#paidAt, now - BURST_MS / SHARE) + ms / SHARE, now + MAX_DELAY_MS);
+    this.#paidAt = Math.min(Math.max(this.#paidAt, now - BURST_MS / this.share) + ms / this.share, now + MAX_DELAY_MS);
   }
 }

@@ -1,80 +1,61 @@
 /**
- * Live queries. Watchers with the same query, input and caller share a subscription, which holds only the latest result. A query runs again when the state
- * has changed and a watcher waits. A result is never older than the request for it, so a reader sees the effect of its own commands.
+ * Live queries. Watchers with the same query, input and caller share a subscription, which is in one of these states until its last watcher leaves:
+ *
+ *   fresh     its result is current. A command that shares a tag with it makes it stale
+ *   stale     it is queued as soon as a watcher waits. A command of its own caller makes it urgent
+ *   urgent    like stale, but it goes ahead of the others
+ *   running   its result makes it fresh, and an error makes it stale
+ *
+ * Watchers get only fresh results, so a reader sees the effect of its own commands. The work for a command is proportional to the number of
+ * subscriptions whose state it changes.
  */
 
 import { equalBytes } from "../../base/bytes.js";
+import { invariant } from "../../base/invariant.js";
 import { type MemoryBudget, Reservation } from "../../base/memory-budget.js";
 import { allowManyListeners } from "../../base/system.js";
 import { checkData, decodeData, encodeData } from "../../machine/codec.js";
 import { hashOf } from "../../machine/equality.js";
-import type { MemberRuntime } from "../../member/runtime.js";
-import { FREE_BYTES, noRoomError } from "./delivery.js";
+import type { MaybePromise } from "../../machine/machine.js";
+import { type CallTags, tagsOf } from "../../machine/tags.js";
+import type { KnownNotice } from "../events.js";
+import type { Entry } from "../state/entry.js";
+import type { ChangeListener } from "../state/interpreter.js";
+import { decodeOutcome } from "../state/outcome.js";
 import type { CallerOption } from "./limits.js";
-import type { EncodedQuery, QueryOptions, QueryRunner } from "./queries.js";
-import { Throttle } from "./throttle.js";
+import { LagMonitor } from "./live/lag-monitor.js";
+import { RefreshQueue } from "./live/refresh-queue.js";
+import { Subscription, type Watcher, type WatchResult } from "./live/subscription.js";
+import { TagIndex } from "./live/tag-index.js";
+import type { EncodedQuery, EncodedResult, QueriesOptions, QueryOptions, QueryRunner } from "./queries.js";
 import type { Validation } from "./validation.js";
 
-/** The most that each further watcher is charged for a result, because its tick has other work too. */
-const MAX_MS_PER_WATCHER = 0.5;
-/** Other work runs after queries have taken this long. */
-const SLICE_MS = 10;
-/** A query is slow once a run has taken this long. */
-const SLOW_MS = 250;
+export type { WatchResult };
 
-/** Shared by the watchers of a subscription. */
-export interface WatchResult {
-  /** In CBOR. */
-  readonly bytes: Uint8Array;
-  /** It differs from the result with the number before. */
-  readonly number: number;
+export interface WatchesOptions extends Pick<QueriesOptions, "handlers" | "interpreter" | "queue" | "runtime"> {
+  readonly queries: QueryRunner;
+  readonly validation: Validation;
+  notice(notice: KnownNotice): void;
 }
 
-interface Watcher {
-  readonly onSlow: ((ms: number) => void) | undefined;
-  last: WatchResult | undefined;
-  /** The revision at which it asked for its next result. */
-  revision: number;
-  resolve(result: WatchResult | undefined): void;
-  reject(error: unknown): void;
-}
-
-interface Subscription extends EncodedQuery {
-  readonly id: string;
-  /** For the result. It is set once a remote caller watches. */
-  reservation: Reservation | undefined;
-  readonly watchers: Set<Watcher>;
-  readonly waiting: Set<Watcher>;
-  result: WatchResult | undefined;
-  /** The result is at least as new as this revision. */
-  revision: number;
-  isRunning: boolean;
-  /** The longest run, if the query is slow; otherwise 0. */
-  slowMs: number;
-}
-
-export class Watches {
+export class Watches implements ChangeListener {
   readonly #subscriptions = new Map<string, Subscription>();
-  readonly #throttle: Throttle;
-  /** Counts the changes of the state. */
-  #revision = 0;
-  /** The watchers that got a result in this tick. */
-  #delivered = 0;
-  #isScheduled = false;
-  #cancel: (() => void) | undefined;
+  readonly #freshByTag = new TagIndex<Subscription>();
+  readonly #staleByCaller = new TagIndex<Subscription>();
+  readonly #refreshes: RefreshQueue<Subscription>;
+  readonly #lag: LagMonitor;
+  #size = 0;
   #isClosed = false;
 
-  constructor(
-    private readonly queries: QueryRunner,
-    private readonly validation: Validation,
-    private readonly runtime: MemberRuntime,
-  ) {
-    this.#throttle = new Throttle(runtime);
+  constructor(private readonly options: WatchesOptions) {
+    const { notice, queue, runtime } = options;
+    this.#refreshes = new RefreshQueue({ queue, runtime, refresh: (each, lag) => this.#refresh(each, lag) });
+    this.#lag = new LagMonitor(runtime, notice);
   }
 
   /** The number of watchers. */
   get size(): number {
-    return [...this.#subscriptions.values()].reduce((sum, { watchers }) => sum + watchers.size, 0);
+    return this.#size;
   }
 
   /** Each watcher gets its own copy of a result. */
@@ -85,7 +66,7 @@ export class Watches {
   /**
    * Ends when the signal is aborted or the replica stops. The time limit and the consistency apply to the start.
    * @param budget pays for the latest result. Without room, the live query fails with an OverloadedError
-   * @param onSlow called with the longest run of a slow query, and again when that grows
+   * @param onSlow called with the ms of each slow run, and at the start if there was one recently
    */
   async *results(
     name: string,
@@ -101,7 +82,7 @@ export class Watches {
       if (wasClosed || !hasEnded()) throw error;
     });
     if (query === undefined || hasEnded()) return;
-    const watcher: Watcher = { onSlow, last: undefined, revision: 0, resolve() {}, reject() {} };
+    const watcher: Watcher = { onSlow, last: undefined, resolve() {}, reject() {} };
     const subscription = this.#subscribe(query, watcher);
     if (budget !== undefined) subscription.reservation ??= new Reservation(budget, true);
     const leave = () => this.#leave(subscription, watcher);
@@ -118,14 +99,22 @@ export class Watches {
     }
   }
 
-  changed(): void {
-    this.#revision++;
-    if (this.#subscriptions.size > 0) this.#schedule();
+  applied({ body, caller, name }: Entry, response: Uint8Array): void {
+    if (!this.#freshByTag.isEmpty) this.#invalidate(this.#tagsOf({ name, input: body, caller }, response));
+    if (caller === undefined || this.#staleByCaller.isEmpty) return;
+    for (const subscription of this.#staleByCaller.take([callerKeyOf(caller)])) {
+      subscription.state = "urgent";
+      this.#enqueue(subscription);
+    }
+  }
+
+  replaced(): void {
+    this.#invalidate("everything");
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#cancel?.();
+    this.#refreshes.close();
     for (const each of this.#subscriptions.values()) for (const watcher of each.watchers) this.#leave(each, watcher);
   }
 
@@ -134,140 +123,120 @@ export class Watches {
     const confirm = async (input: unknown, limits: QueryOptions | undefined, _?: unknown, caller?: Uint8Array) => {
       checkData(input, `query "${name}"`, "input");
       const query = { name, input: encodeData(input), caller };
-      await this.queries.functionOf(name, "confirm")(undefined, limits);
+      await this.options.queries.functionOf(name, "confirm")(undefined, limits);
       return query;
     };
-    return this.validation.wrap("query", name, confirm)(given, options) as Promise<EncodedQuery>;
+    return this.options.validation.wrap("query", name, confirm)(given, options) as Promise<EncodedQuery>;
   }
 
   #subscribe(query: EncodedQuery, watcher: Watcher): Subscription {
     const { high, low } = hashOf([query.input, query.caller]);
     let id = `${low} ${high} ${query.name}`;
     // Inputs come from outside, and the hash is easy to forge.
-    while (!isSameCall(this.#subscriptions.get(id) ?? query, query)) id = `+${id}`;
-    const subscription = this.#subscriptions.get(id) ?? {
-      ...query,
-      id,
-      reservation: undefined,
-      watchers: new Set(),
-      waiting: new Set(),
-      result: undefined,
-      revision: -1,
-      isRunning: false,
-      slowMs: 0,
-    };
+    while (!isSameCall(this.#subscriptions.get(id)?.query ?? query, query)) id = `+${id}`;
+    const subscription =
+      this.#subscriptions.get(id) ?? new Subscription(id, query, query.caller && callerKeyOf(query.caller));
     this.#subscriptions.set(id, subscription);
-    subscription.watchers.add(watcher);
-    if (subscription.slowMs > 0) watcher.onSlow?.(subscription.slowMs);
+    this.#size++;
+    subscription.add(watcher);
     return subscription;
   }
 
-  #leave({ id, reservation, waiting, watchers }: Subscription, watcher: Watcher): void {
+  #leave(subscription: Subscription, watcher: Watcher): void {
+    const { id, reservation, waiting, watchers } = subscription;
+    if (!watchers.delete(watcher)) return;
+    this.#size--;
     waiting.delete(watcher);
-    if (watchers.delete(watcher) && watchers.size === 0) {
-      this.#subscriptions.delete(id);
-      reservation?.release();
-    }
     watcher.resolve(undefined);
+    if (waiting.size === 0) this.#refreshes.delete(subscription);
+    if (watchers.size > 0) return;
+    subscription.state = "ended";
+    this.#subscriptions.delete(id);
+    this.#freshByTag.delete(subscription);
+    this.#staleByCaller.delete(subscription);
+    reservation?.release();
   }
 
   #next(subscription: Subscription, watcher: Watcher): Promise<WatchResult | undefined> {
     return new Promise((resolve, reject) => {
-      watcher.revision = this.#revision;
       watcher.resolve = resolve;
       watcher.reject = reject;
       subscription.waiting.add(watcher);
-      if (this.#isStale(subscription)) this.#schedule();
-      else offer(subscription, watcher);
+      if (subscription.state === "fresh") subscription.offer(watcher);
+      else if (subscription.state !== "running") this.#enqueue(subscription, watcher.last === undefined);
     });
   }
 
-  #isStale({ isRunning, revision, waiting }: Subscription): boolean {
-    return revision < this.#revision && waiting.size > 0 && !isRunning;
+  #invalidate(tags: CallTags): void {
+    for (const subscription of this.#freshByTag.take(tags)) this.#markStale(subscription);
   }
 
-  #schedule(minDelay = 0): void {
-    if (this.#isScheduled || this.#isClosed) return;
-    this.#isScheduled = true;
-    const delay = Math.max(minDelay, this.#throttle.delay);
-    if (delay === 0) queueMicrotask(() => this.#refreshStale());
-    else this.#cancel = this.runtime.after(delay, () => this.#refreshStale());
+  #markStale(subscription: Subscription): void {
+    subscription.state = "stale";
+    if (subscription.callerKey !== undefined) this.#staleByCaller.add(subscription, [subscription.callerKey]);
+    this.#enqueue(subscription);
   }
 
-  #refreshStale(): void {
-    this.#isScheduled = false;
-    const begun = this.runtime.now();
-    const stale = [...this.#subscriptions.values()].filter((each) => this.#isStale(each));
-    stale.sort((one, other) => one.revision - other.revision);
-    this.#throttle.charge(this.runtime.now() - begun);
-    for (const subscription of stale) {
-      void this.#refresh(subscription);
-      if (this.runtime.now() - begun < SLICE_MS) continue;
-      this.#schedule(1);
+  #enqueue(subscription: Subscription, isFirstResult = false): void {
+    if (subscription.waiting.size === 0) return;
+    this.#refreshes.add(subscription, "all");
+    if (isFirstResult) this.#refreshes.add(subscription, "first");
+    if (subscription.state === "urgent") this.#refreshes.add(subscription, "own");
+  }
+
+  #refresh(subscription: Subscription, lag: number | undefined): MaybePromise<void> {
+    invariant(subscription.state === "stale" || subscription.state === "urgent", "only stale live queries are queued");
+    if (lag !== undefined && subscription.hasResult) this.#lag.waited(lag);
+    subscription.state = "running";
+    this.#staleByCaller.delete(subscription);
+    return this.options.queries.refresh(
+      subscription.query,
+      (result) => this.#succeed(subscription, result),
+      (error) => this.#fail(subscription, error),
+    );
+  }
+
+  #succeed(subscription: Subscription, { bytes, ms }: EncodedResult): void {
+    const { interpreter, runtime } = this.options;
+    const { machine } = interpreter.versions;
+    this.#lag.ran(subscription.query.name, ms);
+    subscription.recordRun(ms, runtime);
+    if (subscription.state === "ended") return;
+    try {
+      this.#refreshes.countDeliveries(subscription.publish(bytes));
+    } catch (error) {
+      this.#fail(subscription, error);
       return;
     }
+    if (subscription.taggedBy !== machine) subscription.tags = this.#tagsOf(subscription.query);
+    subscription.taggedBy = machine;
+    subscription.state = "fresh";
+    this.#freshByTag.add(subscription, subscription.tags);
   }
 
-  /** Watchers copy a result, or write it to their sockets, during the rest of the tick. */
-  #chargeDelivery(watchers: number): void {
-    const isMeasuring = this.#delivered > 0;
-    this.#delivered += watchers;
-    if (isMeasuring) return;
-    const begun = this.runtime.now();
-    this.runtime.nextTurn(() => {
-      this.#throttle.charge(Math.min(this.runtime.now() - begun, (this.#delivered - 1) * MAX_MS_PER_WATCHER));
-      this.#delivered = 0;
-    });
+  #fail(subscription: Subscription, error: unknown): void {
+    subscription.reject(error);
+    if (subscription.state !== "ended") this.#markStale(subscription);
   }
 
-  async #refresh(subscription: Subscription): Promise<void> {
-    const { result, waiting } = subscription;
-    const revision = this.#revision;
-    subscription.isRunning = true;
-    try {
-      const { bytes, ms } = await this.queries.refresh(subscription);
-      recordRun(subscription, ms);
-      charge(subscription, bytes);
-      const [begun, count] = [this.runtime.now(), waiting.size];
-      if (result === undefined || !equalBytes(result.bytes, bytes))
-        subscription.result = { bytes, number: (result?.number ?? 0) + 1 };
-      subscription.revision = revision;
-      for (const watcher of waiting) offer(subscription, watcher);
-      this.#throttle.charge(ms + this.runtime.now() - begun);
-      if (waiting.size < count) this.#chargeDelivery(count - waiting.size);
-    } catch (error) {
-      for (const watcher of waiting) if (watcher.revision <= revision && waiting.delete(watcher)) watcher.reject(error);
-    }
-    subscription.isRunning = false;
-    if (this.#isStale(subscription)) this.#schedule();
+  /** @param response the outcome, if the call is a command */
+  #tagsOf({ caller, input, name }: EncodedQuery, response?: Uint8Array): CallTags {
+    const { handlers, interpreter } = this.options;
+    const { machine } = interpreter.versions;
+    if (machine.tags === undefined) return "everything";
+    const call = { name, input: decodeData(input), caller: caller && decodeData(caller) };
+    const onError = (error: unknown) => handlers.tagsFailed(name, error);
+    return tagsOf(machine, response === undefined ? call : { ...call, outcome: decodeOutcome(response) }, onError);
   }
+}
+
+/** The order of a caller's fields does not count. A collision only lets a query run earlier. */
+function callerKeyOf(caller: Uint8Array): string {
+  const { high, low } = hashOf(decodeData(caller));
+  return `${low} ${high}`;
 }
 
 function isSameCall(one: EncodedQuery, other: EncodedQuery): boolean {
   const hasSameCaller = one.caller && other.caller ? equalBytes(one.caller, other.caller) : one.caller === other.caller;
   return hasSameCaller && equalBytes(one.input, other.input);
-}
-
-function recordRun(subscription: Subscription, ms: number): void {
-  if (ms < SLOW_MS || ms <= subscription.slowMs) return;
-  subscription.slowMs = ms;
-  for (const watcher of subscription.watchers) watcher.onSlow?.(ms);
-}
-
-/** @throws {OverloadedError} */
-function charge({ name, reservation, watchers }: Subscription, { length }: Uint8Array): void {
-  if (length <= FREE_BYTES || watchers.size === 0) reservation?.release();
-  else if (reservation?.resize(length) === false) throw noRoomError(`live query "${name}"`);
-}
-
-/** Gives a waiting watcher the result, if that is recent enough and differs from its last one. */
-function offer({ result, revision, waiting }: Subscription, watcher: Watcher): void {
-  const { last } = watcher;
-  if (result === undefined || result === last || revision < watcher.revision) return;
-  if (last !== undefined && last.number + 1 < result.number && equalBytes(last.bytes, result.bytes))
-    watcher.last = result;
-  else {
-    waiting.delete(watcher);
-    watcher.resolve(result);
-  }
 }

@@ -79,6 +79,13 @@ export interface CommandMonitor {
   threw(kind: "command", name: string, error: unknown): void;
 }
 
+/** Hears of each change of the state, before any query or caller can see it. */
+export interface ChangeListener {
+  /** @param response the command's encoded outcome */
+  applied(entry: Entry, response: Uint8Array): void;
+  replaced(): void;
+}
+
 export interface AppliedCommand {
   readonly index: number;
   readonly name: string;
@@ -171,6 +178,7 @@ export class Interpreter {
   hasFirstState: boolean;
   client: SessionClient | undefined;
   handlers: CommandMonitor | undefined;
+  liveQueries: ChangeListener | undefined;
   deduplication = new Deduplication();
   /** Set for a durable machine with a data directory. */
   responses: ResponseFiles | undefined;
@@ -455,6 +463,7 @@ export class Interpreter {
   #replaced(index: number): void {
     const { observer, onChange, store } = this.#options;
     this.changedAt = index;
+    this.liveQueries?.replaced();
     // Before the founding, the state is a placeholder.
     if (this.versions.version > 0) observer?.replaced?.(index, store.state, this.versions.machine.version);
     this.#notifications.push(() => onChange()?.(index));
@@ -555,6 +564,7 @@ export class Interpreter {
     const { checksum, own, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
+    this.liveQueries?.applied(entry, response);
     // An earlier run has reported the errors that a replay meets.
     if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
       this.handlers?.threw("command", entry.name, own.error);

@@ -1,0 +1,125 @@
+/**
+ * Decides when stale live queries run. They wait in three lanes, each first in, first out, and each with its own share of the member's time:
+ *
+ *   own     the query's caller has sent a command
+ *   first   a watcher has no result yet
+ *   all     every waiting query, including those of the other lanes
+ *
+ * The lanes take turns in this order, one short time slice each, so no lane starves. A slice is one task of the machine's queue: commands and
+ * ordinary queries wait for one slice at most, and the state does not change during it.
+ */
+
+import { isPromise, type MaybePromise } from "../../../machine/machine.js";
+import type { MemberRuntime } from "../../../member/runtime.js";
+import type { QueuedMachine } from "../../state/queued-machine.js";
+import { Throttle } from "../throttle.js";
+
+const SLICE_MS = 2;
+/** A user waits for a first result as for an ordinary query, and after a failover thousands do so at once. */
+const FIRST_RESULTS_SHARE = 0.5;
+/** The most that each further watcher is charged for a result, because its tick has other work too. */
+const MAX_MS_PER_WATCHER = 0.5;
+
+export type LaneName = "own" | "first" | "all";
+
+interface Lane<Item> {
+  /** With the time at which each began to wait. */
+  readonly items: Map<Item, number>;
+  readonly throttle: Throttle;
+}
+
+export interface RefreshQueueOptions<Item> {
+  readonly queue: Pick<QueuedMachine, "run">;
+  readonly runtime: MemberRuntime;
+  /** @param lag the ms that the item has waited, if its turn has come in the lane "all" */
+  refresh(item: Item, lag: number | undefined): MaybePromise<void>;
+}
+
+export class RefreshQueue<Item> {
+  readonly #lanes: Readonly<Record<LaneName, Lane<Item>>>;
+  readonly #order: readonly Lane<Item>[];
+  /** "idle": each lane is empty, or waits for the timer. "busy": a slice is scheduled or running. */
+  #state: "idle" | "busy" | "closed" = "idle";
+  #cancelTimer: (() => void) | undefined;
+  /** The ms that slices have taken since the event loop last had a tick for certain. */
+  #spent = 0;
+  /** The watchers that got a result in this slice. */
+  #deliveries = 0;
+
+  constructor(private readonly options: RefreshQueueOptions<Item>) {
+    const lane = (share?: number): Lane<Item> => ({ items: new Map(), throttle: new Throttle(options.runtime, share) });
+    this.#lanes = { own: lane(), first: lane(FIRST_RESULTS_SHARE), all: lane() };
+    this.#order = Object.values(this.#lanes);
+  }
+
+  /** An item that is in the lane already keeps its position. */
+  add(item: Item, lane: LaneName): void {
+    const { items } = this.#lanes[lane];
+    if (items.has(item)) return;
+    items.set(item, this.options.runtime.now());
+    if (this.#state !== "idle" || items.size > 1) return;
+    this.#state = "busy";
+    this.#cancelTimer?.();
+    queueMicrotask(() => this.#serveFrom(0));
+  }
+
+  delete(item: Item): void {
+    for (const { items } of this.#order) items.delete(item);
+  }
+
+  /** Watchers copy a result, or write it to their sockets, after the slice. The slice's lane pays for that too. */
+  countDeliveries(watchers: number): void {
+    this.#deliveries += watchers;
+  }
+
+  close(): void {
+    this.#state = "closed";
+    this.#cancelTimer?.();
+  }
+
+  /** Gives a slice to the next lane that has both items and time. */
+  #serveFrom(position: number): void {
+    if (this.#state === "closed") return;
+    const { queue, runtime } = this.options;
+    const inTurn = [...this.#order.slice(position), ...this.#order.slice(0, position)];
+    const waiting = inTurn.filter(({ items }) => items.size > 0);
+    const lane = waiting.find(({ throttle }) => throttle.delay === 0);
+    this.#state = lane === undefined ? "idle" : "busy";
+    if (lane !== undefined) queue.run(() => this.#runSlice(lane, lane.items.entries(), runtime.now()));
+    else if (waiting.length > 0) {
+      const delay = Math.min(...waiting.map(({ throttle }) => throttle.delay));
+      this.#cancelTimer = runtime.after(delay, () => this.#serveFrom(0));
+    }
+  }
+
+  /** Runs at least one item. It is synchronous as long as the queries are. */
+  #runSlice(lane: Lane<Item>, rest: Iterator<[Item, number]>, begun: number): MaybePromise<void> {
+    const { refresh, runtime } = this.options;
+    const isOver = () => runtime.now() - begun >= SLICE_MS;
+    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      const [item, since] = next.value;
+      this.delete(item);
+      const running = refresh(item, lane === this.#lanes.all ? begun - since : undefined);
+      if (isPromise(running))
+        return running.then(() => (isOver() ? this.#endSlice(lane, begun) : this.#runSlice(lane, rest, begun)));
+      if (isOver()) break;
+    }
+    this.#endSlice(lane, begun);
+  }
+
+  #endSlice(lane: Lane<Item>, begun: number): void {
+    const { runtime } = this.options;
+    const ended = runtime.now();
+    const maxDeliveryMs = Math.max(0, this.#deliveries - 1) * MAX_MS_PER_WATCHER;
+    const serveNext = () => this.#serveFrom(this.#order.indexOf(lane) + 1);
+    this.#deliveries = 0;
+    this.#spent += ended - begun;
+    lane.throttle.charge(ended - begun);
+    if (maxDeliveryMs > 0) runtime.nextTurn(() => lane.throttle.charge(Math.min(runtime.now() - ended, maxDeliveryMs)));
+    if (this.#spent < SLICE_MS && this.#lanes.all.items.size === 0) serveNext();
+    else {
+      this.#spent = 0;
+      runtime.nextTurn(serveNext);
+    }
+  }
+}
