@@ -29,8 +29,7 @@ export interface Isolation<Store> {
   announce(store: Store, kind: TransactionKind): void;
   batch<Result>(store: Store, apply: () => Promise<Result>): Promise<Result>;
   undoCommand(store: Store): void;
-  beginQuery(store: Store): void;
-  endQuery(store: Store): void;
+  read(store: Store, query: () => unknown): Promise<unknown>;
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
   markMalformed(store: Store): Promise<void>;
@@ -113,14 +112,7 @@ function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): Comm
   return {
     batch: (apply) => hooks.batch(current(), apply),
     undoCommand: () => hooks.undoCommand(current()),
-    async read(query) {
-      hooks.beginQuery(current());
-      try {
-        return await query();
-      } finally {
-        hooks.endQuery(current());
-      }
-    },
+    read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
     markMalformed: () => hooks.markMalformed(current()),
   };

@@ -161,7 +161,7 @@ export interface StoreEnvironment {
 }
 
 export interface StoreNotice {
-  readonly kind: "store-replaced";
+  readonly kind: "store-replaced" | "stray-write" | "vacuum-skipped";
   readonly message: string;
 }
 

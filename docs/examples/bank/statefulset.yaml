@@ -26,6 +26,7 @@ spec:
         - name: bank
           image: registry.example.org/bank:1
           command: [node, pod.ts]
+          securityContext: { readOnlyRootFilesystem: true }
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADMIN_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: admin-token } } }

@@ -3,7 +3,9 @@
  * {@link Scope}, and no iterator outlasts it.
  */
 
+import { isPromise, type StoreNotice } from "../machine.js";
 import type { Executable, SqliteDatabase, Statement } from "./driver.js";
+import { lateStatements, strayWriteNotice } from "./late-statements.js";
 import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
 import { QueryScope } from "./query-scope.js";
 import type { Scope, Sql } from "./scope.js";
@@ -21,7 +23,10 @@ export class Connection<Database extends SqliteDatabase> {
   scope: Scope | undefined;
   /** Whether SQL reaches the driver unchanged, as in 0.2.0. */
   isVerbatim = false;
-  /** The number of calls with structural SQL. */
+  /** Hears of the first write outside of a scope. */
+  onStrayWrite: ((notice: StoreNotice) => void) | undefined;
+  /** The number of the application's calls, and of those with structural SQL. */
+  calls = 0;
   structuralCalls = 0;
   // These two stay set, because a prepared statement may run again.
   hasSeenVacuum = false;
@@ -47,7 +52,7 @@ export class Connection<Database extends SqliteDatabase> {
     db.prepare = (text, ...rest) => {
       // Also in a query: a command may take the statement from a cache.
       const sql = this.#admit(text);
-      const statement = this.#guard(sql, () => prepare(sql.text, ...rest));
+      const statement = this.#runInScope(sql, () => prepare(sql.text, ...rest));
       if (WRAPPED in statement) return statement;
       this.#track(statement, sql);
       return sql.text === text ? statement : this.#trackSavepoint(statement, sql.text);
@@ -118,17 +123,22 @@ export class Connection<Database extends SqliteDatabase> {
     }
   }
 
-  beginQuery(): void {
+  /** Runs a query, together with the statements that it has not awaited. */
+  async read(query: () => unknown): Promise<unknown> {
     this.closeIterators();
     this.setReadOnly(true);
-    this.scope = new QueryScope(this);
-  }
-
-  endQuery(): void {
-    const { scope } = this;
-    this.scope = undefined;
-    this.reset();
-    if (scope instanceof QueryScope) scope.end();
+    const scope = new QueryScope(this);
+    this.scope = scope;
+    let result: unknown;
+    try {
+      result = query();
+      return await result;
+    } finally {
+      await lateStatements(this, isPromise(result));
+      this.scope = undefined;
+      this.reset();
+      scope.end();
+    }
   }
 
   /** Runs a statement of the store, which stays prepared. */
@@ -201,8 +211,19 @@ export class Connection<Database extends SqliteDatabase> {
     return result;
   }
 
-  /** Runs a call of the application. */
+  /** Runs a call of the application that executes SQL. */
   #guard<Result>(sql: Sql, call: () => Result): Result {
+    const notice = this.scope === undefined && this.onStrayWrite && strayWriteNotice(sql.text);
+    if (notice) {
+      this.onStrayWrite?.(notice);
+      this.onStrayWrite = undefined;
+    }
+    return this.#runInScope(sql, call);
+  }
+
+  /** Runs a call of the application that compiles or executes SQL. */
+  #runInScope<Result>(sql: Sql, call: () => Result): Result {
+    this.calls++;
     if (sql.isStructural) {
       this.structuralCalls++;
       if (/query_only/i.test(sql.text)) this.#isReadOnly = undefined;

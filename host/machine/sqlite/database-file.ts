@@ -2,11 +2,14 @@
 
 import { type FileHandle, open, stat } from "node:fs/promises";
 import type { StoreView } from "../durable-store.js";
+import type { StoreNotice } from "../machine.js";
 import { Connection } from "./connection.js";
 import { hasTable, INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "./driver.js";
 import { captureImage, readImage } from "./image.js";
 import { checkIntegrity } from "./integrity.js";
-import { Transactions, vacuumIfDue } from "./transactions.js";
+import { claimTemporaryDirectory, releaseTemporaryDirectory } from "./temporary-files.js";
+import { Transactions } from "./transactions.js";
+import { vacuumIfDue } from "./vacuum.js";
 
 /** A larger database is checked only with each snapshot, so that a restart stays quick. */
 const MAX_CHECKED_AT_OPEN = 256 << 20;
@@ -28,19 +31,26 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     readonly writer: Connection<Database>,
     private readonly reader: Connection<Database> | undefined,
     private readonly handle: FileHandle,
+    notice: (notice: StoreNotice) => void,
   ) {
-    this.transactions = new Transactions(writer);
+    this.transactions = new Transactions(writer, () => vacuumIfDue(writer.raw, path, notice));
+    writer.onStrayWrite = notice;
   }
 
   static async open<Database extends SqliteDatabase>(
     path: string,
     connect: (file: string) => Database,
     isChecked: boolean,
+    notice: (notice: StoreNotice) => void = () => undefined,
   ): Promise<DatabaseFile<Database>> {
     const { size } = await stat(path).catch(() => ({ size: 0 }));
     let writer = new Connection(connect(path));
     let reader: Connection<Database> | undefined;
     try {
+      if (claimTemporaryDirectory(writer.raw, path)) {
+        writer.close();
+        writer = new Connection(connect(path));
+      }
       if (isChecked && size > 0 && size <= MAX_CHECKED_AT_OPEN) await checkIntegrity(writer.db);
       // The writer is opened last, for a program that keeps its latest connection in a variable.
       if (selectValue(writer.db, "PRAGMA locking_mode") !== "exclusive")
@@ -48,9 +58,10 @@ export class DatabaseFile<Database extends SqliteDatabase> {
       reader?.setReadOnly(true);
       writer.db.exec(SETUP);
       if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
-      vacuumIfDue(writer.raw);
-      return new DatabaseFile(path, writer, reader, await open(path, "r"));
+      vacuumIfDue(writer.raw, path, notice);
+      return new DatabaseFile(path, writer, reader, await open(path, "r"), notice);
     } catch (error) {
+      releaseTemporaryDirectory(writer.raw, path);
       reader?.close();
       writer.close();
       throw error;
@@ -95,6 +106,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    releaseTemporaryDirectory(this.writer.raw, this.path);
     this.reader?.close();
     this.writer.close();
     await this.handle.close();

@@ -50,7 +50,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
   const opened = new WeakMap<Database, Opened>();
   const fileOf = (db: Database) => (opened.get(db) as Opened).file;
   const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean) => {
-    const file = await DatabaseFile.open(path, connect, isChecked);
+    const file = await DatabaseFile.open(path, connect, isChecked, environment.notice);
     opened.set(file.writer.db, { file, environment });
     return file.writer.db;
   };
@@ -100,8 +100,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       },
       batch: (db, apply) => fileOf(db).transactions.batch(apply),
       undoCommand: (db) => fileOf(db).transactions.undoCommand(),
-      beginQuery: (db) => fileOf(db).writer.beginQuery(),
-      endQuery: (db) => fileOf(db).writer.endQuery(),
+      read: (db, query) => fileOf(db).writer.read(query),
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
       markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),

@@ -5,6 +5,7 @@ import type { Connection } from "./connection.js";
 import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
 import { isFatalIfCaught } from "./failures.js";
 import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./foreign-keys.js";
+import { lateStatements } from "./late-statements.js";
 import { ROLLBACK } from "./nesting.js";
 import type { Scope, Sql } from "./scope.js";
 
@@ -38,10 +39,13 @@ export class TransactionScope implements Scope {
     this.#enter();
     connection.scope = this;
     connection.isVerbatim = this.kind === "verbatim";
+    let applying: MaybePromise<void> | undefined;
     try {
-      const applying = apply();
+      applying = apply();
       if (applying !== undefined) await applying;
     } finally {
+      // A rehearsal always returns a promise, and its migration must behave alike.
+      await lateStatements(connection, applying !== undefined || this.#isMigration);
       connection.scope = undefined;
       connection.isVerbatim = false;
       connection.closeIterators();

@@ -11,9 +11,8 @@
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import type { Connection } from "./connection.js";
-import { type Executable, hasTable, type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
+import { type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
 import { migrate } from "./migration.js";
-import { VACUUM_TABLE } from "./nesting.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
 
 /** A ROLLBACK clause would be handled correctly too, at the price of running commands twice. */
@@ -42,7 +41,10 @@ export class Transactions {
   #verdict: Verdict | undefined;
   #scope: TransactionScope | undefined;
 
-  constructor(private readonly connection: Connection<SqliteDatabase>) {}
+  constructor(
+    private readonly connection: Connection<SqliteDatabase>,
+    private readonly vacuumIfDue: () => void,
+  ) {}
 
   /** The commands that `apply` runs may share a transaction. All of them are committed when this resolves. */
   async batch<Result>(apply: () => Promise<Result>): Promise<Result> {
@@ -96,7 +98,7 @@ export class Transactions {
       if (!this.#endEarly()) throw error;
       return this.#repeat(step);
     }
-    if (connection.hasSeenVacuum) vacuumIfDue(connection.raw);
+    if (connection.hasSeenVacuum) this.vacuumIfDue();
   }
 
   /** If an earlier entry fails now, it stays uncommitted, and so the batch fails too. */
@@ -113,7 +115,7 @@ export class Transactions {
     this.#prepareWrite();
     if (kind === "migration" || kind === "rehearsal") await migrate(connection, step.index, step.apply, kind);
     else await this.#runAndCommit(step, kind);
-    if (connection.hasSeenVacuum) vacuumIfDue(connection.raw);
+    if (connection.hasSeenVacuum) this.vacuumIfDue();
   }
 
   async #runAndCommit({ apply, index }: Step, kind: TransactionKind): Promise<void> {
@@ -176,9 +178,4 @@ export class Transactions {
       this.#verdict.schemaVersion === connection.readPragma("schema_version")
     );
   }
-}
-
-/** VACUUM may change rowids, so all members do it before the same command, also after a crash. */
-export function vacuumIfDue(db: Executable): void {
-  if (hasTable(db, VACUUM_TABLE)) db.exec(`VACUUM; DROP TABLE ${VACUUM_TABLE}`);
 }

@@ -98,7 +98,21 @@ function drawCommand(below, hard) {
     const route = pick(routes.filter((name) => name !== "unseen" || !/^(ROLLBACK$|PRAGMA)/.test(sql)));
     return { sql, route, catches: route !== "unseen" && below(2) === 0 };
   });
-  return { steps, throws: below(6) === 0, waits: below(4) === 0 };
+  const unawaited = Array.from({ length: below(3) === 0 ? 1 + below(3) : 0 }, () => ({
+    sql: pick(USUAL).replaceAll("$", () => 1 + below(4)),
+    hops: below(60),
+    ticks: below(3),
+  }));
+  return { steps, unawaited, throws: below(6) === 0, waits: below(4) === 0 };
+}
+
+/** Like the queue of an ORM, which goes on after its command has settled. */
+async function runUnawaited(db, { unawaited, waits }) {
+  for (const { hops, sql, ticks } of unawaited) {
+    for (let hop = 0; hop < hops; hop++) await undefined;
+    for (let tick = 0; waits && tick < ticks; tick++) await new Promise((resolve) => process.nextTick(resolve));
+    db.exec(sql);
+  }
 }
 
 const reached = { shared: 0, repeated: 0 };
@@ -138,8 +152,10 @@ async function play({ atomic, commands, schema }, lengths) {
     isFatal: () => false,
     initial: (db) => db.exec(schema),
     commands: {
-      run: (db, input, { index }) =>
-        input.waits ? Promise.resolve().then(() => work(db, input, index)) : work(db, input, index),
+      run(db, input, { index }) {
+        runUnawaited(db, input).catch(() => undefined);
+        return input.waits ? Promise.resolve().then(() => work(db, input, index)) : work(db, input, index);
+      },
     },
     queries: {
       rows: (db) =>

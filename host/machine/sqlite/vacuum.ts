@@ -1,0 +1,56 @@
+/**
+ * Runs the VACUUM that a command has asked for. It may change rowids, so all members do it before the same command, also after a crash.
+ * If it would change none, the members need not agree: a member that lacks the disk space skips it.
+ */
+
+import { statfsSync } from "node:fs";
+import type { StoreNotice } from "../machine.js";
+import { sqliteFailureOf } from "../store-errors.js";
+import { type Executable, hasTable, selectNumber, selectValue } from "./driver.js";
+import { VACUUM_TABLE } from "./nesting.js";
+import { quoteName } from "./sql-text.js";
+
+/** VACUUM writes the used pages to a temporary file, and from there to SQLite's write-ahead log. */
+const COPIES = 2;
+/** SQLite keeps the rowids that a primary key or an index refers to. It numbers the rows of these tables from 1. */
+const UNINDEXED_TABLES = `SELECT json_group_array(name) FROM sqlite_master AS t
+  WHERE CASE WHEN type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*' THEN
+    NOT EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE pk) AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name)) END`;
+
+/** @throws SQLite's error for a full disk, if this member can neither run the VACUUM nor skip it */
+export function vacuumIfDue(db: Executable, path: string, notice: (notice: StoreNotice) => void): void {
+  if (!hasTable(db, VACUUM_TABLE)) return;
+  const usedPages = selectNumber(db, "PRAGMA page_count") - selectNumber(db, "PRAGMA freelist_count");
+  const needed = COPIES * usedPages * selectNumber(db, "PRAGMA page_size");
+  const { bavail, bsize } = statfsSync(path);
+  const free = bavail * bsize;
+  const shortage = `VACUUM of ${path} needs about ${inMib(needed)} of free disk space, and its volume has ${inMib(free)}`;
+  const renumbered = findRenumberedTable(db);
+  const skip = () =>
+    notice({ kind: "vacuum-skipped", message: `${shortage}. This member has skipped it: add space, and run it again` });
+  try {
+    // An attempt would fill the disk for a moment, and Raft's log is on it too.
+    if (free < needed && renumbered === undefined) skip();
+    else db.exec("VACUUM");
+  } catch (error) {
+    if (!(error instanceof Error) || sqliteFailureOf(error) !== "FULL") throw error;
+    db.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+    if (renumbered !== undefined) {
+      error.message += `: ${shortage}. It cannot be skipped, because it changes the rowids of the table ${renumbered}. Add space, and start this member again`;
+      throw error;
+    }
+    skip();
+  }
+  db.exec(`DROP TABLE ${VACUUM_TABLE}`);
+}
+
+function findRenumberedTable(db: Executable): string | undefined {
+  const tables: string[] = JSON.parse(String(selectValue(db, UNINDEXED_TABLES)));
+  const hasGaps = (table: string) =>
+    selectNumber(db, `SELECT min(_rowid_) <> 1 OR max(_rowid_) <> count(*) FROM main.${table}`) === 1;
+  return tables.map(quoteName).find(hasGaps);
+}
+
+function inMib(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}
