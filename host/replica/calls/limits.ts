@@ -95,6 +95,8 @@ export class CallLimits {
     this.#pendingBytes += bytes;
     if (timeout !== Number.POSITIVE_INFINITY) this.#deadlines.add(call, timeout);
     if (signal !== undefined) this.#subscribe(signal).calls.add(call);
+    // The deadline, which a pending call still has, would never come.
+    this.#runtime.checkTimers?.()?.catch(({ message }: Error) => call.timer && call.expire(message));
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Checks a program's options for a replica, and makes its parts from them. The disk and the sockets come from a {@link Platform}. */
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
+import { checkTimers, TICK_TIMERS } from "../../base/fake-timers.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -110,6 +111,8 @@ export async function startOn(platform: Platform, machine: Machine, options: Rep
   const { data, development = false, id = 1, join } = options;
   const members = membersOf(id, options);
   if (development && (members.length > 1 || join !== undefined)) throw notAloneError();
+  const waitsForDisk = data !== undefined && members.length === 1;
+  await checkTimers(waitsForDisk ? [...TICK_TIMERS, "setTimeout"] : TICK_TIMERS);
   const start = () => assemble(platform, machine, members, options);
   return data === undefined || platform.startIn === undefined ? start() : platform.startIn(data, development, start);
 }
