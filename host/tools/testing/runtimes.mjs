@@ -23,6 +23,7 @@ const MANIFEST = JSON.stringify({
     express: "5.3.0",
     fastify: "5.12.10",
     hono: "5.0.6",
+    jest: "30.5.2",
     kysely: "0.28.21",
     luxon: "3.7.2",
     "node-22": `${NODE}@22.24.0`,

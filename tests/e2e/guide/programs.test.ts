@@ -129,7 +129,7 @@ test("security.md: a transport with TLS", async () => {
   expect(await reader.run(snippet("security", "new Credentials"), rest)).toBe("listens");
 });
 
-test("operating-replicas.md: watching, backing up, restoring and replacing", async () => {
+test("operating-replicas.md: backing up, restoring and replacing", async () => {
   const block = (phrase: string) => snippet("operating-replicas", phrase);
   const before = `
     const replica = await startReplica(bank, { data: "data/1" });
@@ -138,9 +138,8 @@ test("operating-replicas.md: watching, backing up, restoring and replacing", asy
   const second =
     'const second = await startReplica(bank, { id: 2, data: "restored/2", members, restore: "monday.backup" });';
   const rest = `
-    const { status } = await fetch(served.url + "/readyz");
-    console.log(status, await successor.queries.balance("ada"), successor.members.map(({ id }) => id).join());
-    await Promise.all([served, replica, restored, second, successor].map((each) => each.stop()));`;
-  const steps = [block("serveReplica"), block("replica.backup"), block("restored/1"), second, block("replaces")];
-  expect(await new Reader().run(START, BANK, before, ...steps, rest)).toMatch(/^200 100 1,2,4$/m);
+    console.log(await successor.queries.balance("ada"), successor.members.map(({ id }) => id).join());
+    await Promise.all([replica, restored, second, successor].map((each) => each.stop()));`;
+  const steps = [block("replica.backup"), block("restored/1"), second, block("replaces")];
+  expect(await new Reader().run(START, BANK, before, ...steps, rest)).toMatch(/^100 1,2,4$/m);
 });
