@@ -96,7 +96,7 @@ static const mr_kv *store_of(const mr_console *console) { return mr_kv_of(consol
 
 static int is_typed(const metalraft_machine *machine) { return machine->extension != NULL && machine->extension->status->is_typed; }
 
-#define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, join ADDRESS"
+#define CLUSTER_COMMANDS "transfer ID, add ID ADDRESS, learner ID ADDRESS, remove ID, create, join [ADDRESS]"
 
 /* Says which argument of a call is wrong, or else which calls there are. */
 static void append_usage(response *line, const metalraft_machine *machine, const char *text) {
@@ -334,20 +334,35 @@ static void join_done(void *context, const mr_completion *completion) {
   mr_console_request *request = context;
   mr_console *console = close_request(request);
   if (completion->outcome != METALRAFT_UNKNOWN) respond_with(console, request->tag, completion->status);
-  else respond(console, request->tag, "unknown: ", "no leader has confirmed it. Check the key, and try again");
+  else respond(console, request->tag, "unknown: ", "no leader has confirmed it. Check the key and that a majority is on, and try again");
+}
+
+/* Takes a request for `join` or `create`; NULL after an error. */
+static mr_console_request *open_join(mr_console *console, const char *tag, const char *own) {
+  if (console->node->core.state->members != 0) {
+    respond_with(console, tag, MR_STATUS_IS_MEMBER);
+  } else if (own == NULL || strncmp(own, "0.0.0.0:", 8) == 0) {
+    refuse(console, tag, "this node does not know its own address: type join ADDRESS OWN_ADDRESS, or create OWN_ADDRESS");
+  } else if (check_address(console, tag, own)) {
+    return open_request(console, tag);
+  }
+  return NULL;
 }
 
 static void join(mr_console *console, const char *tag, char *rest) {
   trim_end(rest);
-  const char *address = cut_word(&rest);
+  const char *address = rest[0] != '\0' ? cut_word(&rest) : NULL;
   const char *own = rest[0] != '\0' ? rest : console->own_address;
-  if (!check_address(console, tag, address)) return;
-  if (own == NULL || strncmp(own, "0.0.0.0:", 8) == 0) {
-    refuse(console, tag, "this node does not know its own address: type join ADDRESS OWN_ADDRESS");
-    return;
-  }
-  mr_console_request *request = check_address(console, tag, own) ? open_request(console, tag) : NULL;
+  if (address != NULL && !check_address(console, tag, address)) return;
+  mr_console_request *request = open_join(console, tag, own);
   if (request != NULL) close_if_refused(request, mr_node_join(console->node, address, own, join_done, request));
+}
+
+static void create(mr_console *console, const char *tag, char *rest) {
+  trim_end(rest);
+  const char *own = rest[0] != '\0' ? rest : console->own_address;
+  mr_console_request *request = open_join(console, tag, own);
+  if (request != NULL) close_if_refused(request, mr_node_create(console->node, own, join_done, request));
 }
 
 static int is_word(const char *word, const char *wanted) { return strcmp(word, wanted) == 0; }
@@ -399,7 +414,9 @@ static int begins_with(const char *text, const char *word) {
  * on the words below. */
 static int is_call(const mr_console *console, const char *text) {
   const int adds_member = (begins_with(text, "add") || begins_with(text, "learner") || begins_with(text, "join")) && strchr(text, ':') != NULL;
-  const int is_own = adds_member || strcmp(text, "status") == 0 || strcmp(text, "members") == 0;
+  const int becomes_member = console->node->running && console->node->core.state->members == 0 &&
+                             (begins_with(text, "create") || begins_with(text, "join"));
+  const int is_own = adds_member || becomes_member || strcmp(text, "status") == 0 || strcmp(text, "members") == 0;
   return !is_own && mr_wasm_file_has_call(console->node->options.machine, text);
 }
 
@@ -426,6 +443,7 @@ void mr_console_line(mr_console *console, char *line) {
   else if (is_word(verb, "members")) show_members(console, tag);
   else if (is_change) change(console, tag, verb, rest);
   else if (is_word(verb, "join")) join(console, tag, rest);
+  else if (is_word(verb, "create")) create(console, tag, rest);
   else if (is_word(verb, "local")) show(console, tag, rest);
   else if (store_of(console) != NULL) store_line(console, tag, verb, rest);
   else machine_line(console, tag, verb, rest);

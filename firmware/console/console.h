@@ -8,6 +8,8 @@
  *   learner ID ADDRESS    likewise: a learner, which stays one
  *   remove ID             likewise
  *   join ADDRESS [OWN]    ok, refused: REASON, or unknown: asks the cluster of the member at ADDRESS to add this node
+ *   join                  likewise, with a member that a search of the local network finds; it needs a key
+ *   create [OWN]          likewise: makes this node a cluster of one, unless it has a log or a search finds a member
  *
  * With the key-value store:
  *
@@ -59,7 +61,7 @@ struct mr_console {
   /* Takes a response, which has no line end. */
   void (*print)(void *context, const char *line);
   void *context;
-  /* The address of this node for a `join` that names none; NULL if it is not known. */
+  /* The address of this node for a `join` or `create` that names none; NULL if it is not known. */
   const char *own_address;
   mr_console_request requests[MR_NODE_PENDING];
 };

@@ -230,6 +230,11 @@ void mr_forwarder_stop(mr_node *node);
 uint64_t mr_join_tick(mr_node *node, uint64_t now);
 void mr_join_receive(mr_node *node, const mr_rpc *rpc);
 void mr_join_stop(mr_node *node);
+int mr_join_is_searching(const mr_node *node);
+/* The source of the last datagram has proved the key, in response to this node's challenge. */
+void mr_join_authenticated(mr_node *node, uint32_t peer);
+/* The first step of a tick: it may restart the node, and it ends the probe of a node that cannot search before anything is sent. */
+void mr_join_create_if_due(mr_node *node);
 
 /* rpc_server.c */
 

@@ -1,9 +1,15 @@
 /*
- * Joining a cluster by the address of one member, both sides of it:
+ * How a node without a log becomes a member, and how members respond to it.
  *
- *   DISCOVER to that address   the response has the member's id, which a sealed datagram needs
- *   HELLO and JOIN to it       a follower responds with the leader's id and address
- *   HELLO and JOIN to that     the leader adds the node as a learner, which becomes a voter once it has the log
+ *   state        what the node repeats          what ends the state
+ *   CONTACTING   DISCOVER to a given address    the response, which has the id that a sealed datagram needs
+ *   SEARCHING    DISCOVER by broadcast          a responder proves the key in a handshake
+ *   REQUESTING   HELLO and JOIN to the target   the leader adds the node as a learner. A follower names the leader
+ *   PROBING      DISCOVER by broadcast          a responder proves the key, and `create` is refused; or the time is up
+ *
+ *   join ADDRESS:  CONTACTING -> REQUESTING       join:  SEARCHING <-> REQUESTING       create:  PROBING
+ *
+ * DISCOVER is plain, and a neighbour's cluster may have the same id. So a response to a search counts only after the handshake.
  */
 #include <string.h>
 
@@ -12,34 +18,83 @@
 
 /* A response must not be longer than the request, because anybody may send one in another's name. */
 #define DISCOVER_PADDING (MR_RPC_RESPONSE_BYTES - MR_RPC_REQUEST_BYTES)
+/* How long `create` searches, in ms. Wi-Fi loses many broadcasts, and a second key is tried only after a second. */
+#define PROBE_TIME 3000u
+/* ms after which a search turns to another member. The first to respond may have been removed, and never name a leader. */
+#define ATTEMPT_TIME 750u
 
-int32_t mr_node_join(mr_node *node, const char *address, const char *own_address, mr_node_done *done, void *context) {
+static int has_log(const mr_node *node) { return node->core.state->members != 0 || node->log.state.term != 0; }
+
+static int can_search(const mr_node *node) { return node->options.aead != NULL && node->platform->broadcast != NULL; }
+
+int mr_join_is_searching(const mr_node *node) { return node->join.state == MR_JOIN_SEARCHING || node->join.state == MR_JOIN_PROBING; }
+
+static void enter(mr_node *node, mr_join_state state, uint32_t target) {
+  node->join.state = state;
+  node->join.target = target;
+  node->join.send_at = 0;
+  node->join.attempt_ends_at = mr_node_now(node) + ATTEMPT_TIME;
+}
+
+/* DISCOVER goes to `address`, or in a search to its port on all hosts. */
+static int32_t begin(mr_node *node, mr_join_state state, const char *address, const char *own_address, mr_node_done *done, void *context) {
   const mr_platform *platform = node->platform;
   if (!node->running) return METALRAFT_STATUS_STOPPED;
-  if (node->core.state->members != 0) return MR_STATUS_IS_MEMBER;
-  if (node->join.done != NULL) return METALRAFT_STATUS_BUSY;
+  if (state == MR_JOIN_PROBING ? has_log(node) : node->core.state->members != 0) return MR_STATUS_IS_MEMBER;
+  if (node->join.state != MR_JOIN_IDLE) return METALRAFT_STATUS_BUSY;
+  if (state == MR_JOIN_SEARCHING && !can_search(node)) return MR_STATUS_CANNOT_SEARCH;
   if (!mr_peers_is_address(address) || !mr_peers_is_address(own_address) || strlen(own_address) > METALRAFT_BOARD_ADDRESS ||
       !platform->locate(platform->context, 0, (const uint8_t *)address, (uint32_t)strlen(address))) {
     return METALRAFT_STATUS_BAD_ARGUMENT;
   }
   node->join = (mr_join){.done = done, .context = context, .deadline = mr_node_deadline(node)};
   memcpy(node->join.own_address, own_address, strlen(own_address));
+  enter(node, state, 0);
   return METALRAFT_STATUS_OK;
+}
+
+int32_t mr_node_join(mr_node *node, const char *address, const char *own_address, mr_node_done *done, void *context) {
+  return begin(node, address == NULL ? MR_JOIN_SEARCHING : MR_JOIN_CONTACTING, address == NULL ? own_address : address, own_address, done,
+               context);
+}
+
+int32_t mr_node_create(mr_node *node, const char *own_address, mr_node_done *done, void *context) {
+  const int32_t status = begin(node, MR_JOIN_PROBING, own_address, own_address, done, context);
+  if (status == METALRAFT_STATUS_OK) node->join.deadline = mr_node_now(node) + (can_search(node) ? PROBE_TIME : 0);
+  return status;
 }
 
 static void complete(mr_node *node, metalraft_outcome outcome, int32_t status) {
   const mr_completion completion = {.outcome = outcome, .status = status};
-  mr_node_done *done = node->join.done;
-  node->join.done = NULL;
+  node->join.state = MR_JOIN_IDLE;
   node->platform->locate(node->platform->context, 0, NULL, 0);
-  done(node->join.context, &completion);
+  node->join.done(node->join.context, &completion);
+}
+
+/* The core takes initial members only at its start, so the node starts again. Flash has the member from then on. */
+void mr_join_create_if_due(mr_node *node) {
+  if (!node->running || node->join.state != MR_JOIN_PROBING || mr_node_now(node) < node->join.deadline || has_log(node)) return;
+  uint64_t members[(METALRAFT_CONFIGURATION_SIZE + METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS + 7) / 8] = {0};
+  metalraft_core *core = node->core.core;
+  mr_node_options options = node->options;
+  mr_node_done *done = node->join.done;
+  void *context = node->join.context;
+  options.bootstrap = (const uint8_t *)members;
+  options.bootstrap_length =
+      mr_configuration_add((uint8_t *)members, sizeof members, options.plan.id, METALRAFT_MEMBER_ROLE_VOTER, node->join.own_address);
+  node->join.state = MR_JOIN_IDLE;
+  mr_node_stop(node);
+  const int has_started = mr_node_start(node, core, node->platform, &options) == 0;
+  node->join.done = done;
+  node->join.context = context;
+  complete(node, has_started ? METALRAFT_DONE : METALRAFT_UNKNOWN, has_started ? METALRAFT_STATUS_OK : METALRAFT_STATUS_STOPPED);
 }
 
 static void send_request(mr_node *node) {
   static const uint8_t padding[DISCOVER_PADDING];
   const mr_join *join = &node->join;
   mr_rpc request = {.kind = MR_RPC_DISCOVER, .payload = padding, .length = sizeof padding};
-  if (join->target != 0) {
+  if (join->state == MR_JOIN_REQUESTING) {
     /* The target must know this node's machine before it adds the node. */
     mr_hello_send(node, join->target);
     request = (mr_rpc){.kind = MR_RPC_JOIN, .peer = join->target, .payload = (const uint8_t *)join->own_address,
@@ -48,33 +103,71 @@ static void send_request(mr_node *node) {
   mr_wire_send_rpc(node, &request);
 }
 
+/* Completes the request if its outcome is known. */
+static void check_outcome(mr_node *node, uint64_t now) {
+  const mr_join *join = &node->join;
+  const int is_requesting = join->state == MR_JOIN_REQUESTING;
+  if (join->state == MR_JOIN_PROBING) {
+    if (has_log(node)) complete(node, METALRAFT_NOT_DONE, MR_STATUS_IS_MEMBER);
+  } else if (mr_node_member(node, node->options.plan.id) != NULL) {
+    complete(node, METALRAFT_DONE, METALRAFT_STATUS_OK);
+  } else if (is_requesting && mr_hello_has_other_machine(node, join->target) && !mr_needs_is_catching_up(node)) {
+    complete(node, METALRAFT_NOT_DONE, MR_STATUS_OTHER_MACHINE);
+  } else if (join->deadline <= now && (is_requesting || join->has_found)) {
+    complete(node, METALRAFT_UNKNOWN, MR_STATUS_NO_RESPONSE);
+  } else if (join->deadline <= now) {
+    complete(node, METALRAFT_NOT_DONE, join->state == MR_JOIN_SEARCHING ? MR_STATUS_NOBODY_FOUND : MR_STATUS_NO_RESPONSE);
+  }
+}
+
 uint64_t mr_join_tick(mr_node *node, uint64_t now) {
   mr_join *join = &node->join;
-  if (join->done == NULL) return UINT64_MAX;
-  if (mr_node_member(node, node->options.plan.id) != NULL) {
-    complete(node, METALRAFT_DONE, METALRAFT_STATUS_OK);
-  } else if (join->target != 0 && mr_hello_has_other_machine(node, join->target) && !mr_needs_is_catching_up(node)) {
-    complete(node, METALRAFT_NOT_DONE, MR_STATUS_OTHER_MACHINE);
-  } else if (join->deadline <= now) {
-    complete(node, join->target == 0 ? METALRAFT_NOT_DONE : METALRAFT_UNKNOWN, MR_STATUS_NO_RESPONSE);
-  } else if (join->send_at <= now) {
+  if (join->state != MR_JOIN_IDLE) check_outcome(node, now);
+  if (join->state == MR_JOIN_IDLE) return UINT64_MAX;
+  if (join->has_found && join->attempt_ends_at <= now) {
+    /* If no further member responds, each gets another try. */
+    if (join->state == MR_JOIN_SEARCHING) join->tried_count = 0;
+    enter(node, MR_JOIN_SEARCHING, 0);
+  }
+  if (join->send_at <= now) {
     send_request(node);
     join->send_at = now + MR_RPC_REPEAT;
   }
-  return join->done == NULL ? UINT64_MAX : join->send_at;
+  return join->send_at;
 }
 
-static void take_response(mr_node *node, const mr_rpc *response) {
+void mr_join_authenticated(mr_node *node, uint32_t peer) {
+  mr_join *join = &node->join;
+  if (join->state == MR_JOIN_PROBING) complete(node, METALRAFT_NOT_DONE, MR_STATUS_CLUSTER_EXISTS);
+  if (join->state != MR_JOIN_SEARCHING || join->tried_count == MR_NODE_PEERS) return;
+  for (uint32_t i = 0; i < join->tried_count; i++) {
+    if (join->tried[i] == peer) return;
+  }
+  join->tried[join->tried_count++] = peer;
+  join->has_found = 1;
+  node->platform->note_sender(node->platform->context, peer);
+  enter(node, MR_JOIN_REQUESTING, peer);
+}
+
+static void take_discover_response(mr_node *node, uint32_t peer) {
   const mr_platform *platform = node->platform;
+  uint8_t handshake[MR_AEAD_HANDSHAKE];
+  if (node->join.state == MR_JOIN_IDLE || node->join.state == MR_JOIN_REQUESTING) return;
+  if (peer == node->options.plan.id) {
+    complete(node, METALRAFT_NOT_DONE, METALRAFT_STATUS_BAD_CONFIGURATION);
+  } else if (node->join.state == MR_JOIN_CONTACTING) {
+    platform->note_sender(platform->context, peer);
+    enter(node, MR_JOIN_REQUESTING, peer);
+  } else if (mr_aead_challenge(node->options.aead, peer, mr_node_now(node), handshake) != 0) {
+    platform->reply(platform->context, handshake, sizeof handshake);
+  }
+}
+
+static void take_join_response(mr_node *node, const mr_rpc *response) {
   mr_join *join = &node->join;
   const int32_t status = response->status;
-  if (join->done == NULL || join->target != (response->kind == MR_RPC_DISCOVER ? 0 : response->peer)) return;
-  if (response->kind == MR_RPC_DISCOVER) {
-    platform->note_sender(platform->context, response->peer);
-    join->target = response->peer;
-    join->send_at = 0;
-    if (join->target == node->options.plan.id) complete(node, METALRAFT_NOT_DONE, METALRAFT_STATUS_BAD_CONFIGURATION);
-  } else if (status == METALRAFT_STATUS_NOT_LEADER) {
+  if (join->state != MR_JOIN_REQUESTING || join->target != response->peer) return;
+  if (status == METALRAFT_STATUS_NOT_LEADER) {
     if (response->length == 0 || !mr_routes_add(node, response->leader, response->payload, response->length)) return;
     join->target = response->leader;
   } else if (status == METALRAFT_STATUS_OK) {
@@ -105,12 +198,15 @@ static int32_t add_requester(mr_node *node, const mr_rpc *request) {
 
 void mr_join_receive(mr_node *node, const mr_rpc *rpc) {
   if (rpc->is_response) {
-    take_response(node, rpc);
+    if (rpc->kind == MR_RPC_DISCOVER) take_discover_response(node, rpc->peer);
+    else take_join_response(node, rpc);
     return;
   }
   if (rpc->kind == MR_RPC_DISCOVER) {
     const mr_rpc response = {.kind = MR_RPC_DISCOVER, .is_response = 1, .peer = rpc->peer};
-    if (rpc->length >= DISCOVER_PADDING && node->core.state->members != 0) mr_wire_send_rpc(node, &response);
+    /* Of two nodes that are told to create a cluster at once, the one with the lower id does. */
+    const int goes_first = node->join.state == MR_JOIN_PROBING && node->options.plan.id < rpc->peer;
+    if (rpc->length >= DISCOVER_PADDING && (node->core.state->members != 0 || goes_first)) mr_wire_send_rpc(node, &response);
     return;
   }
   mr_rpc response = mr_wire_response(node, rpc, add_requester(node, rpc));
@@ -124,5 +220,5 @@ void mr_join_receive(mr_node *node, const mr_rpc *rpc) {
 }
 
 void mr_join_stop(mr_node *node) {
-  if (node->join.done != NULL) complete(node, METALRAFT_UNKNOWN, METALRAFT_STATUS_STOPPED);
+  if (node->join.state != MR_JOIN_IDLE) complete(node, METALRAFT_UNKNOWN, METALRAFT_STATUS_STOPPED);
 }

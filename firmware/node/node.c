@@ -171,6 +171,7 @@ static uint64_t advance_requests(mr_node *node, uint64_t now) {
 }
 
 int32_t mr_node_tick(mr_node *node) {
+  mr_join_create_if_due(node);
   const mr_platform *platform = node->platform;
   const uint64_t now = mr_node_now(node);
   uint32_t taken = 0;

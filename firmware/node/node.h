@@ -49,6 +49,12 @@
 #define MR_STATUS_OTHER_MACHINE (-902)
 /* The node is a member already, and cannot join. */
 #define MR_STATUS_IS_MEMBER (-903)
+/* The node has no key, or its platform has no broadcasts. */
+#define MR_STATUS_CANNOT_SEARCH (-904)
+/* No member with the key responded to the search of a join. */
+#define MR_STATUS_NOBODY_FOUND (-905)
+/* A member with the key responded, so no cluster was created. */
+#define MR_STATUS_CLUSTER_EXISTS (-906)
 
 /* The end of a command, a read or a join. */
 typedef struct mr_completion {
@@ -184,12 +190,21 @@ typedef struct mr_forwarder {
   uint8_t bytes[MR_NODE_MESSAGE];
 } mr_forwarder;
 
-/* A request to be added to a cluster. There is none if `done` is NULL. */
+/* join.c describes the states. */
+typedef enum mr_join_state { MR_JOIN_IDLE, MR_JOIN_CONTACTING, MR_JOIN_SEARCHING, MR_JOIN_REQUESTING, MR_JOIN_PROBING } mr_join_state;
+
+/* A request to join a cluster, or to create one. */
 typedef struct mr_join {
+  mr_join_state state;
   mr_node_done *done;
   void *context;
-  /* The member that is asked; 0 until the first one has told its id. */
+  /* The member that is asked while REQUESTING. */
   uint32_t target;
+  /* In a search: whether any member has proved the key, the members that were asked, and when the next one is. */
+  int has_found;
+  uint32_t tried[MR_NODE_PEERS];
+  uint32_t tried_count;
+  uint64_t attempt_ends_at;
   uint64_t send_at;
   uint64_t deadline;
   char own_address[METALRAFT_BOARD_ADDRESS + 1];
@@ -339,7 +354,7 @@ int32_t mr_node_tick(mr_node *node);
 void mr_node_stop(mr_node *node);
 
 /*
- * The next three return OK, and then call `done` within five election timeouts or five seconds, whichever is longer; or they
+ * The next four return OK, and then call `done` within five election timeouts or five seconds, whichever is longer; or they
  * return why nothing was done. A tick is due after each.
  */
 
@@ -350,8 +365,12 @@ int32_t mr_node_submit(mr_node *node, const uint8_t *command, uint32_t length, m
 /* Asks for a linearizable read (METALRAFT_READ_KIND_*), which waits for a leader. If it is DONE, `done` may query the machine. */
 int32_t mr_node_read(mr_node *node, uint32_t kind, mr_node_done *done, void *context);
 
-/* Asks the cluster of the member at `address` to add this node, which others reach at `own_address`. */
+/* Asks the cluster of the member at `address` to add this node, which others reach at `own_address`. If `address` is NULL, the node
+ * searches the local network for a member with its key and its port. */
 int32_t mr_node_join(mr_node *node, const char *address, const char *own_address, mr_node_done *done, void *context);
+
+/* Makes a node without a log a cluster of one. A node that can search does so first, and refuses if it finds a member. */
+int32_t mr_node_create(mr_node *node, const char *own_address, mr_node_done *done, void *context);
 
 /* Queries the machine as it is on this node, and returns its code. */
 int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);

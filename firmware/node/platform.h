@@ -31,7 +31,8 @@ typedef struct mr_platform {
   void (*log)(void *context, const char *line);
   const mr_flash_device *flash;
 
-  /* The rest may be NULL. With the first two, members that have a key find each other at new addresses (routes.c). */
+  /* The rest may be NULL. With the first two, members that have a key find each other at new addresses (routes.c), and a
+   * new node finds its cluster (join.c). */
 
   /* Makes the source of the last datagram this member's address, and no other member's. */
   void (*move)(void *context, uint32_t member);

@@ -64,6 +64,13 @@ const char *mr_status_text(int32_t status) {
       return "the cluster runs another machine";
     case MR_STATUS_IS_MEMBER:
       return "this node has members already: erase its log to join another cluster";
+    case MR_STATUS_CANNOT_SEARCH:
+      return "a search needs a key and broadcasts: type join HOST:PORT, with a member's address";
+    case MR_STATUS_NOBODY_FOUND:
+      return "the search found no member: check that one is on, with the same network, key, cluster id and port. The first board "
+             "needs create. If broadcasts are blocked, join HOST:PORT with its address still works";
+    case MR_STATUS_CLUSTER_EXISTS:
+      return "a member with this key is on the network: type join to enter its cluster";
     default:
       return "not now, try again";
   }

@@ -34,6 +34,7 @@ void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc) {
   }
   const uint32_t bytes = mr_frame_wrap(node->datagram, sizeof node->datagram, message, length);
   if (rpc->is_response) platform->reply(platform->context, node->datagram, bytes);
+  else if (mr_join_is_searching(node)) platform->broadcast(platform->context, 0, node->datagram, bytes);
   else platform->send(platform->context, 0, node->datagram, bytes);
 }
 
@@ -69,6 +70,7 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   if (result == MR_AEAD_UNKNOWN) mr_aead_want(node->options.aead, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
   if (opened.proof != MR_AEAD_NO_PROOF) mr_routes_heard(node, &opened);
+  if (opened.proof == MR_AEAD_ROUND_TRIP) mr_join_authenticated(node, opened.from);
   if (result != MR_AEAD_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&

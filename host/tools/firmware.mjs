@@ -124,6 +124,7 @@ function posix(engine) {
       "metalraft-forwarding-test",
       "metalraft-hello-test",
       "metalraft-identity-test",
+      "metalraft-join-test",
       "metalraft-late-snapshot-test",
       "metalraft-routes-test",
       "metalraft-sealed-test",

@@ -34,6 +34,14 @@ describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpr
     expect(stdout).toMatch(/^\d{4} done, \d{3,} not done, \d{2,} unknown\n$/);
   });
 
+  it.skipIf(interpreter !== "fast" || !existsSync(fileOf("join")))(
+    "create one cluster, and find it by a search",
+    () => {
+      const { status, stderr, stdout } = run("join");
+      expect([status, stderr, stdout]).toEqual([0, "", "6 scenarios, 20 seeds\n"]);
+    },
+  );
+
   // The compiled engine has one instance of a module in a process.
   it.skipIf(interpreter === "wasm2c" || !existsSync(fileOf("typed")))(
     "apply each typed command once, and switch machines at one index",

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
+import type { LanHost } from "../../support/processes/lan.js";
 import { BUILT, PROJECT, partition, rootOf, writeSdkconfig } from "./project.js";
 
 /** The console of the fakes, and sizes for a PC's pointers. */
@@ -31,8 +32,11 @@ export class FakeBoard {
   constructor(
     readonly hardware: Hardware,
     readonly program: string,
+    /** Without a host, the board is on loopback. */
+    readonly host?: LanHost,
   ) {
-    const child = spawn(program, [], { env: hardware });
+    const [command = program, ...args] = [...(host?.enter ?? []), program];
+    const child = spawn(command, args, { env: { FAKE_IP: host?.ip, ...hardware } });
     onTestFinished(() => void child.kill("SIGKILL"));
     this.#input = child.stdin;
     // A line may be typed after the board has ended.
@@ -70,7 +74,7 @@ export class FakeBoard {
       expect(await this.type(`setup ${name} ${value}`)).toBe(STORED);
     expect(await this.type("restart")).toBe("ok");
     expect(await this.ended).toBe(RESTARTED);
-    return new FakeBoard(this.hardware, program);
+    return new FakeBoard(this.hardware, program, this.host);
   }
 
   async powerOff(): Promise<void> {
@@ -81,7 +85,7 @@ export class FakeBoard {
   /** Cuts the power, and gives it back. */
   async powerCycle(): Promise<FakeBoard> {
     await this.powerOff();
-    return new FakeBoard(this.hardware, this.program);
+    return new FakeBoard(this.hardware, this.program, this.host);
   }
 }
 

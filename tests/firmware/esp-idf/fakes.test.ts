@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { startBoardMember } from "../../../host/boards/board-member.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { hasNamespaces, openLan } from "../../support/processes/lan.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { poolBytesOf, symbolsTaken } from "./compile.js";
 import { buildOnFakes, FakeBoard, type Hardware, RESTARTED, STORED } from "./fake-board.js";
@@ -67,7 +68,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(await board.type("put a b")).toBe("refused: the member is not started");
     await expect
       .poll(() => board.log, { timeout: 20_000 })
-      .toContain("this board has no id yet: type setup, or join ADDRESS");
+      .toContain("this board has no id yet: type create on the first board, and join on each other one");
     expect(await board.type("setup")).toBe(
       "id 0; cluster 1; members (none); port 7400; wifi a network; password (none); key (set)",
     );
@@ -148,6 +149,24 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       expect(await first.until("get by", /^value/)).toMatch(new RegExp(` ${own}$`));
       expect(await board.type("local a")).toMatch(/^value \d+ 1$/);
     }
+  });
+
+  it.skipIf(!hasNamespaces())("boards form a cluster by create and join", { timeout: 120_000 }, async () => {
+    const lan = await openLan();
+    const plugIn = async () => new FakeBoard(newHardware(), join(dir, "build/example"), await lan.addHost());
+    const [first, second, third] = [await plugIn(), await plugIn(), await plugIn()];
+    const neighbour = await (await plugIn()).setUp({ key: "07".repeat(32) });
+    const inVain = neighbour.type("join");
+    expect(await first.type("create ")).toMatch(/^ok: this is node \d{9}\. Type join on each other board$/);
+    expect(await first.type("create")).toMatch(/^refused: this node has members already/);
+    expect(await second.type("create")).toMatch(/^refused: a member with this key is on the network: type join/);
+    const restarted = await first.powerCycle();
+    for (const board of [second, third]) expect(await board.type("join")).toMatch(/^ok: this is node \d{9}$/);
+    for (const board of [second, third])
+      expect(await board.until("members", /(voter.*){3}/)).toContain(`voter ${first.host?.ip}:7400`);
+    await restarted.powerOff();
+    expect(await third.until("put a 1", /^ok/)).toMatch(/^ok/);
+    expect(await inVain).toMatch(/^refused: the search found no member: check .* key.* join HOST:PORT/);
   });
 
   it("the thermostat runs compiled, in the default pool", async () => {

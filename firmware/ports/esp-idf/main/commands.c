@@ -14,10 +14,12 @@
 #define MIN_DRAWN_ID 100000000u
 #define DRAWN_IDS 900000000u
 
+#define ADDRESS_BYTES sizeof "255.255.255.255:65535"
+
 #define BOARD_COMMANDS "setup, setup NAME VALUE, restart, erase log"
 
 static const char help[] =
-    BOARD_COMMANDS ", join ADDRESS; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
+    BOARD_COMMANDS ", create, join [ADDRESS]; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
     "remove ID; with the store put KEY VALUE, delete KEY, get KEY, local KEY; with another machine propose TEXT, query TEXT, "
     "local TEXT";
 
@@ -55,23 +57,43 @@ static void set_up(char *rest) {
 
 static const char *start_with_drawn_id(void) {
   char id[12], members[SETTING_BYTES];
-  if (settings_get(SETTING_MEMBERS, members)[0] != '\0') return "a board that joins has no initial members: type setup members";
+  if (settings_get(SETTING_MEMBERS, members)[0] != '\0') return "this board has a list of initial members: type setup members to clear it";
   snprintf(id, sizeof id, "%lu", (unsigned long)(MIN_DRAWN_ID + esp_random() % DRAWN_IDS));
   const char *problem = settings_set(SETTING_ID, id);
   return problem == NULL ? member_start() : problem;
 }
 
+/* Writes the board's address, and starts its member if it has no id yet. Returns NULL, or the problem. */
+static const char *prepare(char own[ADDRESS_BYTES]) {
+  const char *problem = wifi_address(own, ADDRESS_BYTES, (uint16_t)settings_number(SETTING_PORT));
+  return problem == NULL && settings_number(SETTING_ID) == 0 ? start_with_drawn_id() : problem;
+}
+
+static void show_id(const char *hint) { printf("ok: this is node %lu%s\n", (unsigned long)settings_number(SETTING_ID), hint); }
+
 static void join(char *address) {
-  char own[32];
-  metalraft_reply reply = {.result = NULL};
+  char own[ADDRESS_BYTES];
+  metalraft_reply reply = {.reason = prepare(own)};
+  address += strspn(address, " ");
   address[strcspn(address, " ")] = '\0';
-  const char *problem = wifi_address(own, sizeof own, (uint16_t)settings_number(SETTING_PORT));
-  if (address[0] == '\0') problem = "type join HOST:PORT, with the address of a member";
-  if (problem == NULL && settings_number(SETTING_ID) == 0) problem = start_with_drawn_id();
-  const metalraft_outcome outcome = problem == NULL ? metalraft_replica_join(address, own, &reply) : METALRAFT_NOT_DONE;
-  if (outcome == METALRAFT_DONE) printf("ok: this is node %lu\n", (unsigned long)settings_number(SETTING_ID));
-  else if (outcome == METALRAFT_UNKNOWN) printf("unknown: no leader has confirmed it. Check the key, and try again\n");
-  else respond(problem == NULL ? reply.reason : problem, NULL);
+  const metalraft_outcome outcome =
+      reply.reason == NULL ? metalraft_replica_join(address[0] == '\0' ? NULL : address, own, &reply) : METALRAFT_NOT_DONE;
+  if (outcome == METALRAFT_DONE) show_id("");
+  else if (outcome == METALRAFT_UNKNOWN) printf("unknown: no leader has confirmed it. Check the key and that a majority is on, and try again\n");
+  else respond(reply.reason, NULL);
+}
+
+static void create(void) {
+  char own[ADDRESS_BYTES];
+  metalraft_reply reply = {.reason = prepare(own)};
+  if (reply.reason == NULL && metalraft_replica_create(own, &reply) == METALRAFT_DONE) show_id(". Type join on each other board");
+  else respond(reply.reason, NULL);
+}
+
+/* On a member, `create` may be a call of the machine. The list of members begins with an id. */
+static bool is_member(char response[METALRAFT_RESPONSE_BYTES]) {
+  metalraft_replica_console("members", response);
+  return response[0] >= '1' && response[0] <= '9';
 }
 
 /* The id goes first: a board must never start under its old id with an empty log. */
@@ -100,6 +122,8 @@ void commands_run(char *line) {
     else set_up(rest);
   } else if ((rest = after(line, "join")) != NULL) {
     join(rest);
+  } else if ((rest = after(line, "create")) != NULL && rest[strspn(rest, " ")] == '\0' && !is_member(response)) {
+    create();
   } else {
     metalraft_replica_console(line, response);
     respond(NULL, response);

@@ -12,7 +12,7 @@
 #include "stored_settings.h"
 
 static const char tag[] = "metalraft";
-/* 0 until the router has given one. */
+/* 0 while the board is not connected: a search would find nobody then. */
 static volatile uint32_t own_ip;
 
 static const char *hint_for(int reason) {
@@ -24,7 +24,9 @@ static const char *hint_for(int reason) {
 
 /* The member reads the date from the system's clock. Before there is an address, SNTP would only lengthen its pauses between attempts. */
 static void start_sntp(void) {
-  if (CONFIG_METALRAFT_SNTP_SERVER[0] == '\0') return;
+  static bool is_started;
+  if (is_started || CONFIG_METALRAFT_SNTP_SERVER[0] == '\0') return;
+  is_started = true;
   esp_sntp_setservername(0, CONFIG_METALRAFT_SNTP_SERVER);
   esp_sntp_init();
 }
@@ -39,11 +41,12 @@ static void on_event(void *context, esp_event_base_t base, int32_t id, void *dat
     const int reason = ((const wifi_event_sta_disconnected_t *)data)->reason;
     if (reason != last_reason) ESP_LOGW(tag, "no connection to the network (reason %d: %s); trying again", reason, hint_for(reason));
     last_reason = reason;
+    own_ip = 0;
     esp_wifi_connect();
   } else if (base == IP_EVENT && id == IP_EVENT_STA_GOT_IP) {
     const ip_event_got_ip_t *got = data;
     ESP_LOGI(tag, "this board's address is " IPSTR, IP2STR(&got->ip_info.ip));
-    if (own_ip == 0) start_sntp();
+    start_sntp();
     own_ip = got->ip_info.ip.addr;
     last_reason = -1;
   }
@@ -90,5 +93,5 @@ const char *wifi_start(void) {
 const char *wifi_address(char *text, size_t capacity, uint16_t port) {
   const esp_ip4_addr_t ip = {own_ip};
   snprintf(text, capacity, IPSTR ":%u", IP2STR(&ip), (unsigned)port);
-  return ip.addr == 0 ? "this board is not in a network yet: type setup wifi NAME, setup password PASSWORD and restart" : NULL;
+  return ip.addr == 0 ? "this board is not in a network yet: wait, or type setup wifi NAME, setup password PASSWORD and restart" : NULL;
 }

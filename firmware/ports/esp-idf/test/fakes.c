@@ -4,10 +4,12 @@
  *
  *   FAKE_FLASH       the file of the log's partition; the slots and NVS are beside it
  *   FAKE_ENCRYPTED   flash encryption is on
+ *   FAKE_IP          the address that the router gives; 127.0.0.1 by default
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
  *
  * A typed line that begins with "!" is for the fakes: !led, !wifi, !lose, !break. The end of the input cuts the power.
  */
+#include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <poll.h>
@@ -272,6 +274,7 @@ void esp_sntp_init(void) { note("sntp"); }
 esp_err_t esp_wifi_connect(void) {
   static int attempts;
   ip_event_got_ip_t got = {.ip_info = {{0x0100007f}, {0xff}, {0}}, .ip_changed = true};
+  if (getenv("FAKE_IP") != NULL) got.ip_info.ip.addr = inet_addr(getenv("FAKE_IP"));
   note("connect");
   if (attempts++ == 0) disconnect(WIFI_REASON_NO_AP_FOUND);
   else if (getenv("FAKE_NO_NETWORK") == NULL) tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);

@@ -143,6 +143,15 @@ metalraft_outcome metalraft_replica_join(const char *address, const char *own_ad
   return perform((request){.call = {.run = run_join}, .bytes = address, .text = own_address, .reply = reply});
 }
 
+static void run_create(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  complete_if_refused(own, mr_node_create(own->node, own->text, done, own));
+}
+
+metalraft_outcome metalraft_replica_create(const char *own_address, metalraft_reply *reply) {
+  return perform((request){.call = {.run = run_create}, .text = own_address, .reply = reply});
+}
+
 static void print(void *context, const char *line) {
   request *own = context;
   snprintf(own->reply->result, own->reply->capacity, "%s", line);

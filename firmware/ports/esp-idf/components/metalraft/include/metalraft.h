@@ -111,8 +111,13 @@ metalraft_outcome metalraft_replica_query(const void *query, uint32_t length, me
 metalraft_outcome metalraft_store_put(const char *key, const void *value, uint32_t length, metalraft_reply *reply);
 metalraft_outcome metalraft_store_delete(const char *key, metalraft_reply *reply);
 
-/* Asks the cluster of the member at `address` to add this one, which was started without members. Both are "HOST:PORT". */
+/* Asks the cluster of the member at `address` to add this one, which was started without members. Both are "HOST:PORT".
+ * If `address` is NULL, it searches the local network for a member with the same key, cluster and port. */
 metalraft_outcome metalraft_replica_join(const char *address, const char *own_address, metalraft_reply *reply);
+
+/* Makes this member, which was started without members, a cluster of one. It refuses if it has a log. With a key, it first searches for
+ * three seconds, and refuses if it finds a member. Call it only when a person asks: a search misses members that are off. */
+metalraft_outcome metalraft_replica_create(const char *own_address, metalraft_reply *reply);
 
 /* The leader's id; 0 if none is known. */
 uint32_t metalraft_replica_leader(void);
