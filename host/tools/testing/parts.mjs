@@ -161,7 +161,12 @@ async function runtimesAreMissing() {
   const { missing } = await import("./runtimes.mjs");
   const { responds, missingOf } = await import("../packages.mjs");
   const nginx = { name: "nginx", isThere: () => responds("nginx", "-v"), packages: ["nginx"] };
-  return together([await missing(), await browserIsMissing(), await missingOf([nginx])]);
+  const ip = {
+    name: "ip",
+    isThere: async () => process.platform !== "linux" || responds("ip", "-V"),
+    packages: ["iproute2"],
+  };
+  return together([await missing(), await browserIsMissing(), await missingOf([nginx, ip])]);
 }
 
 async function firmwareIsMissing() {
