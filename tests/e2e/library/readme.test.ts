@@ -6,11 +6,12 @@ import { expect, it } from "vitest";
 import { announced, EXAMPLE_TIMEOUT, ROOT, runExample } from "../../support/processes/example.js";
 
 it.each(["README.md", "docs/internals/hosts.md"])(
-  "the program of %s runs",
+  "the programs of %s run",
   { timeout: EXAMPLE_TIMEOUT },
   async (page) => {
-    const block = /```js\n([\s\S]*?)```/.exec(readFileSync(join(ROOT, page), "utf8"))?.[1]?.trim();
-    if (block === undefined) throw new Error(`${page} has no block of js`);
-    expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
+    const blocks = [...readFileSync(join(ROOT, page), "utf8").matchAll(/```js\n(.*?)\n```/gs)];
+    expect(blocks).not.toEqual([]);
+    for (const [, block = ""] of blocks)
+      expect(await runExample(new Map([["example.mjs", block]]), "example.mjs")).toBe(announced(block));
   },
 );
