@@ -76,6 +76,8 @@ const TASKS = {
   },
   async cli(args) {
     if (args.includes("--explore")) await tryExplorer();
+    // A reader of the guide to Raft may have deleted a rule, and with it the only call of a function (assembly/out-of-line.mjs).
+    if (args.includes("--situation") || args.includes("--campaign")) process.env["METALRAFT_WITHOUT_A_RULE"] = "1";
     await becomeCli(args);
   },
   async bench(args) {

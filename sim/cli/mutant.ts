@@ -1,6 +1,6 @@
 /** `metalraft sim --mutant` and `--situation`: they compile the core without one rule, and show a run that then fails. They need a checkout. */
 
-import { copyFileSync, mkdirSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { say, tell, UsageError } from "../../host/cli/process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
@@ -37,18 +37,42 @@ export async function showMutant(name: string, flags: SimFlags): Promise<void> {
   );
 }
 
-/** Plays a situation of the guide to Raft without its rule, and with it. */
+/** Plays a situation of the guide to Raft without its rule, and with it. If the reader has edited the core, it plays that core. */
 export async function showSituation(name: string): Promise<void> {
   const { situationNamed } = await import("../explorer/situations/situations.js");
   const { drawSituation, playSituation } = await import("../explorer/situations/diagram.js");
   const situation = situationNamed(name);
   const directory = makeTemporaryDirectory("situation");
   try {
-    const mutant = new V8Core(moduleOf(await compileMutant(situation.mutant, directory)));
-    const [without, withRule] = [playSituation(situation, mutant), playSituation(situation, new V8Core())];
-    for (const line of drawSituation(situation, without, withRule)) say(line);
+    const play = (file: string, which = situation) => playSituation(which, new V8Core(moduleOf(file)));
+    const mutant = await compileUnlessEdited(situation.mutant, directory);
+    if (mutant !== undefined) {
+      say(drawSituation(situation, play(mutant), playSituation(situation, new V8Core())).join("\n"));
+      return;
+    }
+    say("You have edited the core, so this run uses your version. To undo your edits: git restore assembly");
+    const { rootOfSources } = await import("../mutants/root.js");
+    const { compileQuickly } = await import("../mutants/workshop.js");
+    const edited = await compileQuickly(directory, rootOfSources(), undefined);
+    const played = play(edited);
+    // The first run tolerates early warnings, so that the harm can show. Without harm, a warning is the verdict.
+    say(drawSituation(situation, played.broken ? played : play(edited, { ...situation, warnings: [] })).join("\n"));
   } finally {
     removeTemporary(directory);
+  }
+}
+
+/** @returns undefined if the core is edited: its build is not the one that has evidence, or the rule's text is gone */
+async function compileUnlessEdited(name: string, directory: string): Promise<string | undefined> {
+  const { rootOfSources } = await import("../mutants/root.js");
+  const { PatchError } = await import("../mutants/mutant.js");
+  const evidence = `docs/evidence/mutants-${new V8Core().sha256.slice(0, 12)}.md`;
+  if (!existsSync(join(rootOfSources(), evidence))) return undefined;
+  try {
+    return await compileMutant(name, directory);
+  } catch (error) {
+    if (error instanceof PatchError) return undefined;
+    throw error;
   }
 }
 

@@ -14,6 +14,7 @@ import type { Scene } from "./scene/scene.js";
 import { sceneOf } from "./scene/scene-maker.js";
 import type { Seed } from "./seed.js";
 import { Session } from "./session.js";
+import type { Outline } from "./situations/director.js";
 import { situationNamed } from "./situations/situations.js";
 import { describeMoment } from "./text/step-text.js";
 import type { Explanation, Topic } from "./why/explanation.js";
@@ -42,6 +43,7 @@ export interface BranchView {
   readonly name: string;
   readonly from: { readonly branch: number; readonly position: number } | null;
   readonly length: number;
+  readonly outline: Outline | undefined;
 }
 
 /** An event in words. */
@@ -173,10 +175,11 @@ export class Api {
   }
 
   branches(): BranchView[] {
-    return this.#session.branches.map(({ from, branch, name }, id) => ({
+    return this.#session.branches.map(({ from, branch, name, outline }, id) => ({
       id,
       name,
       from,
+      outline,
       length: branch.history.length,
     }));
   }

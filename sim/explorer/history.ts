@@ -63,7 +63,10 @@ export const NodeColumn = {
   FAILURE: 18,
   /** When it last heard from a leader, or began to wait, in the world's true time. */
   HEARD: 19,
-  size: 20,
+  /** How many reads it has answered, and how often it has truncated its log. */
+  READS_ANSWERED: 20,
+  TRUNCATIONS: 21,
+  size: 22,
 } as const;
 
 export const NodeBit = {

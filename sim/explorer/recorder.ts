@@ -11,6 +11,7 @@ import type { World } from "../core-world/world.js";
 import { Delivery, History, LIST_EVERY, LinkState, MessageColumn, Moment, NodeBit, NodeColumn } from "./history.js";
 import { STEP_TICKS } from "./scene/scene.js";
 import { Table } from "./table.js";
+import { effectsAt } from "./text/effect-text.js";
 
 /** The columns whose changes are news. */
 const NEWS = [NodeColumn.ROLE, NodeColumn.TERM, NodeColumn.LEADER, NodeColumn.COMMIT, NodeColumn.WRITTEN] as const;
@@ -175,7 +176,9 @@ export class Recorder implements MessageObserver {
     if (step === null || (step.do === "ADVANCE" && step.node === 0)) return;
     const { history } = this;
     const isNews =
-      !isRoutine(step) || NEWS.some((column) => this.#hasChanged(step.do === "DELIVER" ? step.to : step.node, column));
+      !isRoutine(step) ||
+      NEWS.some((column) => this.#hasChanged(step.do === "DELIVER" ? step.to : step.node, column)) ||
+      effectsAt(history, history.length).length > 0;
     if (isNews) history.news.push([history.length]);
     if (isNews || step.do !== "TIMER" || step.timer !== TimerKind.ELECTION) history.told.push([history.length]);
   }
@@ -223,6 +226,8 @@ export class Recorder implements MessageObserver {
     row[NodeColumn.SNAPSHOT] = disk.snapshot?.index ?? 0;
     row[NodeColumn.WRITES] = disk.pending.length;
     row[NodeColumn.READS] = node.pendingReads.count;
+    row[NodeColumn.READS_ANSWERED] = node.counts.readsAnswered;
+    row[NodeColumn.TRUNCATIONS] = node.counts.truncations;
     row[NodeColumn.ELECTION] = this.#deadline(node, 0);
     row[NodeColumn.HEARTBEAT] = this.#deadline(node, 1);
     row[NodeColumn.HEARD] = node.isUp ? Math.max(0, node.core.state.lastHeard - node.clock + this.#elapsed) : 0;

@@ -15,7 +15,7 @@ import { type Preset, settingsOf } from "./scenario/preset.js";
 import type { Scenario, ScenarioStep } from "./scenario/scenario.js";
 import { Scheduler } from "./scenario/scheduler.js";
 import { runSeed, type Seed } from "./seed.js";
-import { Director, type Situation } from "./situations/director.js";
+import { Director, type Outline, type Situation } from "./situations/director.js";
 
 /** Steps that one look may let happen: a long pause of the page must not end in a long wait. */
 const MAX_STEPS_PER_LOOK = 2000;
@@ -39,6 +39,8 @@ export interface BranchEntry {
   readonly from: { readonly branch: number; readonly position: number } | null;
   /** Its actions from the very beginning; null if it began as a trace. */
   readonly deeds: ScenarioStep[] | null;
+  /** Set if it is a situation of the guide to Raft. */
+  readonly outline?: Outline;
 }
 
 export class Session {
@@ -78,13 +80,14 @@ export class Session {
   }
 
   /** Begins anew with a situation of the guide to Raft, played to its end. */
-  play({ beats, nodes }: Situation): void {
+  play({ beats, nodes, title }: Situation): void {
+    const steps: Outline["steps"][number][] = [];
     const preset = { nodes, seed: 1 };
     const branch = filled(steered(this.core, preset).branch, (begun) => {
       const director = new Director(begun);
-      for (const beat of beats) director.play(beat);
+      for (const beat of beats) steps.push(director.play(beat));
     });
-    this.#enter({ branch, name: "Situation", from: null, deeds: null }, preset);
+    this.#enter({ branch, name: "Situation", from: null, deeds: null, outline: { title, steps } }, preset);
   }
 
   /** Replays a scenario. */

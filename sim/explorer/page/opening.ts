@@ -62,13 +62,13 @@ export async function openCluster(player: Player, preset: Preset): Promise<void>
   player.play(true);
 }
 
-/** A situation of the guide to Raft, which plays from its beginning. */
+/** A situation of the guide to Raft, which waits at the end of its first step. */
 async function openSituation(player: Player, name: string): Promise<void> {
   await player.open(async (remote) => {
     await remote.situation(name);
-    return undefined;
+    const [branch] = await remote.branches();
+    return { branch: 0, tick: 0, position: branch?.outline?.steps[0]?.end };
   });
-  player.play(true);
 }
 
 /** Shows how an opened run ends: there is the fault, if it has one.

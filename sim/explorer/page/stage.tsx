@@ -15,6 +15,7 @@ import { ViolationPanel } from "./panel/violation-panel.js";
 import { WhyPanel } from "./panel/why-panel.js";
 import { nodeIn, type Player, type PlayerState, type Selection } from "./player.js";
 import { Timeline } from "./timeline/timeline.js";
+import { SituationCard } from "./tour/situation.js";
 import { Tour } from "./tour/tour.js";
 import { Transport } from "./transport.js";
 
@@ -32,6 +33,7 @@ interface StageProps extends Props {
 
 export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
   const { branch, isPlaying, notice, selection, speed } = state;
+  const outline = state.branches[branch]?.outline;
   const [task, setTask] = useState<string | null>(null);
   const select = useCallback((selected: Selection) => player.select(selected), [player]);
   const setRoom = useCallback(
@@ -56,7 +58,9 @@ export function Stage({ lesson, onLesson, player, scene, state }: StageProps) {
         {lesson !== null && (
           <Tour key={scene.run} player={player} at={lesson} scene={scene} onGo={onLesson} onTask={setTask} />
         )}
-        <Panels player={player} scene={scene} state={state} />
+        {outline !== undefined && <SituationCard player={player} scene={scene} outline={outline} />}
+        {/* A situation needs the room for its events, until the reader selects something. */}
+        {(outline === undefined || selection !== null) && <Panels player={player} scene={scene} state={state} />}
         {lesson === null && (
           <Steps
             key={scene.run}

@@ -47,17 +47,15 @@ export function playSituation({ beats, nodes, warnings }: Situation, core: CoreU
   }
 }
 
-/** Draws the run without the rule, and the end of the run with it. */
-export function drawSituation({ beats }: Situation, without: Played, withRule: Played): string[] {
+/** Draws a run with its verdict, and then the end of the run with the rule, if that is given. */
+export function drawSituation({ beats }: Situation, { broken, rows }: Played, withRule?: Played): string[] {
   const line = (cells: readonly string[] = []) => `   ${cells.map((cell) => cell.padEnd(COLUMN)).join("")}`.trimEnd();
-  const names = without.rows.at(-1)?.map((cell, i) => (cell === "" ? "" : `node ${i + 1}`));
-  const { broken } = without;
+  const names = rows.at(-1)?.map((cell, i) => (cell === "" ? "" : `node ${i + 1}`));
   return [
     line(names),
-    ...without.rows.flatMap((row, i) => [`${i + 1}. ${beats[i]?.[0]}`, line(row)]),
+    ...rows.flatMap((row, i) => [`${i + 1}. ${beats[i]?.[0]}`, line(row)]),
     broken === undefined ? "No check fails." : `Broken: ${broken.rule}: ${broken.detail}`,
-    "With the rule, it ends like this:",
-    line(withRule.rows.at(-1)),
+    ...(withRule === undefined ? [] : ["With the rule, it ends like this:", line(withRule.rows.at(-1))]),
   ];
 }
 

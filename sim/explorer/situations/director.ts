@@ -10,16 +10,27 @@ import { type Action, stepsOf } from "../actions.js";
 import type { Branch } from "../branch.js";
 import { Scheduler } from "../scenario/scheduler.js";
 
-/** A part of a situation: a sentence, and the actions that it describes. */
-export type Beat = readonly [caption: string, play: (director: Director) => void];
+/** A part of a situation: a sentence, the actions that it describes, and what the rule has done in it. */
+export type Beat = readonly [caption: string, play: (director: Director) => void, explanation?: string];
 
 export interface Situation {
+  readonly title: string;
   readonly nodes: number;
   /** The mutant of the core that lacks the situation's rule. */
   readonly mutant: string;
   /** The checks that would stop that core before its harm shows. */
   readonly warnings: readonly string[];
   readonly beats: readonly Beat[];
+}
+
+/** A situation that has been played, with the position at which each beat ends. */
+export interface Outline {
+  readonly title: string;
+  readonly steps: readonly {
+    readonly caption: string;
+    readonly explanation: string | undefined;
+    readonly end: number;
+  }[];
 }
 
 /** The time for a few round trips, in ms. It is below the election timeout. */
@@ -37,12 +48,9 @@ export class Director {
     this.#scheduler = new Scheduler(branch, (step) => !isElection(step) && !this.withholds(step));
   }
 
-  /** Plays a beat. Its caption becomes an event of the history. */
-  play([caption, play]: Beat): void {
-    const { history, world } = this.branch;
-    const node = world.nodes.find(({ isUp }) => isUp)?.id ?? 1;
-    if (this.branch.do({ do: "FLUSH", node })) history.remarks.set(history.length, caption);
+  play([caption, play, explanation]: Beat): Outline["steps"][number] {
     play(this);
+    return { caption, explanation, end: this.branch.history.length };
   }
 
   node(id: number): SimNode {

@@ -2,6 +2,7 @@
 
 import { UsageError } from "../../../host/base/usage-error.js";
 import { EntryFrame, MessageFormat } from "../../../host/core/abi.js";
+import { LATENCY, SPREAD, WRITE_TIME } from "../scenario/preset.js";
 import type { Beat, Director, Situation } from "./director.js";
 
 const FIRST_LEADER: Beat = ["Node 1 is elected, and commits its first entry.", (d) => d.elect(1)];
@@ -14,6 +15,7 @@ function writeLarge({ branch }: Director, node: number): void {
 
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
   elections: {
+    title: "One vote per term",
     nodes: 3,
     mutant: "vote-twice-in-a-term",
     warnings: ["one vote a term"],
@@ -26,10 +28,15 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.until(() => [1, 2].every((id) => d.node(id).core.state.term > 0));
         },
       ],
-      ["Node 3 gets both requests for its vote.", (d) => d.wait()],
+      [
+        "Node 3 gets both requests for its vote.",
+        (d) => d.wait(),
+        "Node 3 votes for node 2, whose request came first, and refuses node 1. So term 1 has only one leader.",
+      ],
     ],
   },
   "pre-vote": {
+    title: "Pre-Vote protects a healthy leader",
     nodes: 3,
     mutant: "no-pre-vote",
     warnings: ["pre-vote"],
@@ -42,6 +49,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           for (let i = 0; i < 3; i++) d.timeOut(3);
           d.wait();
         },
+        "Nobody answers its pre-vote requests, so node 3 stays in term 1.",
       ],
       [
         "Node 3 returns, and answers the next heartbeat.",
@@ -49,10 +57,12 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.act({ do: "heal all" });
           d.wait();
         },
+        "Node 3 has not raised its term, so node 1 remains the leader.",
       ],
     ],
   },
   replication: {
+    title: "The leader’s log wins",
     nodes: 3,
     mutant: "conflict-kept",
     warnings: ["acknowledged matches"],
@@ -64,6 +74,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.act({ do: "cut off", node: 1 });
           d.write(1);
         },
+        "Entry 2 is only on node 1, so it is not committed, and the client gets no result.",
       ],
       ["Node 2 is elected, and commits another entry at that index.", (d) => d.elect(2)],
       [
@@ -72,10 +83,12 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.act({ do: "heal all" });
           d.wait();
         },
+        "Node 1 replaces its entry 2 of term 1 with the leader’s entry 2 of term 2. All logs are equal again.",
       ],
     ],
   },
   "stale-log": {
+    title: "A node with a stale log cannot lead",
     nodes: 3,
     mutant: "vote-for-any-log",
     warnings: [],
@@ -94,11 +107,17 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.act({ do: "crash", node: 1 }, { do: "heal all" });
           d.elect(3);
         },
+        "Node 2 refuses its vote, because node 3 lacks entry 2. So node 3 cannot overwrite that committed write.",
       ],
-      ["Node 2 campaigns.", (d) => d.elect(2)],
+      [
+        "Node 2 campaigns.",
+        (d) => d.elect(2),
+        "Node 2 has every committed entry. It wins, and sends node 3 the missing write.",
+      ],
     ],
   },
   "figure-8": {
+    title: "Figure 8: on a majority, but not committed",
     nodes: 3,
     mutant: "earlier-term-committed-by-counting",
     warnings: [],
@@ -120,6 +139,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.wait();
           d.act({ do: "cut off", node: 3 });
         },
+        "Index 2 now holds an entry of term 1 on node 1, and an entry of term 2 on node 3.",
       ],
       [
         "Node 1 is elected again, and copies the large write to node 2.",
@@ -130,8 +150,10 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.campaign(1);
           d.until(() => d.node(2).disk.written.last === 2);
           d.withholds = (step) => step.do === "DELIVER" && step.from !== 2;
-          d.wait();
+          // Long enough for the acknowledgement, and too short for node 1 to step down.
+          d.wait(WRITE_TIME + LATENCY + SPREAD);
         },
+        "Entry 2 is on a majority, but it is not committed: it is from term 1, and the leader of term 3 counts copies only for entries of term 3. Node 3, whose log ends in term 2, could still win and overwrite it.",
       ],
       [
         "Node 1 crashes. Node 3 returns, and is elected.",
@@ -142,10 +164,12 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.wait();
           d.elect(3);
         },
+        "Node 3 overwrites entry 2 on node 2. That is safe, because the entry was never committed.",
       ],
     ],
   },
   durability: {
+    title: "Acknowledge only what is durable",
     nodes: 3,
     mutant: "acknowledgement-before-it-is-durable",
     warnings: ["durable before sent", "acknowledged matches", "commit quorum"],
@@ -158,6 +182,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.withholds = (step) => step.do === "DURABLE" && step.node === 2;
           d.write(1);
         },
+        "Node 2 holds back its acknowledgement until the entry is on its disk. So entry 2 is not committed.",
       ],
       [
         "Nodes 1 and 2 lose power. Node 2 restarts, without the write.",
@@ -166,10 +191,11 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.withholds = () => false;
         },
       ],
-      ["Node 3 is elected.", (d) => d.elect(3)],
+      ["Node 3 is elected.", (d) => d.elect(3), "The write is lost, but no client was told that it had succeeded."],
     ],
   },
   reads: {
+    title: "A replaced leader must not answer reads",
     nodes: 3,
     mutant: "read-without-a-round",
     warnings: [],
@@ -183,6 +209,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.elect(2);
           d.write(2);
         },
+        "Node 1 still believes that it leads, and its state lacks the new write.",
       ],
       [
         "Node 1 wakes up, and gets a read.",
@@ -191,10 +218,12 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.act({ do: "heal all" }, { do: "read", node: 1 });
           d.wait();
         },
+        "Node 1 cannot get a majority to confirm its leadership. It steps down and refuses the read, so the client never sees stale data.",
       ],
     ],
   },
   snapshots: {
+    title: "Keep what the snapshot lacks",
     nodes: 3,
     mutant: "compaction-past-the-snapshot",
     warnings: ["compaction", "acknowledged matches"],
@@ -216,10 +245,12 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           d.withholds = () => false;
           d.wait();
         },
+        "The snapshot covers entries 1 and 2. Node 1 removes only those, and keeps entries 3 and 4.",
       ],
     ],
   },
   membership: {
+    title: "A membership change needs both majorities",
     nodes: 3,
     mutant: "joint-commit-by-the-incoming-side",
     warnings: ["commit quorum"],
@@ -238,8 +269,13 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
           for (const from of [2, 3]) for (const to of [1, 4, 5]) d.act({ do: "cut", from, to });
           d.wait();
         },
+        "Entry 3 is the joint configuration. It cannot be committed without node 2 or 3, because it also needs a majority of the old members.",
       ],
-      ["Node 2 is elected by the old members.", (d) => d.elect(2)],
+      [
+        "Node 2 is elected by the old members.",
+        (d) => d.elect(2),
+        "Node 1 has stepped down without completing the change. So there is still one cluster, with one leader.",
+      ],
     ],
   },
 };

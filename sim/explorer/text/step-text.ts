@@ -6,6 +6,7 @@ import { describeConfiguration } from "../../base/messages.js";
 import type { Step } from "../../core-world/step.js";
 import { describeStep } from "../../trace/words.js";
 import { Delivery, type History, MessageColumn, Moment } from "../history.js";
+import { effectsAt } from "./effect-text.js";
 import { describeCommand, keyName } from "./entry-text.js";
 import { nameOf, readAppend } from "./message-fields.js";
 
@@ -22,8 +23,18 @@ export function describeSent(history: History, serial: number): string {
   return `${first === last ? `entry ${first}` : `entries ${first} to ${last}`} from node ${from}`;
 }
 
-/** The step that led to a position, in words. */
+const LIST = new Intl.ListFormat("en-GB");
+
+/** The step that led to a position, and its effects, in words. */
 export function describeMoment(history: History, position: number): string {
+  const cause = describeCause(history, position);
+  const effects = effectsAt(history, position);
+  if (effects.length === 0) return cause;
+  const node = `Node ${history.moment(position, Moment.NODE)}`;
+  return `${cause}. ${cause.startsWith(`${node} `) ? "It" : node} ${LIST.format(effects)}`;
+}
+
+function describeCause(history: History, position: number): string {
   const step = history.steps[position - 1]?.step;
   if (step === undefined) return "";
   const remark = history.remarks.get(position);

@@ -2,7 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { shippedCore } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
+import { Api } from "../../../sim/explorer/api.js";
 import { playSituation } from "../../../sim/explorer/situations/diagram.js";
 import { SITUATIONS, situationNamed } from "../../../sim/explorer/situations/situations.js";
 
@@ -20,6 +22,18 @@ test.each(Object.entries(SITUATIONS))("%s has an excerpt and a link, and breaks 
   const { broken, rows } = playSituation(situation, new V8Core());
   expect(broken).toBeUndefined();
   expect(rows).toHaveLength(situation.beats.length);
+});
+
+test.each([
+  ["elections", /^Node 3 gets a vote request from node 1.* refuses its vote$/],
+  ["replication", /^Node 1 gets entry 2 from node 2.* removes its conflicting entries/],
+  ["stale-log", /^Node 3 gets .* rejects the message, as the logs do not match/],
+  ["reads", /steps down and refuses the read$/],
+  ["snapshots", /compacts its log up to entry 2$/],
+])("an event of %s states its effect", (name, effect) => {
+  const api = new Api(shippedCore());
+  api.situation(name);
+  expect(api.news(0, 0, 1000).map(({ text }) => text)).toContainEqual(expect.stringMatching(effect));
 });
 
 test("an unknown name gets the list of situations", () => {

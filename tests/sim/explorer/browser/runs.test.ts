@@ -105,10 +105,18 @@ test("a link replays a scenario", async () => {
   await again.context().close();
 });
 
-test("a link of the guide to Raft plays its situation, with the captions", async () => {
-  const page = await explorer().open("#situation=pre-vote");
-  await page.getByLabel("Speed").selectOption("20");
-  await page.getByText("Node 3 returns, and answers the next heartbeat.").first().waitFor();
+test("a link of the guide to Raft opens its situation, which waits after each step", async () => {
+  const page = await explorer().open("#situation=reads");
+  const card = page.getByRole("region", { name: "Situation" });
+  await card.getByRole("heading", { name: "A replaced leader must not answer reads" }).waitFor();
   await page.getByRole("button", { name: "Node 1: leader" }).waitFor();
+  await page.getByLabel("Speed").selectOption("20");
+  const play = page.getByRole("button", { name: "Play", exact: true });
+  await play.click();
+  await card.getByText("Node 1 still believes that it leads").waitFor();
+  await play.waitFor();
+  await card.getByRole("button", { name: "Next" }).click();
+  await card.getByText("3 of 3").waitFor();
+  await page.getByRole("region", { name: "What happened" }).getByText("refuses the read").waitFor();
   await page.context().close();
 });
