@@ -9,7 +9,7 @@ const DIRECTORIES = ["assembly", "docs", "firmware", "host", "sim", "tests"];
 const ENTRIES = DIRECTORIES.flatMap((directory) =>
   readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => `${directory}/${name}`),
 );
-const PAGES = ["README.md", ...ENTRIES.filter((name) => name.endsWith(".md"))];
+const PAGES = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", ...ENTRIES.filter((name) => name.endsWith(".md"))];
 
 /** The text without code blocks, in which brackets and signs mean something else. */
 function proseOf(page: string): string {
@@ -62,6 +62,17 @@ describe("documents", () => {
         ?.join() ?? "";
     const exists = (name: string) => existsSync(name) || ENTRIES.some((entry) => entry.endsWith(`/${name}`));
     expect(named.filter((name) => !exists(name) && !blocks.includes(name))).toEqual([]);
+  });
+
+  it("the index lists every guide and reference", () => {
+    const index = proseOf("docs/README.md");
+    const pages = PAGES.filter((page) => /^docs\/(guide|reference|internals)\//.test(page));
+    expect(pages.filter((page) => !index.includes(`(${page.slice("docs/".length)})`))).toEqual([]);
+  });
+
+  it("the README installs the present version", () => {
+    const { version } = JSON.parse(readFileSync("package.json", "utf8"));
+    expect(readFileSync("README.md", "utf8")).toContain(`npm install ./metalraft-${version}.tgz`);
   });
 
   it("a link without a target is found", () => {

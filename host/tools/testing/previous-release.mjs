@@ -4,8 +4,8 @@ import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { progress, ROOT, run } from "../process.mjs";
 
-/** Release 0.3.0. */
-const COMMIT = "356bd2ac";
+/** Release 0.4.0. */
+const COMMIT = "771052a5";
 /** A built clone of another release, to test in its place. */
 const OTHER = process.env["METALRAFT_EARLIER"];
 

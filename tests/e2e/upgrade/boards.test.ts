@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { byExtent } from "../../support/extent.js";
 import { type Kind, ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
 import { Kept } from "../../support/processes/kept.js";
 import { OLDER } from "./older.js";
@@ -14,7 +15,10 @@ const KINDS: Kind[][] = [
   ["server", "board", "board"],
   ["board", "server", "server"],
 ];
-const CASES = KINDS.flatMap((kinds) => [false, true].map((isEncrypted) => ({ kinds, isEncrypted })));
+const CASES = byExtent({
+  quick: KINDS.slice(0, 2).map((kinds) => ({ kinds, isEncrypted: kinds.includes("server") })),
+  all: KINDS.flatMap((kinds) => [false, true].map((isEncrypted) => ({ kinds, isEncrypted }))),
+});
 
 async function plan({ isEncrypted, kinds }: (typeof CASES)[number]) {
   const cluster = await ServeCluster.mixed(...kinds);
