@@ -40,6 +40,7 @@ import { finalOrNone } from "../transport/udp/identity.js";
 import { RpcClient } from "../transport/udp/rpc-client.js";
 import { isFetch } from "../transport/udp/rpc-format.js";
 import { UdpTransport } from "../transport/udp/udp.js";
+import type { MachineFile } from "../wasm-machine/file.js";
 import type { Call } from "../wasm-machine/schema.js";
 import {
   type AnyWasmMachine,
@@ -62,6 +63,7 @@ import { LeaderService } from "./leader-service.js";
 import { MachineDuties } from "./machine-duties.js";
 import { BoardOperations } from "./operations.js";
 import { BOARD_CAPACITY } from "./plan.js";
+import { RemovalProbe } from "./removal-probe.js";
 
 export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
   readonly id: NodeId;
@@ -116,8 +118,10 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   readonly node: RaftNode<Applied>;
   /** @internal */
   readonly operations: BoardOperations;
+  /** @internal Asks the members at these addresses to add this one as a learner, if it is new or was removed. */
+  readonly join: (contacts: readonly string[]) => void;
   readonly #machine: BoardMachine;
-  readonly #join: () => void;
+  readonly #removalProbe: RemovalProbe;
   readonly #identityFile: BoardIdentityFile;
   readonly #rpc: RpcClient;
   readonly #lifecycle: MemberLifecycle;
@@ -179,6 +183,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       proposalTimeout: timeout,
       onLeader: (leader, term) => {
         if (leader !== 0) this.#rpc.leaderChanged(term);
+        this.#removalProbe.reset();
         this.#lifecycle.leaderChanged();
         this.#duties.wake();
         this.operations.changed();
@@ -192,6 +197,12 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     });
     void this.node.stopped.then(() => this.#running.abort());
     this.#running.signal.addEventListener("abort", () => this.#deployment?.stop());
+    this.#removalProbe = new RemovalProbe({
+      node: this.node,
+      rpc: this.#rpc,
+      electionTimeout,
+      now: () => performance.now(),
+    });
     this.#lifecycle = this.#createLifecycle(options, listed, {
       transport: gate,
       electionTimeout,
@@ -208,8 +219,8 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     const links = { node: this.node, rpc: this.#rpc, transport, notice: onNotice };
     const views = { digest: () => this.digest, stopReason: () => this.#stopReason() };
     this.operations = new BoardOperations({ ...links, ...views, storage, directory: data });
-    const { join: contact } = options;
-    this.#join = () => contact && void joinAsLearner({ ...links, contact, signal: this.#running.signal });
+    const isMember = () => this.node.status.lastIndex > 0 && !this.#lifecycle.isRemoved;
+    this.join = (contacts) => void joinAsLearner({ ...links, contacts, isMember, signal: this.#running.signal });
     const service = new LeaderService({ node: this.node, send, propose, status: () => this.operations.ownStatus() });
     this.#rpc.onRequest((request) => service.serve(request));
     transport.onRpc((message) => (isFetch(message) ? this.#deployment?.transfer : this.#rpc)?.received(message));
@@ -225,7 +236,6 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       await this.stop();
       throw error;
     }
-    this.#join();
   }
 
   /** The SHA-256 of the state in hexadecimal, as in a board's `status`. */
@@ -236,6 +246,17 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   /** The version of the machine that this member runs. It rises at the switch to a file that was built with `--previous`. */
   get version(): number {
     return this.#machine.running.file.version;
+  }
+
+  /** @internal The running machine. It has no `bytes` if this member only knows it as the predecessor inside another file. */
+  get runningFile(): MachineFile {
+    const { running } = this.#machine;
+    return (this.#deployParts.files.find(running.sha256) ?? running).file;
+  }
+
+  /** @internal Resolves when this member has applied all that the cluster had committed at the call. */
+  async catchUp(): Promise<void> {
+    await this.#calls.catchUp({});
   }
 
   /** The signatures of the commands and queries. They change at the switch to a deployed file. */
@@ -340,6 +361,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
       address: members?.[id],
       hasIdentity: () => this.identity !== 0,
       readmitsLearners: true,
+      inferListing: (peer) => this.#removalProbe.listingAt(peer),
       mayBeMute: () => true,
       onFailure: (cause) => this.#fail(cause, onFailure),
     });
@@ -403,5 +425,6 @@ export async function startBoardMember<M extends AnyWasmMachine = WasmMachine>(
   }
   const member = new BoardMember(machine, options);
   await member.start();
+  if (options.join !== undefined) member.join([options.join]);
   return member;
 }

@@ -45,6 +45,8 @@ export interface LifecycleOptions<Program> extends RosterOptions<Program>, ListO
   readonly address: string | undefined;
   /** Asks a peer whether this member is listed. Default: a peer request. With null, the member does not look for its removal. */
   readonly askListing?: RemovalMonitorOptions["ask"] | null;
+  /** Is tried when a peer does not respond to that question. */
+  readonly inferListing?: RemovalMonitorOptions["ask"];
   /** Default: the notice "removed". */
   readonly onRemoved?: () => void;
   readonly onReturned?: () => void;
@@ -220,7 +222,7 @@ export class MemberLifecycle<Program = undefined> {
     this.#removal?.stop();
     this.#removal = new RemovalMonitor({
       node,
-      ask: askListing,
+      ask: async (peer) => (await askListing(peer)) ?? this.#options.inferListing?.(peer),
       runtime: { every: (ms, task) => repeat(runtime, ms, task) },
       onRemoved: onRemoved ?? (() => notice(removalNotice(id))),
       onReturned,

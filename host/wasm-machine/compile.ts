@@ -16,6 +16,8 @@ export interface BuiltMachine {
   readonly bytes: Uint8Array;
   /** Where an upgrade loses a value, or does something else than the source suggests. */
   readonly warnings: readonly string[];
+  /** Whether the upgrade loses values, gives them another meaning, or migrates them a second time. The warnings say which. */
+  readonly endangersState?: boolean;
 }
 
 function fileOfFormat1({ layout, module }: BuiltModule): MachineFile {
@@ -82,17 +84,24 @@ async function buildUpgrade(compiler: Compiler, exports: Exports, previous: Mach
   if (wasTyped && exports.handlers.length === 0)
     throw new MachineFileError("the previous machine is typed: export named commands in place of apply and query");
   const built = await buildFormat2(compiler, exports, variables);
-  const { copies, warnings } = planMigration(
+  const { copies, losesValues, warnings } = planMigration(
     { variables, state: new WasmProgram(previous).initialState() },
     { variables: built.layout.variables, state: built.layout.image.subarray(At.STATE) },
   );
+  const dangers: string[] = [];
   if (exports.migration !== undefined && exports.migration === previous.migration)
-    warnings.push("migrate() is that of the previous upgrade, and runs again: remove it, unless that is meant");
-  if (wasTyped) warnings.push(...changedEnums(previous, [...built.enums.values()]));
-  warnings.push(...changedCalls(previous.calls, callsOf(exports, built)));
+    dangers.push("migrate() is that of the previous upgrade, and runs again: remove it, unless that is meant");
+  // Without earlier enums, the warning only asks for a check.
+  if (wasTyped)
+    (previous.enums.length > 0 ? dangers : warnings).push(...changedEnums(previous, [...built.enums.values()]));
+  warnings.push(...dangers, ...changedCalls(previous.calls, callsOf(exports, built)));
   // The time and the sessions.
   if (wasTyped) copies.push({ from: 0, to: 0, bytes: WrapperAt.TIMERS });
-  return { bytes: assemble(built, exports, previous, copies), warnings };
+  return {
+    bytes: assemble(built, exports, previous, copies),
+    warnings,
+    endangersState: losesValues || dangers.length > 0,
+  };
 }
 
 /** Format 2 is a little larger. A source that fits only format 1 keeps the file that release 0.2.0 made of it. */

@@ -10,7 +10,7 @@ const MEANINGS = {
   switched: "has switched",
   "needs-flashing": "has no slots, no key, the engine wasm2c or older firmware: flash it with the file",
   "too-large": "refuses the file, which is larger than its slot",
-  "no-room": "refuses the file, for which it has too little RAM",
+  "no-room": "refuses the file, for which it has too little RAM: make the machine smaller, or flash the boards with it",
   invalid: "refuses the file, which it cannot load",
   "flash-failed": "cannot store the file",
 } as const;

@@ -12,6 +12,7 @@ import { readMachineFile } from "../../wasm-machine/file.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { directoryPath, port } from "../flags/flags.js";
+import { chipsTooSmall } from "../machine/ram.js";
 import { say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { whyNoBoards } from "./emulated-board.js";
@@ -94,8 +95,13 @@ async function runBoards({ data, machine: file, ...settings }: BoardsFlags): Pro
 async function checkMachine(file: string): Promise<string> {
   try {
     await loadMachine(file);
-    const { origin, sha256 } = readMachineFile(readFileSync(file));
-    return origin ?? sha256;
+    const content = readMachineFile(readFileSync(file));
+    const chips = chipsTooSmall(content, "hybrid").join(", ");
+    if (chips !== "")
+      tell(
+        `warning: real chips (${chips}) have too little RAM to interpret this machine. They need --engine wasm2c, which takes no deployments`,
+      );
+    return content.origin ?? content.sha256;
   } catch (error) {
     throw new UsageError(reasonOf(error));
   }

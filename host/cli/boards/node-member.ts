@@ -4,11 +4,13 @@ import { join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { RaftError } from "../../node/errors.js";
+import { readMachineFile } from "../../wasm-machine/file.js";
 import type { Call } from "../../wasm-machine/schema.js";
 import { loadMachine, type TypedMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { ClusterNode } from "../cluster/cluster-node.js";
 import { clusterId } from "../flags/flags.js";
+import { checkRoom, likelyPools } from "../machine/room.js";
 import { serveMachine } from "../machine/serve.js";
 import { UsageError } from "../process/output.js";
 import { formatResult, helpOf, parseArguments } from "./call-line.js";
@@ -73,10 +75,14 @@ export async function startMachineMember(
       if (kind === "refused" || kind === "machine") log(message);
     },
   });
-  const served = await serveMachine(member, name, { listen: `${LOOPBACK}:${server.http}` }).catch(async (error) => {
-    await member.stop();
-    throw error;
-  });
+  // Emulated boards have far more RAM than a chip.
+  const checkFile = (bytes: Uint8Array) => checkRoom(readMachineFile(bytes), ...likelyPools(machine.program.file));
+  const served = await serveMachine(member, name, { listen: `${LOOPBACK}:${server.http}` }, checkFile).catch(
+    async (error) => {
+      await member.stop();
+      throw error;
+    },
+  );
   return {
     address,
     hasLeader: () => member.node.status.leader !== 0,

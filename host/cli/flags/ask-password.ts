@@ -11,7 +11,7 @@ const ERASE = ["\b", "\u007f"];
  * @param hint what to do where there is no terminal
  * @throws {UsageError} when there is none, or nothing was typed
  */
-export async function askPassword(prompt: string, hint: string): Promise<string> {
+export async function askPassword(prompt: string, hint: string, { mayBeEmpty = false } = {}): Promise<string> {
   const { stdin } = process;
   if (!stdin.isTTY) throw new UsageError(`there is no terminal to ask for the password: ${hint}`);
   // The echo goes off first: a program answers the prompt at once.
@@ -20,7 +20,7 @@ export async function askPassword(prompt: string, hint: string): Promise<string>
   stdin.setEncoding("utf8");
   try {
     const typed = await readLine(stdin);
-    if (typed === "") throw new UsageError("no password was typed");
+    if (typed === "" && !mayBeEmpty) throw new UsageError("no password was typed");
     return typed;
   } finally {
     stdin.setRawMode(false);

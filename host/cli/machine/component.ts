@@ -9,13 +9,21 @@
 
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readMachineFile } from "../../wasm-machine/file.js";
 import { keepEarlier } from "./earlier.js";
-import { type ComponentEngine, chooseEngine, readChoice, unfitChips, writeChoice } from "./engine.js";
+import {
+  type ComponentEngine,
+  chooseEngine,
+  type EngineChoice,
+  readChoice,
+  unfitChips,
+  writeChoice,
+} from "./engine.js";
 
-const SOURCE = "firmware/ports/esp-idf/components/metalraft";
+const EXAMPLE = "firmware/ports/esp-idf";
+const SOURCE = `${EXAMPLE}/components/metalraft`;
 const PORTABLE = "aead base cmake console core engine flash frame include kv net node settings wasm".split(" ");
 const TRANSLATOR = "host/tools/firmware/firmware-wasm2c.mjs";
 /** From the bundled command, the sources, and dist/. */
@@ -31,6 +39,10 @@ export interface ComponentOptions {
   readonly header: string | undefined;
   /** Default: see {@link chooseEngine}. */
   readonly engine: ComponentEngine | undefined;
+  /** The first engine to try for a new component. Default: WAMR. */
+  readonly firstEngine?: ComponentEngine;
+  /** Whether the caller knows what the cluster runs. Replacing another machine then needs no warning. */
+  readonly knowsCluster?: boolean;
 }
 
 export interface WrittenComponent {
@@ -53,17 +65,31 @@ function packageRoot(): string {
 
 const namesIn = (directory: string) => (existsSync(directory) ? readdirSync(directory) : []);
 
+export const exampleDirectory = () => join(packageRoot(), EXAMPLE);
+
+/** The path of a component's machine, or none. */
+export function machinesIn(directory: string): string[] {
+  const machines = join(directory, "modules/machine");
+  return namesIn(machines).flatMap((name) => (name.endsWith(".wasm") ? [join(machines, name)] : []));
+}
+
+/** @param engine the result if the directory has no component */
+export function choiceIn(directory: string, engine: ComponentEngine = "wamr"): EngineChoice {
+  const kconfig = join(directory, "Kconfig");
+  return existsSync(kconfig) ? readChoice(readFileSync(kconfig, "utf8")) : { engine, isFixed: false };
+}
+
 function write(file: string, content: string | Uint8Array): void {
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(file, content);
 }
 
 /** Leaves out tests. The copies are new files, so ESP-IDF's build sees that they have changed. */
-function copy(from: string, to: string, wanted: RegExp): void {
+export function copyFiles(from: string, to: string, wanted: RegExp): void {
   for (const entry of readdirSync(from, { withFileTypes: true })) {
     const [source, target] = [join(from, entry.name), join(to, entry.name)];
     if (/^test$|_test\.c$/.test(entry.name)) continue;
-    if (entry.isDirectory()) copy(source, target, wanted);
+    if (entry.isDirectory()) copyFiles(source, target, wanted);
     else if (wanted.test(entry.name)) write(target, readFileSync(source));
   }
 }
@@ -83,11 +109,10 @@ export function checkComponentDirectory(directory: string): void {
  * @returns warnings
  */
 function removeEarlier(directory: string, bytes: Uint8Array): string[] {
-  const machines = join(directory, "modules/machine");
   const warnings: string[] = [];
-  for (const name of namesIn(machines).filter((each) => each.endsWith(".wasm"))) {
-    warnings.push(...keepEarlier(join(machines, name), join(directory, "earlier"), readMachineFile(bytes)));
-    rmSync(join(directory, "include", `${name}.h`), { force: true });
+  for (const file of machinesIn(directory)) {
+    warnings.push(...keepEarlier(file, join(directory, "earlier"), readMachineFile(bytes)));
+    rmSync(join(directory, "include", `${basename(file)}.h`), { force: true });
   }
   for (const part of ["firmware", "modules"]) rmSync(join(directory, part), { recursive: true, force: true });
   return warnings;
@@ -95,18 +120,20 @@ function removeEarlier(directory: string, bytes: Uint8Array): string[] {
 
 export function writeComponent(
   directory: string,
-  { bytes, engine: wanted, header, name }: ComponentOptions,
+  { bytes, engine: wanted, firstEngine, header, knowsCluster, name }: ComponentOptions,
 ): WrittenComponent {
   const root = packageRoot();
   const text = (file: string) => readFileSync(join(directory, file), "utf8");
   const content = readMachineFile(bytes);
-  const earlier = readChoice(existsSync(join(directory, "Kconfig")) ? text("Kconfig") : "");
+  const earlier = choiceIn(directory, firstEngine);
   const choice = chooseEngine(content, earlier, wanted);
   const { engine } = choice;
-  const warnings = removeEarlier(directory, bytes);
+  const replaced = removeEarlier(directory, bytes);
+  const warnings = knowsCluster ? [] : replaced;
 
-  copy(join(root, SOURCE), directory, /./);
-  for (const part of PORTABLE) copy(join(root, "firmware", part), join(directory, "firmware", part), /\.([ch]|cmake)$/);
+  copyFiles(join(root, SOURCE), directory, /./);
+  for (const part of PORTABLE)
+    copyFiles(join(root, "firmware", part), join(directory, "firmware", part), /\.([ch]|cmake)$/);
   write(join(directory, "LICENSE"), readFileSync(join(root, "LICENSE")));
   write(join(directory, "Kconfig"), writeChoice(text("Kconfig"), choice));
   if (engine === "wasm2c") write(join(directory, MANIFEST), text(MANIFEST).replace(WAMR_DEPENDENCY, ""));

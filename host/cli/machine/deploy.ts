@@ -1,46 +1,70 @@
-/** `metalraft machine deploy`: brings a file to all members of a cluster of boards, through the port of a Node member. */
+/** `metalraft machine deploy`: brings a source or a file to all members of a cluster of boards, through the port of a Node member. */
 
 import { readFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { Command } from "#included/commander";
 import { describeProgress } from "../../boards/deployment/progress.js";
-import { AdminClient, type AdminRequest, failureOf } from "../../client/admin-client.js";
-import { DEPLOYMENT_PATH, type DeploymentBody } from "../../server/replica/deployment-route.js";
+import { AdminClient, type AdminRequest, failureOf, parseBody, presentToken } from "../../client/admin-client.js";
+import {
+  DEPLOYMENT_PATH,
+  type DeploymentBody,
+  MACHINE_PATH,
+  machineSchema,
+} from "../../server/replica/deployment-route.js";
+import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "../admin/flags.js";
+import { askLine } from "../flags/ask-line.js";
+import { variable } from "../process/environment.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { naming } from "./naming.js";
+import { buildNextVersion } from "./next-version.js";
+import { HTTP_PORT, Project, readMachine } from "./project-directory.js";
+import { checkRoom, describeRoom, likelyPools } from "./room.js";
 
 const POLL_MS = 250;
 
 const HELP = `
-Example:
-  metalraft machine build door.ts -o v2.wasm --previous door.wasm
+Examples:
+  metalraft machine deploy ../door.ts      in a project's directory, while metalraft machine serve runs there
   metalraft machine deploy v2.wasm --node 127.0.0.1:8201
 
---node is the port of metalraft machine serve, or of metalraft boards. All members switch at one index, once each has the file.
+A source is built against the file that the cluster runs. All members switch at one index, once each has the new file.
+--node is the port of metalraft machine serve, or of metalraft boards. A project's directory supplies --node and --token.
 After --timeout, the deployment goes on without this command. Deploying the running file withdraws it.`;
+
+interface DeployFlags extends AdminFlags {
+  readonly yes?: true;
+}
 
 export function deployCommand(): Command {
   const command = new Command("deploy")
     .description("bring a new version to all members of a cluster of boards, without flashing")
-    .argument("<file>", "the .wasm file, built with --previous");
+    .argument("<file>", "the .ts source, or a .wasm file that was built with --previous")
+    .option("--yes", "do not ask before deploying a source that may lose or damage stored values");
   return addAdminFlags(command).addHelpText("after", HELP).action(runDeploy);
 }
 
-async function runDeploy(file: string, flags: AdminFlags): Promise<void> {
-  await loadMachine(file);
-  const client = new AdminClient(nodesOf(flags));
-  const body = { file: await readFile(file, "base64"), timeout: flags.timeout * 1000 };
-  const { number } = await send(client, { method: "PUT", body });
+async function runDeploy(file: string, flags: DeployFlags, command: Command): Promise<void> {
+  const project = Project.here();
+  // In METALRAFT_TOKEN, machine serve takes the token of the page.
+  if (project !== undefined && command.getOptionValueSource("token") !== "cli")
+    presentToken(variable("METALRAFT_ADMIN_TOKEN") ?? project.token("admin"));
+  const client = new AdminClient(project && !flags.node ? [{ host: "127.0.0.1", port: HTTP_PORT }] : nodesOf(flags));
   const shown = new Map<string, string>();
   const show = (subject: string, line: string) => {
     if (shown.get(subject) !== line) tell(line);
     shown.set(subject, line);
   };
+  const warn = (warning: string) => show(warning, `warning: ${warning}`);
+  const bytes = file.endsWith(".ts") ? await build(file, { client, flags, project, warn }) : await readVerified(file);
+  const body = { file: Buffer.from(bytes).toString("base64"), timeout: flags.timeout * 1000 };
+  const { number } = (await send(client, { method: "PUT", path: DEPLOYMENT_PATH, body })) as DeploymentBody;
   for (; ; await pause(POLL_MS)) {
-    const { message, progress, state, ...latest } = await send(client, { method: "GET" });
+    const latest = (await send(client, { method: "GET", path: DEPLOYMENT_PATH })) as DeploymentBody;
+    const { message, progress, state } = latest;
     if (latest.number !== number) throw new UsageError("another deployment has replaced this one");
-    for (const warning of progress?.warnings ?? []) show(warning, `warning: ${warning}`);
+    for (const warning of progress?.warnings ?? []) warn(warning);
     for (const [at, line] of (progress ? describeProgress(progress) : []).entries()) show(`${at}`, line);
     if (state === "failed") throw new UsageError(`${file}: ${message}`);
     if (state === "running") continue;
@@ -50,14 +74,59 @@ async function runDeploy(file: string, flags: AdminFlags): Promise<void> {
   }
 }
 
-async function send(client: AdminClient, request: Omit<AdminRequest, "path">): Promise<DeploymentBody> {
-  const reply = await client.send({ ...request, path: DEPLOYMENT_PATH });
-  if (reply.kind === "done") return reply.body as DeploymentBody;
-  if (reply.kind === "refused" && reply.status === 404 && request.method === "PUT")
+async function readVerified(file: string): Promise<Uint8Array> {
+  await loadMachine(file);
+  return readFile(file);
+}
+
+interface BuildContext {
+  readonly client: AdminClient;
+  readonly flags: DeployFlags;
+  readonly project: Project | undefined;
+  readonly warn: (warning: string) => void;
+}
+
+async function build(source: string, { client, flags, project, warn }: BuildContext): Promise<Uint8Array> {
+  const running = await fetchRunning(client, project);
+  const { bytes, endangersState, warnings } = await naming(source, () => buildNextVersion(source, running));
+  const next = readMachineFile(bytes);
+  const pool = project?.pool;
+  if (next.sha256 === running.sha256) tell(`${source} has not changed`);
+  else if (pool !== undefined) tell(describeRoom(next, pool));
+  for (const warning of [...warnings, ...checkRoom(next, ...(pool ? [pool] : likelyPools(running)))]) warn(warning);
+  if (!endangersState || flags.yes) return bytes;
+  const danger = "This version may lose or damage stored values";
+  const answer = await askLine(`${danger}. Deploy it? [y/N] `, `${danger.toLowerCase()}, so confirm it with --yes`);
+  if (!/^y(es)?$/i.test(answer.trim())) throw new UsageError("nothing was deployed");
+  return bytes;
+}
+
+async function fetchRunning(client: AdminClient, project: Project | undefined): Promise<MachineFile> {
+  const { file, sha256 } = parseBody(machineSchema, await send(client, { method: "GET", path: MACHINE_PATH }));
+  if (file !== undefined) return readMachineFile(Buffer.from(file, "base64"));
+  const recorded = project?.runningMachine === undefined ? undefined : readMachine(project.runningMachine);
+  if (recorded?.sha256 === sha256) return recorded;
+  throw new UsageError(
+    `that member lacks the file of the running machine, ${sha256.slice(0, 8)}: build with --previous and that file, and deploy the result`,
+  );
+}
+
+async function send(client: AdminClient, request: AdminRequest): Promise<unknown> {
+  const reply = await client.send(request);
+  if (reply.kind === "done") return reply.body;
+  if (reply.kind === "silent" && reply.isNobodyThere) {
+    const hint =
+      "keep metalraft machine serve or metalraft boards running in another terminal, or give its address with --node";
+    throw new UsageError(`${reply.problems.join("; ")}: ${hint}`, "no answer");
+  }
+  if (reply.kind === "refused" && reply.status === 404 && (request.method === "PUT" || request.path === MACHINE_PATH))
     throw new UsageError(
-      "that node is no member among boards: give the address of metalraft machine serve with --node",
+      "that node is no member among boards, or is of an older release: give the address of metalraft machine serve with --node",
     );
-  if (reply.kind === "refused" && reply.status === 403)
-    tell("for deployments, start metalraft machine serve with --admin-token, and give that secret here with --token");
+  if (reply.kind === "refused" && reply.status === 403 && reply.body.message.includes("adminToken"))
+    throw new UsageError(
+      "for deployments, start metalraft machine serve with --admin-token, and give that secret here with --token",
+      reply.body.error,
+    );
   throw failureOf(reply);
 }

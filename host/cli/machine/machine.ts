@@ -3,7 +3,6 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { Command, Option } from "#included/commander";
-import { reasonOf } from "../../base/fs-errors.js";
 import { buildMachine, withVariables } from "../../wasm-machine/compile.js";
 import { declarationsOf, headerOf } from "../../wasm-machine/compiler/bindings.js";
 import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
@@ -15,7 +14,11 @@ import { checkComponentDirectory, type WrittenComponent, writeComponent } from "
 import { deployCommand } from "./deploy.js";
 import { keepEarlier } from "./earlier.js";
 import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
+import { naming } from "./naming.js";
+import { projectCommand } from "./project.js";
+import { Project } from "./project-directory.js";
 import { describeRam, ramOf } from "./ram.js";
+import { checkRoom, describeRoom, likelyPools, roomOf } from "./room.js";
 import { serveCommand } from "./serve.js";
 
 const HELP = `
@@ -23,6 +26,7 @@ Examples:
   metalraft machine build irrigation.ts      writes irrigation.wasm, irrigation.wasm.d.ts and irrigation.wasm.h
   metalraft machine build irrigation.ts -o v2.wasm --previous v1.wasm
   metalraft machine build irrigation.ts --component components/metalraft
+  metalraft machine project irrigation.ts garden
   metalraft machine check irrigation.wasm
   metalraft boards --machine irrigation.wasm
 
@@ -58,11 +62,12 @@ export function machineCommand(): Command {
     .argument("<file>", "the .wasm file")
     .option("--json", "print the result as JSON")
     .action((file: string, { json }: { json?: true }) =>
-      naming(file, async () => describe(file, await readFile(file), json)),
+      naming(file, async () => describe(file, await readFile(file), { json })),
     );
   return new Command("machine")
     .addCommand(build)
     .addCommand(check)
+    .addCommand(projectCommand())
     .addCommand(serveCommand())
     .addCommand(deployCommand())
     .addHelpText("after", HELP);
@@ -101,32 +106,36 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
     await writeFile(`${output}.d.ts`, declarationsOf(name, calls));
     await writeFile(`${output}.h`, headerOf(name, calls));
   });
-  if (component === undefined) return describe(output, bytes, json, warnings);
+  if (component === undefined) return describe(output, bytes, { json, warnings, flashed: previous });
   const header = calls.length === 0 ? undefined : headerOf(name, calls);
   const written = await naming(component, async () => writeComponent(component, { name, bytes, header, engine }));
-  describe(output, bytes, json, [...warnings, ...written.warnings], written);
+  describe(output, bytes, {
+    json,
+    warnings: [...warnings, ...written.warnings],
+    flashed: previous,
+    component: written,
+  });
   if (!json) say(`${component}: an ESP-IDF component, ${written.summary}`);
 }
 
-/** Names the file in an error. */
-async function naming<Result>(file: string, action: () => Promise<Result>): Promise<Result> {
-  try {
-    return await action();
-  } catch (error) {
-    throw new UsageError(`${file}: ${reasonOf(error)}`);
-  }
+interface Report {
+  readonly json: boolean | undefined;
+  readonly warnings?: readonly string[];
+  /** The machine that boards were presumably flashed with. Default: the file's predecessor, or else the file. */
+  readonly flashed?: MachineFile | undefined;
+  readonly component?: WrittenComponent;
 }
 
-function describe(
-  file: string,
-  bytes: Uint8Array,
-  json = false,
-  warnings: readonly string[] = [],
-  component?: WrittenComponent,
-): void {
+function describe(file: string, bytes: Uint8Array, { component, flashed, json, ...report }: Report): void {
   const { stackBytes, stateBytes } = verifyMachine(bytes);
   const content = readMachineFile(bytes);
   const { calls, enums, previous, sha256, version } = content;
+  const isUpgrade = previous !== undefined && previous.format > 1;
+  const known = Project.here()?.pool;
+  const pools = known ? ([known] as const) : likelyPools(flashed ?? (isUpgrade ? previous : content));
+  // A compiled machine is always flashed, and gets a pool of its own size.
+  const isDeployable = component?.engine !== "wasm2c";
+  const warnings = [...(report.warnings ?? []), ...(isDeployable ? checkRoom(content, ...pools) : [])];
   if (json) {
     sayJson({
       file,
@@ -134,6 +143,7 @@ function describe(
       stateBytes,
       stackBytes,
       ramBytes: ramOf(content),
+      roomBytes: isDeployable ? roomOf(content, pools[0]) : undefined,
       engine: component?.engine,
       unfitChips: component?.unfitChips,
       sha256,
@@ -148,6 +158,7 @@ function describe(
   say(`${file}: ${bytes.length} bytes, sha256 ${sha256}`);
   say(`  state ${stateBytes} of ${MAX_MEMORY_BYTES - At.STATE} bytes, stack about ${stackBytes} of ${MAX_STACK_BYTES}`);
   for (const line of describeRam(content)) say(`  ${line}`);
+  if (isDeployable) say(`  ${describeRoom(content, ...pools)}`);
   if (previous !== undefined) say(`  version ${version}, takes over from sha256 ${previous.sha256}`);
   for (const call of calls) {
     const line = describeCall(call);

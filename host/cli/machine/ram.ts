@@ -27,14 +27,14 @@ export type Engine = keyof typeof TITLES;
 const ENGINES = Object.keys(TITLES) as Engine[];
 
 /** The static pool, and the linear memory that WAMR takes from the heap. Of a file that takes over, one module is open at a time. */
-function needsOf(file: MachineFile): Record<Engine, { pool: number; heap: number }> {
+export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, { pool: number; heap: number }> {
   const largest = (size: (each: MachineFile) => number) => Math.max(size(file), size(file.previous ?? file));
   const section = (wanted: number) =>
     largest(({ module }) => readSections(module).find(({ id }) => id === wanted)?.bytes.length ?? 0);
   const [code, data] = [section(Section.CODE), section(Section.DATA)];
   const [state, memory] = [largest(({ stateBytes }) => stateBytes), largest(({ memoryBytes }) => memoryBytes)];
-  const fast = Math.floor(HEADROOM * (8 * KIB + 4 * code + data + state));
-  const classic = Math.floor(HEADROOM * (18 * KIB + 2 * code + 2 * data + state));
+  const fast = Math.floor(headroom * (8 * KIB + 4 * code + data + state));
+  const classic = Math.floor(headroom * (18 * KIB + 2 * code + 2 * data + state));
   return {
     fast: { pool: 93 * KIB + fast, heap: CORE_MEMORY + memory },
     classic: { pool: 52 * KIB + classic, heap: CORE_MEMORY + memory },
@@ -51,6 +51,12 @@ export function ramOf(file: MachineFile): Record<Engine, number> {
 export function chipsTooSmall(file: MachineFile, engine: Engine): string[] {
   const { heap, pool } = needsOf(file)[engine];
   return CHIPS.filter((chip) => pool > chip.pool || pool + heap > chip.total).map(({ name }) => name);
+}
+
+/** The largest pool that all chips can afford with this machine. */
+export function largestPool(file: MachineFile, engine: Engine): number {
+  const { heap } = needsOf(file)[engine];
+  return Math.min(...CHIPS.flatMap(({ pool, total }) => [pool, total - heap]));
 }
 
 export function describeRam(file: MachineFile): string[] {

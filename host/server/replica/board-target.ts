@@ -17,7 +17,7 @@ import { membersBody } from "../cluster/admin-members.js";
 import { memberId } from "../net/http/request-target.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 import { Metrics } from "../observe/metrics.js";
-import { deploymentRoute } from "./deployment-route.js";
+import { deploymentRoute, type FileCheck, machineRoute } from "./deployment-route.js";
 import type { PortTarget } from "./port.js";
 
 type Member = BoardMember<TypedMachine>;
@@ -25,13 +25,13 @@ type Member = BoardMember<TypedMachine>;
 /** A live query runs at most once in this many ms. */
 const REFRESH_MS = 50;
 
-export function boardTarget(member: Member): PortTarget {
+export function boardTarget(member: Member, checkFile?: FileCheck): PortTarget {
   const { node, operations } = member;
   const { directory, stopReason, storage, transport } = operations.parts;
   return {
     id: node.status.id,
     calls: callTarget(member),
-    adminRoutes: [...statusRoutes(member), deploymentRoute(member)],
+    adminRoutes: [...statusRoutes(member), machineRoute(member), deploymentRoute(member, checkFile)],
     stopped: node.stopped,
     checkReadiness: () => operations.checkReadiness(),
     checkLiveness: stopReason,

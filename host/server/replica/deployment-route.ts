@@ -1,4 +1,4 @@
-/** The route of `metalraft machine deploy`. A deployment outlasts a request, so PUT begins it, and GET reports its progress. */
+/** The routes of `metalraft machine deploy`. A deployment outlasts a request, so PUT begins it, and GET reports its progress. */
 
 import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
@@ -9,6 +9,7 @@ import { jsonResponse } from "../../http/response.js";
 import type { RequestContext, Route } from "../net/http/route.js";
 
 export const DEPLOYMENT_PATH = "/v1/deployment";
+export const MACHINE_PATH = "/v1/machine";
 /** Room for the longest file, in base64. */
 const MAX_BODY_BYTES = 256 << 10;
 
@@ -31,17 +32,37 @@ export interface DeploymentBody {
   message?: string;
 }
 
-export function deploymentRoute(member: Pick<BoardMember, "deploy">): Route {
+/** The machine that the cluster runs. `file` is in base64, and is missing if the member does not have the whole file. */
+export const machineSchema = v.object({ sha256: v.string(), file: v.optional(v.string()) });
+
+/** Returns further warnings about a file that has passed verification. */
+export type FileCheck = (file: Uint8Array) => readonly string[];
+
+export function machineRoute(member: Pick<BoardMember, "catchUp" | "runningFile">): Route {
+  const GET = async () => {
+    await member.catchUp();
+    const { bytes, sha256 } = member.runningFile;
+    return jsonResponse(200, { sha256, file: bytes && Buffer.from(bytes).toString("base64") });
+  };
+  return { name: "machine", path: MACHINE_PATH, methods: { GET } };
+}
+
+export function deploymentRoute(member: Pick<BoardMember, "deploy">, check: FileCheck = () => []): Route {
   let latest: DeploymentBody | undefined;
   const begin = async (context: RequestContext) => {
     const body = await context.readBody({ what: "a deployment", maxBytes: MAX_BODY_BYTES });
     const { output, success } = v.safeParse(requestSchema, body.toString());
     if (!success) throw badRequest('give {"file": the .wasm file in base64}, and perhaps a "timeout" in ms');
     const deployment: DeploymentBody = { number: (latest?.number ?? 0) + 1, state: "running" };
-    const onProgress = (progress: DeploymentProgress) => Object.assign(deployment, { progress });
+    const file = Buffer.from(output.file, "base64");
+    const checked = (progress: DeploymentProgress) => ({
+      ...progress,
+      warnings: [...progress.warnings, ...check(file)],
+    });
+    const onProgress = (progress: DeploymentProgress) => Object.assign(deployment, { progress: checked(progress) });
     latest = deployment;
-    member.deploy(Buffer.from(output.file, "base64"), { onProgress, timeout: output.timeout }).then(
-      (progress) => Object.assign(deployment, { state: "switched", progress }),
+    member.deploy(file, { onProgress, timeout: output.timeout }).then(
+      (progress) => Object.assign(deployment, { state: "switched", progress: checked(progress) }),
       (error: unknown) => Object.assign(deployment, { state: "failed", message: reasonOf(error) }),
     );
     return jsonResponse(200, deployment);

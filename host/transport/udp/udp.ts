@@ -319,6 +319,9 @@ export class UdpTransport implements Transport {
     const message = decodeDatagram(datagram, RESPONSE_HEAD_BYTES);
     const request = typeof message === "string" ? undefined : decodeRequest(message);
     if (request?.kind !== RpcKind.DISCOVER || request.cluster !== this.#options.cluster) return false;
+    // As on a board, a node that has not joined yet is no way into a cluster.
+    const joiner = this.#joiner?.();
+    if (joiner?.status.running === true && joiner.members().length === 0) return true;
     this.#transmit(request.from, { ip, port }, encodeDatagram(encodeResponse(request, this.#options.id, {})));
     return true;
   }

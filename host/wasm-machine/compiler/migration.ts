@@ -64,16 +64,18 @@ export function mergeCopies(copies: readonly Copy[]): Copy[] {
 
 export const isPreviousVariable = ({ name }: Variable) => name.startsWith(PREVIOUS);
 
-export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings: string[] } {
+export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings: string[]; losesValues: boolean } {
   const targets = locate(next.variables);
   const copies: Copy[] = [];
   /** One for all elements of an array. */
   const warnings = new Set<string>();
+  let losesValues = false;
   for (const { bytes, kind, offset: from, path, type } of locate(old.variables).values()) {
     const [target, view] = [targets.get(path), targets.get(PREVIOUS + path)];
     const warn = (text: string) => warnings.add(`${path.replace(/\[\d+\]/g, "[]")}: ${text}`);
     if (bytes === undefined) {
       warn(`a variable of the type ${type} cannot be copied, and its value is lost`);
+      losesValues = true;
       continue;
     }
     if (view !== undefined) copies.push({ from, to: view.offset, bytes });
@@ -85,6 +87,7 @@ export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings
           "it keeps its present value, so its new initial value has no effect. Assign it in migrate(), or mark a table @constant",
         );
     } else {
+      losesValues ||= view === undefined;
       const isBeyondEnd = targets.has(path.replace(/\[\d+\]/g, "[0]"));
       const dropped = isBeyondEnd ? "it is dropped beyond the array's new length" : "it is dropped";
       const change = target === undefined ? dropped : `its type changes from ${type} to ${target.type}`;
@@ -96,7 +99,7 @@ export function planMigration(old: Side, next: Side): { copies: Copy[]; warnings
       );
     }
   }
-  return { copies, warnings: [...warnings] };
+  return { copies, warnings: [...warnings], losesValues };
 }
 
 /** The members of the namespace `previous`. They are variables of the new machine, into which the old values are copied. */

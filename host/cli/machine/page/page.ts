@@ -106,6 +106,13 @@ async function logIn(problem: string): Promise<void> {
   form.reset();
 }
 
+// The URL that `machine serve` prints carries the token. It does not stay in the address bar.
+const linkedToken = /^#token=(\w+)$/.exec(location.hash)?.[1];
+if (linkedToken !== undefined) {
+  localStorage.setItem(TOKEN_KEY, linkedToken);
+  history.replaceState(null, "", location.pathname);
+}
+
 for (let after = ""; ; ) {
   try {
     const overview = (await request(`v1/overview${after}`)) as Overview;

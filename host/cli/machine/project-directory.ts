@@ -1,0 +1,134 @@
+/**
+ * The directory of `metalraft machine project`. ESP-IDF's settings are the only record of the cluster's id, port and key, so the
+ * boards and the commands on this computer always agree on them.
+ */
+
+import { createHmac } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { reasonOf } from "../../base/fs-errors.js";
+import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
+import { UsageError } from "../process/output.js";
+import { choiceIn, machinesIn } from "./component.js";
+import { flashedPool, type Pool } from "./room.js";
+import { readSettings, type Settings, writeSettings } from "./sdkconfig.js";
+
+export const ProjectFile = {
+  /** Presets: the cluster's id and the size of the pool. This file marks a directory as a project. */
+  CLUSTER: "sdkconfig.cluster",
+  /** Presets: the Wi-Fi network and the key. */
+  SECRETS: "sdkconfig.secrets",
+  /** ESP-IDF writes this from the presets once. From then on, it overrides them. */
+  SDKCONFIG: "sdkconfig",
+  COMPONENT: "components/metalraft",
+  /** The machine that the cluster ran when `machine serve` last saw it. */
+  RUNNING: "running.wasm",
+  /** The files of `machine serve`. */
+  LOCAL: ".metalraft",
+} as const;
+
+export const PRESET_FILES = ["sdkconfig.defaults", ProjectFile.CLUSTER, ProjectFile.SECRETS];
+/** The default HTTP port of `machine serve`. */
+export const HTTP_PORT = 8201;
+
+const OWNER_ONLY = 0o600;
+/** Hexadecimal digits of each token. The page's token may have to be typed on a phone. */
+const TOKEN_DIGITS = { page: 16, admin: 64 } as const;
+
+/** @throws {UsageError} that names the file */
+export function readMachine(path: string): MachineFile {
+  try {
+    return readMachineFile(readFileSync(path));
+  } catch (error) {
+    throw new UsageError(`${path}: ${reasonOf(error)}`);
+  }
+}
+
+export class Project {
+  constructor(readonly directory: string) {}
+
+  /** The project in the working directory, if there is one. */
+  static here(): Project | undefined {
+    const project = new Project(".");
+    return project.exists ? project : undefined;
+  }
+
+  get exists(): boolean {
+    return existsSync(this.path(ProjectFile.CLUSTER));
+  }
+
+  path(...names: readonly string[]): string {
+    return join(this.directory, ...names);
+  }
+
+  /** A setting as ESP-IDF's next build will see it. */
+  setting(name: string): string | undefined {
+    return readSettings(...[...PRESET_FILES, ProjectFile.SDKCONFIG].map((file) => this.path(file))).get(name);
+  }
+
+  number(name: string): number | undefined {
+    const text = this.setting(name);
+    if (text === undefined) return undefined;
+    if (/^\d{1,10}$/.test(text)) return Number(text);
+    throw new UsageError(
+      `CONFIG_METALRAFT_${name} is "${text}" in the project's sdkconfig files: write a decimal number`,
+    );
+  }
+
+  /** Changes presets, and also the `sdkconfig` that would override them. */
+  configure(file: "CLUSTER" | "SECRETS", settings: Settings): void {
+    writeSettings(this.path(ProjectFile[file]), settings, file === "SECRETS" ? OWNER_ONLY : undefined);
+    if (existsSync(this.path(ProjectFile.SDKCONFIG))) writeSettings(this.path(ProjectFile.SDKCONFIG), settings);
+  }
+
+  /** The path of the machine that is built into the boards' image. */
+  get imageMachine(): string | undefined {
+    return machinesIn(this.path(ProjectFile.COMPONENT))[0];
+  }
+
+  /** The path of the machine that the cluster runs, as far as this directory knows. */
+  get runningMachine(): string | undefined {
+    return existsSync(this.path(ProjectFile.RUNNING)) ? this.path(ProjectFile.RUNNING) : this.imageMachine;
+  }
+
+  recordRunning(bytes: Uint8Array): void {
+    const draft = this.#localFile(ProjectFile.RUNNING);
+    writeFileSync(draft, bytes, { flush: true });
+    renameSync(draft, this.path(ProjectFile.RUNNING));
+  }
+
+  /** The pool of the project's boards; undefined if their engine takes no deployments. */
+  get pool(): Pool | undefined {
+    const { engine } = choiceIn(this.path(ProjectFile.COMPONENT));
+    if (engine === "wasm2c" || this.imageMachine === undefined) return undefined;
+    const automatic = flashedPool(readMachine(this.imageMachine), engine === "wamr" ? "fast" : engine);
+    const bytes = 1024 * (this.number("POOL_KIB") ?? 0) || automatic.bytes;
+    return { engine: automatic.engine, bytes, boards: "this project's boards" };
+  }
+
+  /** Copies the key into a file of the form that a Node member reads, and returns its path. */
+  writeKeyFile(): string {
+    const file = this.#localFile("datagram.key");
+    writeFileSync(file, `${this.#keys().join("\n")}\n`, { mode: OWNER_ONLY });
+    return file;
+  }
+
+  /** A token of `machine serve`. It is derived from the key, which already grants more than either token. */
+  token(purpose: keyof typeof TOKEN_DIGITS): string {
+    const [key = ""] = this.#keys();
+    return createHmac("sha256", key).update(`metalraft ${purpose} token`).digest("hex").slice(0, TOKEN_DIGITS[purpose]);
+  }
+
+  #keys(): string[] {
+    const keys = (this.setting("DATAGRAM_KEY") ?? "").trim().split(/\s+/);
+    if (keys.every((key) => /^[0-9a-f]{64}$/i.test(key))) return keys;
+    throw new UsageError(
+      `this project has no valid CONFIG_METALRAFT_DATAGRAM_KEY: copy ${ProjectFile.SECRETS} from the computer that flashed the boards`,
+    );
+  }
+
+  #localFile(name: string): string {
+    mkdirSync(this.path(ProjectFile.LOCAL), { recursive: true });
+    return this.path(ProjectFile.LOCAL, name);
+  }
+}

@@ -1,0 +1,183 @@
+/** `metalraft machine project`: writes the ESP-IDF example with a machine and with the settings of a new cluster, or updates its component. */
+
+import { randomBytes, randomInt } from "node:crypto";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { Command, Option } from "#included/commander";
+import { buildMachine } from "../../wasm-machine/compile.js";
+import { headerOf } from "../../wasm-machine/compiler/bindings.js";
+import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
+import { askLine } from "../flags/ask-line.js";
+import { askPassword } from "../flags/ask-password.js";
+import { directoryPath } from "../flags/flags.js";
+import { say, UsageError } from "../process/output.js";
+import { shellWord } from "../process/shell-word.js";
+import { checkComponentDirectory, copyFiles, exampleDirectory, writeComponent } from "./component.js";
+import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
+import { naming } from "./naming.js";
+import { buildNextVersion } from "./next-version.js";
+import { PRESET_FILES, Project, ProjectFile, readMachine } from "./project-directory.js";
+import { describeRoom, projectPool, roomOf } from "./room.js";
+import { readSettings, type Settings, textIfThere, unsupportedPartOf } from "./sdkconfig.js";
+
+/** Kconfig's integers have 31 bits, and 1 is the id of every cluster that has chosen none. */
+const CLUSTER_IDS = [2, 2 ** 31] as const;
+const KEY_BYTES = 32;
+/** By the name of the console's setting. */
+const WIFI_TEXTS = {
+  wifi: { title: "the Wi-Fi name", flag: "--wifi", maxBytes: 32 },
+  password: { title: "the Wi-Fi password", flag: "--wifi-password", maxBytes: 64 },
+} as const;
+
+/** ESP-IDF copies the secrets into its sdkconfig and its build directory. */
+const IGNORED = [
+  ProjectFile.SECRETS,
+  ProjectFile.SDKCONFIG,
+  "sdkconfig.old",
+  `${ProjectFile.LOCAL}/`,
+  "build*/",
+  "managed_components/",
+];
+
+const cmakeLists = (name: string) => `cmake_minimum_required(VERSION 3.16)
+
+# ${ProjectFile.SECRETS} is not in Git. Copy it from the original project, or let metalraft machine project write a new one.
+set(SDKCONFIG_DEFAULTS ${PRESET_FILES.join(" ")})
+
+include($ENV{IDF_PATH}/tools/cmake/project.cmake)
+project(${name.replace(/[^\w-]/g, "_")})
+`;
+
+const HELP = `
+Examples:
+  metalraft machine project door.ts door      asks for the Wi-Fi network
+  metalraft machine project door.ts door --wifi "My Network" --wifi-password "my password"
+
+Running it again updates components/metalraft, and keeps the key and your own files. docs/guide/firmware.md has the next steps.`;
+
+interface ProjectFlags {
+  readonly wifi?: string;
+  readonly wifiPassword?: string;
+  readonly engine?: ComponentEngine;
+  readonly previous?: string;
+}
+
+export function projectCommand(): Command {
+  const password = new Option("--wifi-password <password>", 'its password, or "" for an open network');
+  const engine = new Option("--engine <name>", "the boards' engine (default: as last time, or hybrid if it fits)");
+  return new Command("project")
+    .description("write an ESP-IDF project for a cluster of boards that run a machine")
+    .argument("<source>", "the .ts file")
+    .argument("<directory>", "the project's directory", directoryPath)
+    .option("--wifi <name>", "the boards' Wi-Fi network (default: as last time, or ask)")
+    .addOption(password.env("METALRAFT_WIFI_PASSWORD"))
+    .addOption(engine.choices(COMPONENT_ENGINES))
+    .option("--previous <file>", "the .wasm file that the boards run (default: the one that the project knows)")
+    .addHelpText("after", HELP)
+    .action(runProject);
+}
+
+/** Nothing is written until the source has compiled and all questions are answered. */
+async function runProject(source: string, directory: string, flags: ProjectFlags): Promise<void> {
+  const project = new Project(directory);
+  const isNew = !project.exists;
+  const component = project.path(ProjectFile.COMPONENT);
+  if (isNew) expectNoOtherProject(project);
+  await naming(component, async () => checkComponentDirectory(component));
+  const previous = flags.previous ?? project.runningMachine;
+  const running = previous === undefined ? undefined : readMachine(previous);
+  const built = await naming(source, () => (running ? buildNextVersion(source, running) : buildMachine(source)));
+  const wifi = await askForWifi(project, flags);
+
+  const { bytes } = built;
+  const file = readMachineFile(bytes);
+  const name = basename(source, ".ts");
+  const warnings = [...built.warnings];
+  if (isNew) writeExample(project, name);
+  else if (!project.setting("DATAGRAM_KEY"))
+    warnings.push(
+      `the project had no key, and gets a new one. For an existing cluster, restore ${ProjectFile.SECRETS}`,
+    );
+  writeSecrets(project, wifi);
+  const header = file.calls.length === 0 ? undefined : headerOf(name, file.calls);
+  const options = { name, bytes, header, engine: flags.engine, firstEngine: "hybrid", knowsCluster: true } as const;
+  const written = await naming(component, async () => writeComponent(component, options));
+  sizePool(project, file);
+
+  say(`${directory}: an ESP-IDF project for ${basename(source)}, ${written.summary}`);
+  if (running !== undefined && running.sha256 !== file.sha256)
+    say(
+      `  version ${file.version} takes over from boards whose status shows the machine ${running.sha256.slice(0, 8)}`,
+    );
+  const { pool } = project;
+  say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
+  for (const warning of [...warnings, ...written.warnings]) say(`warning: ${warning}`);
+  if (!isNew) return;
+  say(`next:  cd ${shellWord(directory)} && idf.py set-target esp32c3`);
+  say("       idf.py -p PORT flash monitor, and type create on the first board, join on each other one");
+}
+
+/** The example's files beside `main` and CMakeLists.txt. */
+const exampleSettings = () =>
+  readdirSync(exampleDirectory()).filter((name) => /^(partitions\.csv|sdkconfig\.defaults)/.test(name));
+
+function expectNoOtherProject(project: Project): void {
+  const taken = ["CMakeLists.txt", "main", ...exampleSettings()].map((name) => project.path(name)).find(existsSync);
+  if (taken === undefined) return;
+  throw new UsageError(
+    `${taken} would be overwritten: give a new directory, or add MetalRaft to that project with machine build --component`,
+  );
+}
+
+function writeExample(project: Project, name: string): void {
+  mkdirSync(project.directory, { recursive: true });
+  copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
+  for (const file of exampleSettings()) writeFileSync(project.path(file), readFileSync(join(exampleDirectory(), file)));
+  writeFileSync(project.path("CMakeLists.txt"), cmakeLists(name));
+  project.configure("CLUSTER", { CLUSTER_ID: randomInt(...CLUSTER_IDS) });
+}
+
+/** @returns the settings that change */
+async function askForWifi(project: Project, { wifi, wifiPassword }: ProjectFlags): Promise<Settings> {
+  const hint = "give --wifi and --wifi-password";
+  const known = project.setting("WIFI_SSID");
+  const name = wifi ?? known ?? (await askLine("Wi-Fi network (2.4 GHz): ", hint));
+  if (name === known && wifiPassword === undefined) return {};
+  checkWifiText("wifi", name);
+  const password = wifiPassword ?? (name && (await askPassword("Wi-Fi password: ", hint, { mayBeEmpty: true })));
+  checkWifiText("password", password);
+  return { WIFI_SSID: name, WIFI_PASSWORD: password };
+}
+
+function checkWifiText(setting: keyof typeof WIFI_TEXTS, text: string): void {
+  const { flag, maxBytes, title } = WIFI_TEXTS[setting];
+  const bytes = Buffer.byteLength(text);
+  if (bytes > maxBytes) throw new UsageError(`${title} has ${bytes} bytes, and Wi-Fi allows ${maxBytes}: check it`);
+  const part = unsupportedPartOf(text);
+  if (part === undefined) return;
+  throw new UsageError(
+    `${title} contains ${JSON.stringify(part)}, which would stop ESP-IDF's build: give ${flag} "", and type "setup ${setting} TEXT" on each board`,
+  );
+}
+
+/** Secrets that the file lacks come from `sdkconfig`, if that still has them. */
+function writeSecrets(project: Project, wifi: Settings): void {
+  const gitignore = textIfThere(project.path(".gitignore"));
+  const missing = IGNORED.filter((pattern) => !gitignore.split("\n").includes(pattern));
+  if (missing.length > 0) appendFileSync(project.path(".gitignore"), `${gitignore && "\n"}${missing.join("\n")}\n`);
+  const stored = readSettings(project.path(ProjectFile.SECRETS));
+  const unstored = Object.entries({
+    WIFI_SSID: project.setting("WIFI_SSID") ?? "",
+    WIFI_PASSWORD: project.setting("WIFI_PASSWORD") ?? "",
+    DATAGRAM_KEY: project.setting("DATAGRAM_KEY") || randomBytes(KEY_BYTES).toString("hex"),
+  }).filter(([name]) => !stored.get(name));
+  project.configure("SECRETS", { ...Object.fromEntries(unstored), ...wifi });
+}
+
+/** A size that the project has stays for as long as the machine fits it. */
+function sizePool(project: Project, file: MachineFile): void {
+  const { pool } = project;
+  if (pool === undefined) project.configure("CLUSTER", { POOL_KIB: 0 });
+  else if (project.number("POOL_KIB") === undefined || roomOf(file, pool) < 0)
+    project.configure("CLUSTER", { POOL_KIB: projectPool(file, pool.engine).bytes / 1024 });
+}
