@@ -29,6 +29,12 @@ export function selectValue(db: Queryable, sql: string): unknown {
   return Object.values(db.prepare(sql).get() ?? {})[0];
 }
 
+/** Some columns of all rows of a table or a subquery. They pass through JSON, so that `get` suffices and integers are numbers. */
+export function selectRows<Row>(db: Queryable, columns: readonly (keyof Row & string)[], from: string): Row[] {
+  const fields = columns.map((name) => `'${name}', "${name}"`);
+  return JSON.parse(String(selectValue(db, `SELECT json_group_array(json_object(${fields})) FROM ${from}`)));
+}
+
 export function selectNumber(db: Queryable, sql: string): number {
   return Number(selectValue(db, sql));
 }

@@ -1,7 +1,6 @@
 /** With foreign keys, DROP TABLE deletes the rows that refer to the table. The pragma that turns them off has no effect inside a transaction. */
 
 import { type Queryable, selectNumber, selectValue } from "./driver.js";
-import { quoteText } from "./sql-text.js";
 
 export const KEYS_OFF = /\bforeign_keys\s*[=(]\s*['"]?(OFF|FALSE|NO|0)\b/i;
 /** A comment after DROP may hide the word TABLE. */
@@ -10,26 +9,6 @@ const DROP_TABLE = /\bDROP\s+TABLE\s+(?:IF\s+EXISTS\s+)?["'`[]?(\w+)/gi;
 
 export function hasForeignKeys(db: Queryable): boolean {
   return selectNumber(db, "PRAGMA foreign_keys") === 1;
-}
-
-export interface Violation {
-  readonly message: string;
-  /** Whether the key has an action, such as ON DELETE CASCADE, that might have prevented it. */
-  readonly hasAction: boolean;
-}
-
-/** The first row that refers to no row. */
-export function findViolation(db: Queryable): Violation | undefined {
-  const row = db.prepare("PRAGMA foreign_key_check").get() as Record<"table" | "parent" | "fkid", string> | undefined;
-  if (!row) return undefined;
-  const actions = selectValue(
-    db,
-    `SELECT on_delete || on_update FROM pragma_foreign_key_list(${quoteText(row.table)}) WHERE id = ${row.fkid}`,
-  );
-  return {
-    message: `FOREIGN KEY constraint failed: a row of ${row.table} refers to no row of ${row.parent}`,
-    hasAction: /CASCADE|SET/.test(String(actions)),
-  };
 }
 
 /** For SQL that relies on {@link KEYS_OFF}: refuses it if it drops a table with rows, whose deletion would change another table. */

@@ -7,7 +7,8 @@
 import type { MaybePromise } from "../machine.js";
 import type { Connection } from "./connection.js";
 import type { SqliteDatabase } from "./driver.js";
-import { findViolation, hasForeignKeys } from "./foreign-keys.js";
+import { hasForeignKeys } from "./foreign-keys.js";
+import { OrphanCheck } from "./orphans.js";
 import { SavedSettings } from "./pragmas.js";
 import { TransactionScope } from "./transaction-scope.js";
 
@@ -22,7 +23,7 @@ export async function migrate(
   kind: "migration" | "rehearsal",
 ): Promise<void> {
   const { raw } = connection;
-  const hasKeys = hasForeignKeys(raw);
+  const check = hasForeignKeys(raw) ? new OrphanCheck(raw) : undefined;
   const settings = new SavedSettings(raw);
   settings.save();
   const rollBack = () => {
@@ -32,15 +33,16 @@ export async function migrate(
   const attempt = async (scope: TransactionScope) => {
     connection.run("BEGIN IMMEDIATE");
     await scope.execute(apply);
-    const violation = hasKeys ? findViolation(raw) : undefined;
-    if (violation === undefined) return;
-    throw new Error(violation.hasAction && needsKeysOff(scope) ? `${violation.message}. ${HINT}` : violation.message);
+    const orphans = check?.findNew();
+    if (orphans === undefined) return;
+    const message = `FOREIGN KEY constraint failed: a row of ${orphans.table} refers to no row of ${orphans.parent}`;
+    throw new Error(orphans.hasAction && needsKeysOff(scope) ? `${message}. ${HINT}` : message);
   };
   try {
     raw.exec("PRAGMA foreign_keys = OFF");
     const first = new TransactionScope(connection, index, kind);
     await attempt(first).catch(async (error: unknown) => {
-      if (!hasKeys || needsKeysOff(first) || first.failure !== undefined || !findViolation(raw)?.hasAction) throw error;
+      if (needsKeysOff(first) || first.failure !== undefined || !check?.findNew()?.hasAction) throw error;
       rollBack();
       const second = new TransactionScope(connection, index, kind);
       await attempt(second);

@@ -1,0 +1,87 @@
+/**
+ * An orphan is a row whose foreign key refers to no row. A migration must add none, but an adopted database may have some already.
+ * Orphans are told apart by the key that they refer to, because a rebuild of their table changes their rowids.
+ */
+
+import { isStoreFailure } from "../store-errors.js";
+import { type Queryable, selectNumber, selectRows } from "./driver.js";
+import { quoteName, quoteText } from "./sql-text.js";
+
+/** The rows of one table that refer to the same missing row. */
+export interface Orphans {
+  readonly table: string;
+  readonly parent: string;
+  /** Null in a table WITHOUT ROWID, whose orphans SQLite only counts. */
+  readonly key: string | null;
+  readonly count: number;
+  /** Whether the foreign key has an action, such as ON DELETE CASCADE, that might have prevented them. */
+  readonly hasAction: boolean;
+}
+
+type KeyColumn = Record<"table" | "from" | "on_update" | "on_delete", string>;
+
+/** Remembers the orphans that a database has at the time of its construction. */
+export class OrphanCheck {
+  readonly #tables: readonly string[];
+  readonly #orphans: readonly Orphans[];
+
+  constructor(private readonly db: Queryable) {
+    this.#tables = tablesOf(db);
+    this.#orphans = this.#tables.flatMap((table) => {
+      try {
+        return orphansOf(db, table);
+      } catch (error) {
+        // The migration may be about to repair a "foreign key mismatch".
+        if (isStoreFailure(error)) throw error;
+        return [];
+      }
+    });
+  }
+
+  /** The first orphans that the database did not have before. */
+  findNew(): Orphans | undefined {
+    const tables = tablesOf(this.db);
+    const kept = new Set(tables.filter((name) => this.#tables.includes(name)).map((name) => name.toLowerCase()));
+    // A table that has gone may have been renamed to any new table.
+    const nameOf = (name: string) => (kept.has(name.toLowerCase()) ? name.toLowerCase() : "");
+    const allowed = new Map<string, number>();
+    const add = ({ key, parent, table }: Orphans, count: number) => {
+      const identity = JSON.stringify([nameOf(table), nameOf(parent), key]);
+      const sum = (allowed.get(identity) ?? 0) + count;
+      allowed.set(identity, sum);
+      return sum;
+    };
+    for (const orphans of this.#orphans) add(orphans, orphans.count);
+    for (const table of tables)
+      for (const orphans of orphansOf(this.db, table)) if (add(orphans, -orphans.count) < 0) return orphans;
+    return undefined;
+  }
+}
+
+function tablesOf(db: Queryable): string[] {
+  return selectRows<{ name: string }>(db, ["name"], "sqlite_master WHERE type = 'table'").map(({ name }) => name);
+}
+
+function orphansOf(db: Queryable, table: string): Orphans[] {
+  const name = quoteText(table);
+  const check = `pragma_foreign_key_check(${name}, 'main')`;
+  return selectRows<{ fkid: number }>(db, ["fkid"], `(SELECT DISTINCT fkid FROM ${check})`).flatMap(({ fkid }) => {
+    const columns = selectRows<KeyColumn>(
+      db,
+      ["table", "from", "on_update", "on_delete"],
+      `pragma_foreign_key_list(${name}, 'main') WHERE id = ${fkid}`,
+    );
+    const [{ table: parent, on_delete, on_update }] = columns as [KeyColumn];
+    const hasAction = /CASCADE|SET/.test(on_delete + on_update);
+    const hasRowid = selectNumber(db, `SELECT wr FROM pragma_table_list(${name})`) === 0;
+    const values = columns.map(({ from }) => `hex(child.${quoteName(from)})`).join(" || ',' || ");
+    const lookup = hasRowid
+      ? `SELECT ${values} FROM main.${quoteName(table)} child WHERE child._rowid_ = found.rowid`
+      : "NULL";
+    return selectRows<Pick<Orphans, "key" | "count">>(
+      db,
+      ["key", "count"],
+      `(SELECT (${lookup}) AS key, count(*) AS count FROM ${check} found WHERE fkid = ${fkid} GROUP BY 1)`,
+    ).map(({ count, key }) => ({ table, parent, key, count, hasAction }));
+  });
+}
