@@ -8,6 +8,7 @@ export type { Authorize, CallHandlerOptions, RequestedCall } from "./handler/opt
 export { type DurableDefinition, type DurableEnvironment, defineDurableMachine } from "./machine/durable.js";
 export { InputError, type InputIssue } from "./machine/inputs.js";
 export type { CommandContext, Commands, Due, Machine, Queries, QueryContext } from "./machine/machine.js";
+export type { WithNewFields } from "./machine/new-fields.js";
 export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";

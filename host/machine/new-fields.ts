@@ -34,6 +34,7 @@ type NewKeys<State, Initial> = {
 }[keyof Initial] &
   FieldsOf<Initial>;
 
+/** The state of a machine. It is exported so that the compiler can name it in the declaration of an exported machine. */
 export type WithNewFields<State, Initial> = ([State] extends [Initial]
   ? unknown
   : [NewKeys<State, Initial>] extends [never]

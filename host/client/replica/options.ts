@@ -18,8 +18,8 @@ const URL_HINT = 'give the URLs of the members, such as ["http://127.0.0.1:8201"
 export type ClientHeaders = Readonly<Record<string, string | undefined>> | Iterable<readonly [string, string]>;
 
 export interface ClientOptions {
-  /** The `token` of `serveReplica`. */
-  readonly token?: string | undefined;
+  /** The `token` of `serveReplica`. If that is a list, the client sends the first. */
+  readonly token?: string | readonly string[] | undefined;
   /** Further headers, such as a login for `authorize`. A function is called for each request. */
   readonly headers?: ClientHeaders | (() => ClientHeaders | Promise<ClientHeaders>) | undefined;
   /** As for `fetch`. A page sends its cookies to its own origin, and with "include" to the others too. */
@@ -41,7 +41,8 @@ export function endpointsOf(
   options: ClientOptions,
 ): Endpoints {
   checkOptions(options);
-  const { attemptTimeout = DEFAULT_ATTEMPT_TIMEOUT, credentials, headers = {}, token } = options;
+  const { attemptTimeout = DEFAULT_ATTEMPT_TIMEOUT, credentials, headers = {} } = options;
+  const [token] = [options.token].flat();
   const list = [urls].flat();
   if (list.length === 0) throw new TypeError(`connect has no URL: ${URL_HINT}`);
   const send: Fetch = options.fetch ?? ((url, init) => fetch(url, init));
@@ -71,7 +72,9 @@ export function checkPaths({ urls }: Endpoints, options: ClientOptions): string 
 function checkOptions(options: ClientOptions): void {
   expectObject("the options object of connect", options);
   expectKnownFields("the options object of connect", options, FIELDS);
-  checkToken("token", options.token);
+  const tokens = [options.token].flat();
+  if (tokens.length === 0) throw new TypeError("token is an empty list: give at least one");
+  for (const token of tokens) checkToken("token", token);
   checkTimeout(options.timeout);
   expectWhole("attemptTimeout", options.attemptTimeout ?? 1, 1, MAX_ATTEMPT_TIMEOUT);
   expectWhole("maxPending", options.maxPending ?? 1, 1, Number.MAX_SAFE_INTEGER);

@@ -37,7 +37,7 @@ function enumsOf(calls: readonly Call[]): Enum[] {
   return [...new Map(used.map((each) => [each.name, each])).values()];
 }
 
-/** @param enumName the name under which an enum is declared */
+/** @param enumName the type of an enum */
 function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (each: Enum) => string): string {
   const format = (type: unknown): string =>
     typeof type === "string"
@@ -55,8 +55,12 @@ function typeScriptType(fields: readonly Field[], isInput: boolean, enumName: (e
   return format(isRecord(fields) ? types : (types[""] ?? "void"));
 }
 
-/** @param name of the machine, such as "irrigation" for the type `Irrigation` */
-export function declarationsOf(name: string, calls: readonly Call[]): string {
+/**
+ * An enum in a result is a `number`, which fits a caller's own copy of the enum, and a combination of flags.
+ * @param name of the machine, such as "irrigation" for the type `Irrigation`
+ * @param replaced the earlier declarations. If their results have the enums' types, these stay, because a caller's `switch` may need them
+ */
+export function declarationsOf(name: string, calls: readonly Call[], replaced = ""): string {
   const type = wordsOf(name)
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
     .join("");
@@ -67,9 +71,11 @@ export function declarationsOf(name: string, calls: readonly Call[]): string {
         .map((row) => `  ${row.join(" = ")},\n`)
         .join("")}}\n\n`,
   );
+  const replacedTypes = new Set(replaced.match(/(?<==> .*)[\w$]+(?![\w$:])/g));
+  const resultName = enumsOf(calls).some((each) => replacedTypes.has(enumName(each))) ? enumName : () => "number";
   const member = ({ isArray, name: call, parameters, results }: Call) => {
     const input = parameters.length === 0 ? "" : `input: ${typeScriptType(parameters, true, enumName)}`;
-    return `    ${call}: (${input}) => ${typeScriptType(results, false, enumName)}${isArray ? "[]" : ""};\n`;
+    return `    ${call}: (${input}) => ${typeScriptType(results, false, resultName)}${isArray ? "[]" : ""};\n`;
   };
   const members = (kind: Call["kind"]) =>
     `  {\n${calls

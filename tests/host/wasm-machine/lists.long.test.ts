@@ -44,8 +44,8 @@ describe("a machine with enums and arrays", () => {
     expect(declarations).toContain(
       "export declare const enum LevelEnum {\n  Low = -1,\n  Normal = 0,\n  High = 16,\n}",
     );
-    expect(declarations).toContain("raise: (input: { level: keyof typeof LevelEnum | number }) => LevelEnum;");
-    expect(declarations).toContain("all: () => { unit: Unit; value: number; note: string }[];");
+    expect(declarations).toContain("raise: (input: { level: keyof typeof LevelEnum | number }) => number;");
+    expect(declarations).toContain("all: () => { unit: number; value: number; note: string }[];");
   });
 
   it("is refused if a name is damaged, and then has another identity", () => {
