@@ -6,10 +6,12 @@ import { checkData, encodeData } from "./codec.js";
 import type { DurableDefinition } from "./durable-definition.js";
 import {
   type CommandIsolation,
+  type Digest,
   type Durability,
   isPromise,
   type MaybePromise,
   type StateStore,
+  type StoreEnvironment,
   type TransactionKind,
   type Undo,
 } from "./machine.js";
@@ -33,6 +35,8 @@ export interface Isolation<Store> {
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
   markMalformed(store: Store): Promise<void>;
+  /** Lends an empty directory inside that of the store. Both are undefined for a replica in memory. */
+  withScratch(parent: string | undefined, use: (directory: string | undefined) => Promise<void>): Promise<void>;
 }
 
 /** The store as of one moment, while commands continue. */
@@ -45,7 +49,8 @@ export interface StoreView<Store> {
 
 type Definition<Store> = DurableDefinition<Store, unknown, unknown> & { readonly [ISOLATION]?: Isolation<Store> };
 
-export function storeOf<Store>(definition: Definition<Store>, opened: Store): StateStore<Store> {
+/** @param newest undefined if no version of the machine has a digest */
+export function storeOf<Store>(definition: Definition<Store>, opened: Store, newest?: Digest): StateStore<Store> {
   const hooks = definition[ISOLATION];
   const durability: Durability = {
     appliedIndex: async () => {
@@ -86,25 +91,29 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store): St
     },
     close: async () => void (await definition.close?.(store.state)),
   };
-  if (definition.digest !== undefined) store.comparedState = (resume) => readDigest(definition, store.state, resume);
+  if (newest !== undefined)
+    store.comparedState = (resume, digest = newest) => readDigest(definition, digest, store.state, resume);
   return store;
 }
 
 /** See `Machine.initialColumns`. */
-export async function initialColumnsOf<Store>(definition: Definition<Store>): Promise<Columns | undefined> {
-  if (definition[ISOLATION] === undefined || definition.initial === undefined) return undefined;
+export async function initialColumnsOf<Store>(
+  definition: Definition<Store>,
+  parent: StoreEnvironment["directory"] | undefined,
+): Promise<Columns | undefined> {
+  if (definition.initial === undefined) return undefined;
   let columns: Columns | undefined;
-  let store: StateStore<Store> | undefined;
-  try {
-    store = storeOf(definition, await definition.open({ id: 1, directory: undefined }));
-    await store.rehearse?.(async (db) => {
-      await definition.initial?.(db as Store);
-      columns = columnsOf(db as SqliteDatabase);
-    });
-  } catch {
-    // The result only feeds a warning, and a running cluster does not need `initial`.
-  }
-  await store?.close?.();
+  await definition[ISOLATION]?.withScratch(await parent?.(), async (directory) => {
+    const store = storeOf(definition, await definition.open({ id: 1, directory }));
+    try {
+      await store.rehearse?.(async (db) => {
+        await definition.initial?.(db as Store);
+        columns = columnsOf(db as SqliteDatabase);
+      });
+    } finally {
+      await store.close?.();
+    }
+  });
   return columns;
 }
 
@@ -170,13 +179,14 @@ async function copyOf(store: Pick<StateStore, "snapshot">): Promise<Uint8Array[]
 /** A snapshot cannot replace the digest: equal databases differ in their bytes. */
 async function* readDigest<Store>(
   definition: Definition<Store>,
+  { read }: Digest,
   store: Store,
   resume: () => void,
 ): AsyncGenerator<Uint8Array> {
   const subject = `digest() of machine "${definition.name}"`;
   const view = definition[ISOLATION]?.view(store);
   try {
-    const digest = await definition.digest?.(view?.store ?? store, resume);
+    const digest = await read(view?.store ?? store, resume);
     if (digest === undefined)
       throw new TypeError(`${subject} returned nothing: return the store's contents, or a hash of them`);
     const isIterable =

@@ -1,12 +1,14 @@
 /** Machines that keep their state in a store of their own, such as a database. */
 
-import { kindOf } from "../base/checks.js";
+import { expectText, kindOf } from "../base/checks.js";
 import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
 import { ISOLATION, initialColumnsOf, storeOf } from "./durable-store.js";
 import {
   type Commands,
   type CommandsFor,
   checkDefinition,
+  type Digest,
+  expectKnownFields,
   isPromise,
   type KnownNames,
   type Machine,
@@ -16,6 +18,8 @@ import {
   type TaggedDefinition,
 } from "./machine.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
+import { digestTables } from "./sqlite/digest.js";
+import type { Queryable } from "./sqlite/driver.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -67,15 +71,23 @@ export function defineDurableMachine<
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
   definition: DurableDefinition<Store, C, Q>,
 ): Machine<Store, C, Q> {
-  const base = checkDefinition(definition, FUNCTIONS, ["atomic"]);
+  const base = checkDefinition(definition, FUNCTIONS, ["atomic", "strict"]);
+  const strict = checkStrict(definition);
+  const digest = digestOf(definition, strict);
   const machine: Machine<Store, C, Q> = {
     ...base,
     initial: (store) => after(definition.initial?.(store), store),
     isDurable: true,
     isAtomic: checkAtomic(definition),
-    initialColumns: () => initialColumnsOf(definition),
+    strict,
+    digest,
+    initialColumns: (directory) => initialColumnsOf(definition, directory),
     openStore: async ({ directory, hasLog, id, notice }) =>
-      storeOf(definition, await definition.open({ id, directory: await directory(), hasLog, notice })),
+      storeOf(
+        definition,
+        await definition.open({ id, directory: await directory(), hasLog, notice }),
+        newestDigestOf(machine),
+      ),
   };
   if (definition.migrate === undefined) return machine;
   return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
@@ -89,6 +101,32 @@ function checkAtomic(definition: { readonly name: string; readonly atomic?: unkn
   throw new TypeError(
     `atomic of machine "${name}" needs sqliteStore: with another store, let each command undo its changes before it throws`,
   );
+}
+
+function checkStrict(definition: { readonly name: string; readonly strict?: unknown }): Machine["strict"] {
+  const { name, strict = false } = definition;
+  const what = `strict of machine "${name}"`;
+  if (strict === false) return undefined;
+  const options = strict === true ? {} : strict;
+  if (typeof options !== "object" || options === null || Array.isArray(options))
+    throw new TypeError(`${what} is ${kindOf(strict)}: give true, false or { except: ["table"] }`);
+  expectKnownFields(what, options, ["except"]);
+  const { except = [] }: { except?: readonly string[] } = options;
+  if (!Array.isArray(except)) throw new TypeError(`except in ${what} is ${kindOf(except)}: give a list of tables`);
+  for (const table of except) expectText(`a table in ${what}`, table);
+  if (!(ISOLATION in definition)) throw new TypeError(`${what} needs sqliteStore: with another store, give a digest`);
+  return { except: [...new Set(except.map((table: string) => table.toLowerCase()))].sort() };
+}
+
+function digestOf(definition: { digest?: Digest["read"] }, strict: Machine["strict"]): Digest | undefined {
+  if (definition.digest !== undefined) return { method: "", read: definition.digest.bind(definition) };
+  if (strict === undefined) return undefined;
+  const { except } = strict;
+  return { method: `tables except ${JSON.stringify(except)}`, read: (db) => digestTables(db as Queryable, except) };
+}
+
+function newestDigestOf({ digest, previous }: Pick<Machine, "digest" | "previous">): Digest | undefined {
+  return digest ?? (previous && newestDigestOf(previous));
 }
 
 /** Stays synchronous unless the work is not: some stores allow no `await` in a transaction. */

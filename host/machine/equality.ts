@@ -28,7 +28,7 @@ export interface DataHash {
   readonly words: number;
 }
 
-class Hasher implements DataHash {
+export class Hasher implements DataHash {
   low = 0x243f6a88;
   high = 0x13198a2e;
   words = 0;

@@ -126,6 +126,10 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly isDurable?: boolean;
   /** Whether a command that throws changes nothing. Its store has `CommandIsolation`. */
   readonly isAtomic?: boolean;
+  /** Set for a strict SQLite machine. The names of the tables that may differ are sorted, and in lower case. */
+  readonly strict?: { readonly except: readonly string[] } | undefined;
+  /** The digest of a durable store while this version is active. */
+  readonly digest?: Digest | undefined;
   readonly version: number;
   readonly previous: Machine | undefined;
   readonly commands: C;
@@ -141,11 +145,18 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
    * @returns the state from then on
    */
   initial?(state: State): MaybePromise<State>;
-  /** The tables and columns that `initial` makes in a database of its own. Undefined if it fails, or the store is not SQLite. */
-  initialColumns?(): Promise<Columns | undefined>;
+  /** The tables and columns that `initial` makes in a scratch database. Undefined if the store is not SQLite. */
+  initialColumns?(directory?: StoreEnvironment["directory"]): Promise<Columns | undefined>;
   /** Turns the state of an older version into one of this version. */
   migrate?(state: unknown, fromVersion: number): MaybePromise<State>;
   openStore(environment: StoreEnvironment): MaybePromise<StateStore<State>>;
+}
+
+export interface Digest {
+  /** Only digests of the same method can be compared. Empty for the application's own function. */
+  readonly method: string;
+  /** See `DurableDefinition.digest`. */
+  read(store: unknown, resume: () => void): unknown;
 }
 
 export interface StoreEnvironment {
@@ -172,8 +183,11 @@ export interface StateStore<State = unknown> {
   readonly durability?: Durability;
   /** The state as a stream. No command runs until the stream has ended, or `resume` was called. */
   snapshot(resume: () => void): AsyncIterable<Uint8Array>;
-  /** The same as bytes that are equal on all members at one index. Without this method, their states are not compared. */
-  comparedState?(resume: () => void): AsyncIterable<Uint8Array>;
+  /**
+   * The same as bytes that are equal on all members at one index. Without this method, their states are not compared.
+   * @param digest for a durable store, that of the active version
+   */
+  comparedState?(resume: () => void, digest?: Digest): AsyncIterable<Uint8Array>;
   /** Takes its place beside members of 0.2.0, if that release compared other bytes. */
   formerComparedState?(resume: () => void): AsyncIterable<Uint8Array>;
   /** About the bytes that the last comparison has read, if it gave only their hash. */

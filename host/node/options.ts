@@ -89,6 +89,8 @@ export interface ComparisonPolicy {
   explain(): string;
   /** If a majority of these members agrees, their state is the right one, whatever the others have. */
   trusted?(): readonly number[];
+  /** Names the way in which the state is read at present. Members that differ in it are not compared with each other. */
+  method?(): string;
 }
 
 export interface NodeNotice {

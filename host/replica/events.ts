@@ -60,6 +60,7 @@ export type ReplicaNoticeKind =
   | "state-needed"
   | "schema-differs"
   | "digest-failed"
+  | "digest-missing"
   | "clock-ahead"
   | "clock-behind"
   | "time-frozen"

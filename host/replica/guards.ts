@@ -7,11 +7,12 @@ import { EditDetector } from "./history/edit-detector.js";
 import { StateChecks } from "./history/state-checks.js";
 import { StateRecovery } from "./history/state-recovery.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
+import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
 import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous-guard.js";
-import { type EarlierColumns, PreviousSchema } from "./upgrades/previous-schema.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
+import { SchemaGuard } from "./upgrades/schema-guard.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 
 export interface GuardsOptions
@@ -20,7 +21,7 @@ export interface GuardsOptions
     Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
-  readonly earlierColumns: EarlierColumns | undefined;
+  readonly schemas: ExpectedSchemas | undefined;
 }
 
 export class ProgramGuards {
@@ -31,7 +32,7 @@ export class ProgramGuards {
   readonly earlierPrograms: EarlierPrograms;
   readonly previous: PreviousGuard;
   readonly stateChecks: StateChecks;
-  readonly #previousSchema: PreviousSchema;
+  readonly schema: SchemaGuard;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -44,10 +45,12 @@ export class ProgramGuards {
     const edits = new EditDetector(context, () => this.previous);
     const seesDifference = () =>
       edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined;
-    const rehearsals = new Rehearsals(context, async () => {
+    const agrees = async () => {
       await this.monitor.compareAll();
       return !seesDifference();
-    });
+    };
+    this.schema = new SchemaGuard(context, options.schemas);
+    const rehearsals = new Rehearsals(context, agrees, this.schema);
     const release = versionOf(machine);
     const ownStatus = () => ({
       release,
@@ -68,7 +71,6 @@ export class ProgramGuards {
     this.#rehearsals = rehearsals;
     this.edits = edits;
     this.stateChecks = new StateChecks(context);
-    this.#previousSchema = new PreviousSchema(context, options.earlierColumns);
     this.monitor = monitor;
     this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
     this.recovery = new StateRecovery(context, (error) => failedActivations.cancel(error));
@@ -80,14 +82,22 @@ export class ProgramGuards {
   start(): void {
     this.#replayEnd = this.#context.node.status.lastIndex;
     this.previous.start();
-    void this.#previousSchema.check();
+    this.stateChecks.checkDigest(this.#context.machine);
+    void this.schema.check();
     void this.monitor.run(() => {
       this.previous.check();
       this.#clock.check();
       this.#rehearsals.forgetStale();
       this.upgrades.reportWait();
-      void this.#previousSchema.check();
+      void this.schema.check();
     });
+  }
+
+  /** The member has caught up after its start, and is not ready before this has resolved. */
+  async caughtUp(): Promise<void> {
+    const { interpreter, peers } = this.#context;
+    if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
+    await Promise.all([this.schema.check(), this.previous.caughtUp()]);
   }
 
   /** The time for the leader's next commands; undefined if it must take none now. */
@@ -103,7 +113,7 @@ export class ProgramGuards {
     if (before.version > 0 && before.version < this.#context.interpreter.versions.version)
       this.stateChecks.checkFields();
     this.previous.noteActivation(index);
-    void this.#previousSchema.check();
+    void this.schema.check();
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();
   }

@@ -21,7 +21,7 @@ import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";
 import type { OutcomeFile } from "./state/outcome-file.js";
 import type { ResponseFiles } from "./state/response-files.js";
-import type { EarlierColumns } from "./upgrades/previous-schema.js";
+import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 
 export const DEFAULT_TIMEOUT = 30_000;
 export const DEFAULT_MAX_PENDING = 65_536;
@@ -93,8 +93,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly cluster?: bigint;
   /** The members that the cluster starts with; ignored with `join`. */
   readonly members: readonly Member[];
-  /** Without it, `previous` is not compared with a SQLite database. */
-  readonly earlierColumns?: EarlierColumns;
+  /** Without it, the schema of a SQLite database is not checked. */
+  readonly schemas?: ExpectedSchemas;
   /** This replica asks to be added to a running cluster. */
   readonly join?: {
     /** The address at which the others reach it. */

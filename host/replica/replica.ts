@@ -138,11 +138,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.operations = new Operations({
       ...context,
       parts,
-      node,
       snapshots,
       version: () => this.version,
       fault: () => this.#guards.previous.fault,
-      onCaughtUp: () => this.#guards.previous.caughtUp(),
+      schemaFault: () => this.#guards.schema.fault,
+      onCaughtUp: () => this.#guards.caughtUp(),
     });
     this.calls = new Calls({
       machine,
@@ -157,6 +157,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       maxPending,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
+      onThrow: (error) => this.#guards.schema.callFailed(error),
       monitor: this.operations.calls,
       keys: parts.keys,
       notice,
@@ -330,7 +331,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
     return new ProgramGuards(this.#context, {
-      earlierColumns: this.#parts.earlierColumns,
+      schemas: this.#parts.schemas,
       joins: this.#parts.join !== undefined,
       propose,
       versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),
@@ -352,6 +353,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         followsSnapshots: (bytes) => followsSnapshots(store, bytes, compare),
         explain: () => this.#guards.edits.explain(),
         trusted: () => this.#guards.previous.deployedMembers(),
+        method: () => this.#context.interpreter.versions.machine.digest?.method ?? "",
       },
       onNotice: (notice) => {
         this.#lifecycle.noticed(notice);

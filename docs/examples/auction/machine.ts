@@ -16,10 +16,11 @@ export const auction = defineDurableMachine({
   previous,
   ...sqliteStore((file) => new Database(file)),
   atomic: true,
-  // Members compare these rows. The SQL suits every version of the schema.
-  digest: (db) => db.prepare("SELECT * FROM lots ORDER BY id").iterate(),
+  strict: true,
   initial: (db) => migrate(drizzle(db), { migrationsFolder }),
   migrate: (db) => migrate(drizzle(db), { migrationsFolder }),
-  commands: { open: (db, title: string) => drizzle(db).insert(lots).values({ title, reserve: 10 }).returning().get() },
+  commands: {
+    open: (db, title: string) => drizzle(db).insert(lots).values({ title, reserve: 10 }).run().lastInsertRowid,
+  },
   queries: { lots: (db) => drizzle(db).select().from(lots).orderBy(lots.id).all() },
 });

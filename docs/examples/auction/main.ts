@@ -1,4 +1,4 @@
-// Run `node main.ts 1`, `node main.ts 2` and `node main.ts 3`. In any of them, type "open TITLE" or "lots".
+// Run `node main.ts 1`, `node main.ts 2` and `node main.ts 3`. In any of them, type "open TITLE", "lots" or "ready".
 // To try the upgrade, import ./v1/machine.ts first. Then import ./machine.ts, and restart one member after the other.
 import { createInterface } from "node:readline";
 import { startReplica } from "metalraft";
@@ -14,6 +14,7 @@ try {
     const [verb, ...words] = line.split(" ");
     if (verb === "open") console.log(JSON.stringify(await replica.commands.open(words.join(" "))));
     if (verb === "lots") console.log(JSON.stringify(await replica.queries.lots()));
+    if (verb === "ready") console.log(replica.unreadyReason ?? "ready");
   }
 } finally {
   await replica.stop();

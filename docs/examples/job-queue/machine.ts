@@ -13,11 +13,11 @@ export const jobQueue = defineDurableMachine({
   name: "job-queue",
   ...sqliteStore((file) => new Database(file)),
   atomic: true,
+  strict: true,
   initial: (db) =>
     db.exec(
       "CREATE TABLE jobs (id INTEGER PRIMARY KEY AUTOINCREMENT, body TEXT NOT NULL, due INTEGER NOT NULL DEFAULT 0)",
     ),
-  digest: (db) => db.prepare("SELECT * FROM jobs ORDER BY id").iterate(),
   commands: {
     push: (db, body: string) => Number(db.prepare("INSERT INTO jobs (body) VALUES (?)").run(body).lastInsertRowid),
     take(db, _, { now }) {

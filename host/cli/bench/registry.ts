@@ -63,7 +63,11 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
     summary: "replicas beside hashicorp/raft and dragonboat",
     flags: "[--seconds n] [--rounds n] [--only words] [--without-peers] [--memory commands]",
   },
-  { name: "stalls", summary: "the longest wait of a replica's command, by the size of the state", flags: "[--mb n,n]" },
+  {
+    name: "stalls",
+    summary: "the longest wait of a replica's command, by the size of the state",
+    flags: "[--mb n,n] [--strict]",
+  },
   { name: "simulate", summary: "solo commands a second, and the time of a whole simulation", flags: "" },
   {
     name: "calls",

@@ -62,6 +62,7 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
     else if (record.kind === "replica") say("\n--machine FILE shows outcomes and the state");
   }
   for (const problem of found?.skipped ?? []) tell(escapeControls(problem));
+  for (const warning of found?.warnings ?? []) tell(`warning: ${escapeControls(warning)}`);
   if (found?.failure !== undefined) tell(escapeControls(found.failure));
   if (found?.missing !== undefined) tell(found.missing);
   if ((found?.failure ?? found?.missing ?? found?.difference) !== undefined) process.exitCode = 1;

@@ -24,7 +24,8 @@ Examples:
   metalraft inspect data/1 --machine bank.mjs --until 41 --backup before.backup
 
 A directory is never changed. Exit status 1: an outcome differs from the recorded one, the replay or the migration fails,
-the SQLite database lacks a table or column of previous, or the module contains something that a core must not.`;
+the SQLite database lacks a table or column of previous or of a strict machine,
+or the module contains something that a core must not.`;
 
 /** The size of an arena for a plan's capacities. */
 interface PlanReport extends Capacity {

@@ -1,8 +1,12 @@
 /** Compares the tables and columns of two databases. */
 
+import { reasonOf } from "../../base/fs-errors.js";
 import { type Queryable, selectValue } from "./driver.js";
 
-const MAX_NAMED = 5;
+/** SQLite's messages for a missing table or column, with its name. */
+const NO_SUCH = /(?:no such table:|no such column:|has no column named) (.+?)(?: - should this be|$)/m;
+/** An ORM may wrap the driver's error. */
+const MAX_CAUSES = 4;
 const COLUMNS = `SELECT json_group_array(json_array(name, json((SELECT json_group_array(c.name) FROM pragma_table_xinfo(t.name) c))))
   FROM sqlite_master t WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'metalraft_*'`;
 
@@ -13,23 +17,30 @@ export function columnsOf(db: Queryable): Columns {
   return new Map(JSON.parse(String(selectValue(db, COLUMNS))));
 }
 
-/**
- * @param made by `initial` of the machine that is given as `previous`
- * @returns a sentence that names the tables and columns which the real database lacks; undefined if it has them all
- */
-export function describeMissing(version: number, made: Columns, real: Columns): string | undefined {
+/** A column, or a whole table. */
+export interface Missing {
+  readonly table: string;
+  readonly column?: string;
+}
+
+export function findMissing(expected: Columns, real: Columns): Missing[] {
   const lower = (name: string) => name.toLowerCase();
   const present = new Map(Array.from(real, ([table, columns]) => [lower(table), columns.map(lower)]));
-  const missing = [...made].flatMap(([table, columns]) => {
+  return [...expected].flatMap(([table, columns]) => {
     const found = present.get(lower(table));
-    if (found === undefined) return [`the table ${table}`];
-    return columns.filter((column) => !found.includes(lower(column))).map((column) => `the column ${table}.${column}`);
+    if (found === undefined) return [{ table }];
+    return columns.filter((column) => !found.includes(lower(column))).map((column) => ({ table, column }));
   });
-  if (missing.length === 0) return undefined;
-  const more = missing.length > MAX_NAMED ? ` and ${missing.length - MAX_NAMED} more` : "";
-  return (
-    `initial() of previous (version ${version}) makes ${missing.slice(0, MAX_NAMED).join(", ")}${more}, which the database lacks. ` +
-    "So previous is not the deployed program: it may import the new schema. Go back to the deployed program, and give a frozen copy of " +
-    "it, with its imports, as previous"
-  );
+}
+
+/** Whether an error says that one of these tables or columns does not exist. */
+export function isCausedBy(error: unknown, missing: readonly Missing[], depth = 0): boolean {
+  const name = NO_SUCH.exec(reasonOf(error))?.[1]?.replaceAll('"', "").split(".").at(-1)?.toLowerCase();
+  if (missing.some(({ column, table }) => (column ?? table).toLowerCase() === name)) return true;
+  try {
+    return depth < MAX_CAUSES && isCausedBy(Object(error).cause, missing, depth + 1);
+  } catch {
+    // A handler may throw any value, even one whose getters throw.
+    return false;
+  }
 }

@@ -5,10 +5,11 @@
  *   state.db.new        a snapshot that is being restored
  *   state.db.rebuild    marks a database that was found malformed while it ran
  *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state. It is never read
+ *   scratch/            during a start, a database that shows which tables `initial` creates
  */
 
 import { existsSync } from "node:fs";
-import { mkdtemp, open, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, open, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
@@ -39,6 +40,7 @@ export type SqliteStore<Database> = Pick<
  *   name: "jobs",
  *   ...sqliteStore((file) => new Database(file)),
  *   atomic: true,
+ *   strict: true,
  *   initial: (db) => db.exec("CREATE TABLE jobs (body TEXT)"),
  *   commands: { push: (db, body: string) => db.prepare("INSERT INTO jobs VALUES (?)").run(body).changes },
  * });
@@ -104,9 +106,18 @@ export function sqliteStore<Database extends SqliteDatabase>(
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
       markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),
+      withScratch: (parent, use) =>
+        parent === undefined ? use(undefined) : withDirectory(join(parent, "scratch"), use),
     },
   };
   return store;
+}
+
+async function withDirectory(directory: string, use: (directory: string) => Promise<void>): Promise<void> {
+  const remove = () => rm(directory, { recursive: true, force: true });
+  await remove();
+  await mkdir(directory);
+  await use(directory).finally(remove);
 }
 
 async function setAside(path: string, { notice }: DurableEnvironment, reason: string): Promise<void> {

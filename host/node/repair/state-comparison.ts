@@ -52,8 +52,16 @@ const NO_CORRUPTION: Corruption = { index: 0, outliers: [], disputed: [] };
 /** The state as of one moment, in pieces. If reading it fails, the node abstains from that round. */
 export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
+interface DigestRequest {
+  readonly get: "digest";
+  readonly index: number;
+  readonly timeout: number;
+  /** See `ComparisonPolicy.method`. */
+  readonly method?: string;
+}
+
 type Request =
-  | { readonly get: "digest"; readonly index: number; readonly timeout: number }
+  | DigestRequest
   /** From a member that has just started, or that has not heard of a round for long. */
   | { readonly get: "result"; readonly isOverdue?: boolean }
   /** `compared` are the members that took part. */
@@ -226,15 +234,19 @@ export class StateComparison {
     if (isLeader && holders.length <= 1 && this.result === NO_CORRUPTION) return true;
     this.#isRoundWanted &&= !isLeader;
     this.#lastIndex = core.last;
+    const method = this.#options.policy?.method?.() ?? "";
     const request = {
       get: "digest",
       index: core.last,
       timeout: Math.ceil(TIMEOUT_MS + this.#size() / MIN_BYTES_PER_MS + 2 * this.#cost),
+      ...(method !== "" && { method }),
     } as const;
     const ask = (member: NodeId) => (member === id ? this.#digest(request) : this.#ask<string>(member, request));
     const digests = await Promise.all(holders.map(ask));
     this.#lastRound = context.now();
-    const responses = holders.flatMap((member, i) => (digests[i] ? [[member, digests[i]] as const] : []));
+    const responses = holders.flatMap((member, i) =>
+      digests[i] !== "" && digests[i]?.startsWith(method) ? [[member, digests[i]] as const] : [],
+    );
     // The only state is the right one.
     const before = holders.length > 1 ? this.result : NO_CORRUPTION;
     const result = compareDigests(
@@ -279,9 +291,10 @@ export class StateComparison {
     }
   }
 
-  /** The digest of the state at an index; undefined if the node is past it, or does not reach it in time. */
-  async #digest({ index, timeout }: { readonly index: number; readonly timeout: number }): Promise<string | undefined> {
-    const { context, runtime, slicer } = this.#options;
+  /** The digest of the state at an index; undefined if the node reads it by another method, is past it, or does not reach it in time. */
+  async #digest({ index, method = "", timeout }: DigestRequest): Promise<string | undefined> {
+    const { context, policy, runtime, slicer } = this.#options;
+    if (method !== (policy?.method?.() ?? "")) return undefined;
     if (this.#isHashing || Math.max(this.#begun, context.core.snapshotIndex) > index) return undefined;
     this.#wanted?.settle();
     const state = await new Promise<State | undefined>((resolve) => {
@@ -308,7 +321,8 @@ export class StateComparison {
       }
       this.#bytes = bytes;
       this.#cost = context.now() - begun;
-      return hash.digest().join();
+      // A release that knows no methods responds to every request, but with the hash alone.
+      return method + hash.digest().join();
     } catch {
       return undefined;
     } finally {

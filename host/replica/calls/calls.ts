@@ -4,7 +4,7 @@ import type { Machine } from "../../machine/machine.js";
 import type { KeySettings } from "../state/deduplication.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
 import type { DeliveryOption } from "./delivery.js";
-import { HandlerMonitor } from "./handler-monitor.js";
+import { HandlerMonitor, type HandlerMonitorOptions } from "./handler-monitor.js";
 import { KeyLimiter } from "./key-limiter.js";
 import { type CallerOption, CallLimits, type CallOptions } from "./limits.js";
 import { type QueriesOptions, type QueryOptions, QueryRunner } from "./queries.js";
@@ -17,6 +17,7 @@ type ByName<Value> = Readonly<Record<string, Value>>;
 
 export interface CallsOptions
   extends Omit<SchedulerOptions, "handlers" | "counts">,
+    Pick<HandlerMonitorOptions, "onThrow">,
     Pick<QueriesOptions, "replayEnd" | "onError"> {
   readonly machine: Machine;
   /** Counts calls for the metrics. */

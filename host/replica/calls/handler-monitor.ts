@@ -16,6 +16,8 @@ export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
   readonly electionTimeout: number;
   notice(notice: KnownNotice): void;
+  /** Gets every error of a command or a query. */
+  onThrow?(error: unknown): void;
 }
 
 export class HandlerMonitor {
@@ -41,6 +43,7 @@ export class HandlerMonitor {
 
   /** An error that the handler has thrown on purpose gives no notice. */
   threw(kind: "command" | "query", name: string, error: unknown): void {
+    this.options.onThrow?.(error);
     if (!isBug(error)) return;
     const subject = `${kind} "${name}"`;
     this.#report(`${kind}-failed`, subject, () => `${subject} has a bug: ${textOf(error)}`, error);

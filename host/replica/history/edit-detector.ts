@@ -151,6 +151,10 @@ export class EditDetector {
     }
     if (this.#reported.size > 0)
       return `the programs differ, unless a command is not deterministic or a state is damaged. ${HINT}`;
-    return "if the programs differ, go back to the earlier one. Otherwise remove the member that is wrong, and let a new one join";
+    const isBuiltIn = Boolean(this.#context.interpreter.versions.machine.digest?.method);
+    const except = isBuiltIn
+      ? " If a table may differ, as one with the times of migrations does, list it in strict.except."
+      : "";
+    return `if the programs differ, go back to the earlier one.${except} Otherwise remove the member that is wrong, and let a new one join`;
   }
 }

@@ -1,6 +1,7 @@
 /** Warns of a stored state that may not have the shape which the program expects. The types promise that shape, so nothing else would tell. */
 
 import { shortList } from "../../base/short-list.js";
+import type { Machine } from "../../machine/machine.js";
 import type { ProgramContext } from "../context.js";
 import type { KnownNotice } from "../events.js";
 
@@ -41,6 +42,16 @@ export class StateChecks {
       `the stored state of machine "${machine.name}" lacks ${names}, which initial() has. initial() runs only for a new cluster: ` +
       "add a field with a higher version, and a migrate that sets it";
     this.#warn({ kind: "fields-missing", message });
+  }
+
+  /** Without a digest, a wrong `previous` can write other rows unnoticed. */
+  checkDigest(machine: Machine): void {
+    const { isDurable, previous } = this.context.machine;
+    if (isDurable !== true || previous === undefined || machine.digest !== undefined) return;
+    const message =
+      `version ${machine.version} of machine "${machine.name}" has no digest, so members whose stores differ go unnoticed while it is ` +
+      "active: give it strict: true, or a digest of its own. That needs no new version";
+    this.#warn({ kind: "digest-missing", message });
   }
 
   #warn(notice: KnownNotice): void {

@@ -8,14 +8,17 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { Machine } from "../../machine/machine.js";
+import { columnsOf } from "../../machine/sqlite/columns.js";
+import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { fullNameOf } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
+import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import { type StateView, viewOf } from "./state-view.js";
-import { findMissingColumns, type VersionSpan } from "./stored-columns.js";
+import { readStoredColumns, type VersionSpan } from "./stored-columns.js";
 
 export interface ListedCommand {
   readonly index: number;
@@ -52,8 +55,10 @@ export interface Rehearsal extends StateView {
   readonly skipped: string[];
   upgrade?: { readonly from: number; readonly to: number; readonly ms: number };
   backup?: { readonly file: string; readonly index: number; readonly bytes: number };
-  /** Names the tables and columns that `previous` expects, and that the member's SQLite database lacks. */
+  /** Names the tables and columns that `previous` or a strict machine expects, and that the member's SQLite database lacks. */
   missing?: string;
+  /** Findings about the schema that do not fail the inspection. */
+  readonly warnings: string[];
   /** Why the rehearsal has ended early. */
   failure?: string;
 }
@@ -81,7 +86,8 @@ export async function rehearse(
     const oldest = stored.bases.length === 0 ? "no intact snapshot" : `no state before index ${stored.bases[0]}`;
     throw new UsageError(`${stored.directory} has ${oldest}: try another member's directory, or restore a backup`);
   }
-  const found: Rehearsal = { replayed: 0, compared: 0, skipped: [] };
+  const schemas = await ExpectedSchemas.read(machine, directory);
+  const found: Rehearsal = { replayed: 0, compared: 0, skipped: [], warnings: [...schemas.failures] };
   const byIndex = new Map(listed.map((command) => [command.index, command]));
   let isStateChanged = false;
   const onCommand: ReplayOptions["onCommand"] = ({ context, index, input, name, outcome }, isSame) => {
@@ -110,13 +116,18 @@ export async function rehearse(
     markSkipped(base, until);
     if (isStateChanged && options.backup !== undefined)
       throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
-    await conclude(replay, stored.term, options, found);
+    await conclude(replay, stored.term, options, schemas, found);
   }).catch((error: unknown) => {
     found.failure = reasonOf(error);
   });
+  if (span === undefined || !schemas.has(span.version)) return found;
   // The inspection of a member whose database is damaged must go on working.
-  const missing = span && (await findMissingColumns(replaying, span).catch(() => undefined));
-  return missing === undefined ? found : { ...found, missing };
+  const real = await readStoredColumns(replaying, span).catch(() => undefined);
+  const gap = real && schemas.checkRunning(span.version, real);
+  if (gap === undefined) return found;
+  if (gap.isForbidden || span.version < machine.version) found.missing = gap.message;
+  else found.warnings.push(gap.message);
+  return found;
 }
 
 /** @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew */
@@ -124,6 +135,7 @@ async function conclude(
   replay: Replay,
   term: number,
   { backup, machine, query, until }: RehearsalOptions,
+  schemas: ExpectedSchemas,
   found: Rehearsal,
 ): Promise<void> {
   const from = replay.version;
@@ -135,6 +147,10 @@ async function conclude(
   if (machine.version > from) {
     const begun = performance.now();
     await replay.upgrade();
+    const real = schemas.has(machine.version) ? columnsOf(replay.store.state as SqliteDatabase) : undefined;
+    const gap = real && schemas.checkMigrated(machine.version, real);
+    if (gap?.isForbidden === true) throw new Error(gap.message);
+    if (gap !== undefined) found.warnings.push(gap.message);
     found.upgrade = { from, to: machine.version, ms: Math.round(performance.now() - begun) };
   }
   const view =

@@ -1,12 +1,11 @@
-/** Compares `previous` with the member's own SQLite database. A replay from the start of the log runs on one that `previous` has made. */
+/** Reads the schema of the member's own SQLite database. A replay from the start of the log runs on a database that the given machine has made. */
 
 import { existsSync } from "node:fs";
 import { constants, copyFile } from "node:fs/promises";
 import { join } from "node:path";
-import { columnsOf, describeMissing } from "../../machine/sqlite/columns.js";
+import { type Columns, columnsOf } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { FILE } from "../../machine/sqlite/store.js";
-import { readEarlierColumns } from "../upgrades/previous-schema.js";
 import { openScratchStore, type ReplayOptions } from "./replay.js";
 
 /** A version, and the indexes at which it is known to have been active. */
@@ -16,11 +15,10 @@ export interface VersionSpan {
   readonly last: number;
 }
 
-/** @returns a sentence about the tables and columns that the database lacks */
-export async function findMissingColumns(options: ReplayOptions, span: VersionSpan): Promise<string | undefined> {
+/** @returns undefined unless there is a database, and it lies within the span */
+export async function readStoredColumns(options: ReplayOptions, span: VersionSpan): Promise<Columns | undefined> {
   const file = join(options.stored.directory, "machine", FILE);
-  const made = existsSync(file) ? (await readEarlierColumns(options.machine)).get(span.version) : undefined;
-  if (made === undefined) return undefined;
+  if (!existsSync(file)) return undefined;
   // SQLite writes to a database that it opens.
   const directory = await options.directory();
   for (const suffix of ["", "-wal"])
@@ -30,7 +28,7 @@ export async function findMissingColumns(options: ReplayOptions, span: VersionSp
   try {
     const index = (await store.durability?.appliedIndex()) ?? 0;
     if (index < span.first || index > span.last) return undefined;
-    return describeMissing(span.version, made, columnsOf(store.state as SqliteDatabase));
+    return columnsOf(store.state as SqliteDatabase);
   } finally {
     await store.close?.();
   }

@@ -31,6 +31,8 @@ export interface OperationsOptions {
   version(): number;
   /** Why the state must not be used; undefined if it may. */
   fault(): string | undefined;
+  /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
+  schemaFault(): string | undefined;
   /** The member is not ready before this has resolved. */
   onCaughtUp(): Promise<void>;
   /** Aborted when the replica stops. */
@@ -63,9 +65,9 @@ export class Operations {
 
   /** @returns why the replica is not ready; undefined if it is */
   checkReadiness(): string | undefined {
-    const { fault, node, version } = this.#options;
+    const { fault, node, schemaFault, version } = this.#options;
     if (this.hasStopped) return "the replica has stopped";
-    return fault() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
+    return fault() ?? schemaFault() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
   }
 
   /** Call this when the leader changes. */
@@ -98,7 +100,7 @@ export class Operations {
   }
 
   #programView(): ProgramView {
-    const { fault, snapshots } = this.#options;
+    const { fault, schemaFault, snapshots } = this.#options;
     const { previous, version } = this.machine;
     const { activation } = this.parts.record.facts;
     const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
@@ -107,7 +109,7 @@ export class Operations {
       version,
       activeVersion: this.#options.version(),
       previous: previous === undefined ? "none" : use,
-      fault: fault(),
+      fault: fault() ?? schemaFault(),
     };
   }
 

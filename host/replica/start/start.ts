@@ -26,7 +26,7 @@ import {
 } from "../parts.js";
 import { openReplica } from "../replica.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
-import { readEarlierColumns } from "../upgrades/previous-schema.js";
+import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
 
 export interface ReplicaOptions extends ReplicaSettings {
@@ -127,8 +127,8 @@ async function assemble(
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, machine, options);
-  const earlierColumns = await readEarlierColumns(machine);
   const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id, options);
+  const schemas = await ExpectedSchemas.read(machine, async () => parts.directory?.());
   let connection: Connection;
   try {
     const request = { machine, id, members, options, record: parts.record, events };
@@ -147,7 +147,7 @@ async function assemble(
     replaces: options.replaces,
     id,
     events,
-    earlierColumns,
+    schemas,
     restore,
     writeBackup: platform.writeBackup,
     timers: new RealTimers(),

@@ -180,13 +180,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     const { clusterVersion, machine, version } = interpreter.versions;
     const isDurable = store.durability !== undefined;
     if (machine.version !== version) throw new Abandoned("this version stands in for another");
+    if (machine.isDurable === true && machine.digest === undefined) throw new Abandoned("this version has no digest");
     if (interpreter.isAhead) throw new Abandoned("the store is still ahead of the log");
     // A database may not allow a query beside the statements of a snapshot.
     if (isDurable && this.#streams.size > 1) throw new Abandoned("a snapshot is in progress");
     const restoration = this.#restoration;
     const former = clusterVersion < ClusterVersion.V0_3 ? store.formerComparedState?.(resume) : undefined;
     try {
-      yield* former ?? store.comparedState?.(resume) ?? [];
+      yield* former ?? store.comparedState?.(resume, machine.digest) ?? [];
     } catch (error) {
       // After `resume`, a restoration may close the store that is being read.
       if (!this.#isClosed && restoration === this.#restoration) onDigestError(error);

@@ -130,13 +130,17 @@ export class Versions {
 
   /**
    * Runs the migrations to a version, and keeps none of their changes.
+   * @param inspect gets the migrated state, if there is a migration
    * @throws {MigrationError}
    */
-  async rehearse(version: number): Promise<Undo | undefined> {
+  async rehearse(version: number, inspect?: (state: unknown) => void): Promise<Undo | undefined> {
     const target = this.#machines.findLast((each) => each.version >= version)?.version ?? version;
     if (!this.migratesTo(target)) return undefined;
     try {
-      return await this.#store.rehearse?.((state) => this.#migrated(state, this.#machine.version, target));
+      const migrate = (state: unknown) => this.#migrated(state, this.#machine.version, target);
+      return await this.#store.rehearse?.(
+        inspect === undefined ? migrate : async (state) => inspect(await migrate(state)),
+      );
     } catch (error) {
       if (error instanceof MigrationError || error instanceof RollbackError) throw error;
       throw new MigrationError(this.#machine.name, target, error);

@@ -16,6 +16,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
+import type { SchemaGuard } from "./schema-guard.js";
 
 /** A failed migration is tried again after this many election timeouts, or this many times its duration. */
 const RETRY_TIMEOUTS = 5;
@@ -63,6 +64,7 @@ export class Rehearsals {
   constructor(
     context: ProgramContext,
     private readonly agrees: () => Promise<boolean>,
+    private readonly schema: Pick<SchemaGuard, "rehearse">,
   ) {
     this.#context = context;
     serve<Request, Verdict>(context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
@@ -158,7 +160,7 @@ export class Rehearsals {
     if (this.#validPass()?.version === version) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
-    const result = await versions.rehearse(version).catch(problemOf);
+    const result = await this.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
     if (typeof result !== "string") {
       const freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;

@@ -1,6 +1,6 @@
 /** A durable machine's store in a simulated process. Each call is real work, and none reaches the store after a crash. */
 
-import { type Durability, isPromise, type StateStore, type Undo } from "../../../host/machine/machine.js";
+import { type Digest, type Durability, isPromise, type StateStore, type Undo } from "../../../host/machine/machine.js";
 import type { RealWork } from "./real-work.js";
 
 export interface StoreContext {
@@ -15,7 +15,7 @@ const NEVER = new Promise<never>(() => undefined);
 
 export class SimulatedStore implements StateStore {
   readonly durability: Durability;
-  readonly comparedState?: (resume: () => void) => AsyncGenerator<Uint8Array>;
+  readonly comparedState?: (resume: () => void, digest?: Digest) => AsyncGenerator<Uint8Array>;
   /** The latest call. */
   #last: unknown;
   /** Snapshots and digests that are being read. */
@@ -30,7 +30,7 @@ export class SimulatedStore implements StateStore {
     const { crashPoint } = process;
     const { isolation } = durability;
     const comparedState = inner.comparedState?.bind(inner);
-    if (comparedState !== undefined) this.comparedState = (resume) => this.#read(comparedState(resume));
+    if (comparedState !== undefined) this.comparedState = (resume, digest) => this.#read(comparedState(resume, digest));
     this.durability = {
       appliedIndex: () => this.#call(() => durability.appliedIndex()),
       transaction: (index, apply, kind) =>

@@ -1,10 +1,12 @@
 /**
  * `npm run bench -- --stalls [--mb N,N]`: the longest wait of a command while a member compares its state, and while it takes a snapshot.
  * The state has rows of 100 bytes, in memory and in SQLite. One durable member runs one command at a time.
+ * With `--strict`: the rate of commands of a strict SQLite machine, beside that of a machine without a digest.
  */
 
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import {
   defineDurableMachine,
@@ -19,10 +21,7 @@ import {
 import { BenchError, BUILT, runBenchmark } from "../programs.js";
 
 const ROWS_PER_MB = 10_000;
-
-interface Database extends SqliteDatabase {
-  prepare(sql: string): { get(): unknown; iterate(): Iterable<unknown> };
-}
+const CALLERS = 64;
 
 function inMemory(rows: number) {
   return defineMachine({
@@ -37,14 +36,14 @@ function inMemory(rows: number) {
   });
 }
 
-function inSqlite(rows: number) {
+function inSqlite(rows: number, strict = true) {
   const Driver = loadDriver();
   const numbers = `WITH RECURSIVE c(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM c WHERE id < ${rows})`;
   return defineDurableMachine({
     name: "rows",
     ...sqliteStore((file) => new Driver(file)),
     initial: (db) => db.exec("CREATE TABLE t (id, body)"),
-    digest: (db) => db.prepare("SELECT * FROM t ORDER BY rowid").iterate(),
+    strict,
     commands: {
       fill: (db) => void db.exec(`${numbers} INSERT INTO t SELECT id, printf('%088d', id) FROM c`),
       touch: (db) => void db.exec("UPDATE t SET id = id + 1 WHERE rowid = 1"),
@@ -52,7 +51,7 @@ function inSqlite(rows: number) {
   });
 }
 
-function loadDriver(): new (file: string) => Database {
+function loadDriver(): new (file: string) => SqliteDatabase {
   try {
     return createRequire(`${BUILT}/../runtimes/package.json`)("better-sqlite3");
   } catch {
@@ -96,7 +95,11 @@ async function longestWait({ commands }: Replica, work: Promise<unknown>): Promi
   return `${Math.round(wall)} (${Math.round(cpu)})`;
 }
 
-async function measure(plain: Machine): Promise<string[]> {
+/** @param use gets a replica with its rows, and a function that runs one comparison */
+async function withReplica<Result>(
+  plain: Machine,
+  use: (replica: Replica, compare: () => Promise<void>) => Promise<Result>,
+): Promise<Result> {
   mkdirSync(BUILT, { recursive: true });
   const data = mkdtempSync(`${BUILT}/stalls-`);
   const [machine, compared] = observed(plain);
@@ -104,8 +107,7 @@ async function measure(plain: Machine): Promise<string[]> {
   try {
     await replica.commands["fill"]?.();
     // A second member makes the leader begin a comparison.
-    await replica.node.addMember({ id: 2, address: "absent" });
-    return [await longestWait(replica, compared), await longestWait(replica, replica.node.snapshot())];
+    return await use(replica, () => replica.node.addMember({ id: 2, address: "absent" }).then(() => compared));
   } finally {
     // This spares the snapshot of a clean stop.
     await replica.node.stop();
@@ -114,14 +116,59 @@ async function measure(plain: Machine): Promise<string[]> {
   }
 }
 
+function measure(machine: Machine): Promise<string[]> {
+  return withReplica(machine, async (replica, compare) => [
+    await longestWait(replica, compare()),
+    await longestWait(replica, replica.node.snapshot()),
+  ]);
+}
+
+/** Commands per second of CPU time, until the work has ended. */
+async function rateDuring({ commands }: Replica, work: Promise<unknown>): Promise<number> {
+  let isDone = false;
+  let count = 0;
+  const begun = process.cpuUsage();
+  const load = async () => {
+    for (; !isDone; count++) await commands["touch"]?.();
+  };
+  const finish = () => {
+    isDone = true;
+  };
+  await Promise.all([work.finally(finish), ...Array.from({ length: CALLERS }, load)]);
+  const { system, user } = process.cpuUsage(begun);
+  return (1e6 * count) / (system + user);
+}
+
+async function costOfStrict(plain: Replica, strict: Replica, compare: () => Promise<void>): Promise<string[]> {
+  const best = { plain: 0, strict: 0 };
+  for (let round = 0; round < 10; round++) {
+    best.plain = Math.max(best.plain, await rateDuring(plain, sleep(500)));
+    best.strict = Math.max(best.strict, await rateDuring(strict, sleep(500)));
+  }
+  const begun = performance.now();
+  const during = await rateDuring(strict, compare());
+  return [best.strict / best.plain, during / best.plain, (performance.now() - begun) / 1000].map((value) =>
+    value.toFixed(2),
+  );
+}
+
 function printLine(name: string, cells: readonly string[]): void {
   process.stdout.write(`${name.padEnd(34)}${cells.map((cell) => cell.padStart(16)).join("")}\n`);
 }
 
 await runBenchmark(async () => {
-  const { values } = parseArgs({ options: { mb: { type: "string", default: "10,100" } } });
+  const { values } = parseArgs({ options: { mb: { type: "string", default: "10,100" }, strict: { type: "boolean" } } });
   const sizes = values.mb.split(",").map(Number);
   if (!sizes.every((mb) => mb > 0)) throw new BenchError(`--mb is ${values.mb}: give numbers above 0, such as 10,100`);
+  if (values.strict === true) {
+    printLine("rate with strict / without", ["usually", "in a comparison", "which takes s"]);
+    for (const mb of sizes) {
+      const beside = (plain: Replica) =>
+        withReplica(inSqlite(mb * ROWS_PER_MB), (strict, compare) => costOfStrict(plain, strict, compare));
+      printLine(`SQLite, ${mb} MB`, await withReplica(inSqlite(mb * ROWS_PER_MB, false), beside));
+    }
+    return undefined;
+  }
   printLine("longest wait in ms (CPU time)", ["comparison", "snapshot"]);
   for (const mb of sizes) printLine(`SQLite, ${mb} MB`, await measure(inSqlite(mb * ROWS_PER_MB)));
   for (const mb of sizes) printLine(`in memory, ${mb} MB`, await measure(inMemory(mb * ROWS_PER_MB)));

@@ -1,4 +1,5 @@
 CREATE TABLE `lots` (
 	`id` integer PRIMARY KEY NOT NULL,
-	`title` text NOT NULL
+	`title` text NOT NULL,
+	`status` text DEFAULT 'open' NOT NULL
 );

@@ -12,9 +12,8 @@ export const auction = defineDurableMachine({
   name: "auction",
   ...sqliteStore((file) => new Database(file)),
   atomic: true,
-  // Members compare these rows. The SQL suits every version of the schema.
-  digest: (db) => db.prepare("SELECT * FROM lots ORDER BY id").iterate(),
+  strict: true,
   initial: (db) => migrate(drizzle(db), { migrationsFolder }),
-  commands: { open: (db, title: string) => drizzle(db).insert(lots).values({ title }).returning().get() },
+  commands: { open: (db, title: string) => drizzle(db).insert(lots).values({ title }).run().lastInsertRowid },
   queries: { lots: (db) => drizzle(db).select().from(lots).orderBy(lots.id).all() },
 });

@@ -1,0 +1,80 @@
+/** The tables and columns that each version of a SQLite machine expects: those that its `initial` creates. Replicas and `inspect` judge by them. */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import { shortList } from "../../base/short-list.js";
+import type { Machine } from "../../machine/machine.js";
+import { type Columns, findMissing, type Missing } from "../../machine/sqlite/columns.js";
+
+const MAX_NAMED = 5;
+
+export interface SchemaGap {
+  readonly missing: readonly Missing[];
+  /** Names the missing tables and columns, and the remedy. */
+  readonly message: string;
+  /** Whether `strict` forbids the gap. Otherwise it is only reported, because the commands may never touch it. */
+  readonly isForbidden: boolean;
+}
+
+export class ExpectedSchemas {
+  /** One sentence for each strict version whose schema is unknown. */
+  readonly failures: string[] = [];
+  readonly #versions = new Map<number, { readonly columns: Columns; readonly strict: Machine["strict"] }>();
+
+  constructor(private readonly newest: Machine) {}
+
+  /**
+   * Call this before the real store is opened: a program may keep its latest connection in a variable.
+   * @param directory gives a writable directory
+   */
+  static async read(newest: Machine, directory: () => Promise<string | undefined>): Promise<ExpectedSchemas> {
+    const schemas = new ExpectedSchemas(newest);
+    for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
+      const { strict = newest.strict, version } = each;
+      try {
+        const columns = await each.initialColumns?.(directory);
+        if (columns !== undefined) schemas.#versions.set(version, { columns, strict });
+      } catch (error) {
+        // A running cluster does not need `initial`.
+        const cause = `initial() fails in an empty database: ${reasonOf(error)}`;
+        if (strict) schemas.failures.push(`strict cannot check the schema of version ${version}, because its ${cause}`);
+      }
+    }
+    return schemas;
+  }
+
+  has(version: number): boolean {
+    return this.#versions.has(version);
+  }
+
+  /** @param real of the database on which that version runs */
+  checkRunning(version: number, real: Columns): SchemaGap | undefined {
+    return this.#check(version, real, (names) =>
+      version < this.newest.version
+        ? `initial() of previous (version ${version}) makes ${names}, which the database lacks. So previous is not the deployed program: it ` +
+          "may import the new schema. Go back to the deployed program, and give a frozen copy of it, with its imports, as previous"
+        : `initial() of version ${version} makes ${names}, which the database lacks. initial() runs only for a new cluster: change the ` +
+          "schema with a higher version and migrate",
+    );
+  }
+
+  /** @param real of a database that has just been migrated to that version */
+  checkMigrated(version: number, real: Columns): SchemaGap | undefined {
+    return this.#check(
+      version,
+      real,
+      (names) => `the migration leaves out ${names}, which initial() of version ${version} makes`,
+    );
+  }
+
+  #check(version: number, real: Columns, describe: (names: string) => string): SchemaGap | undefined {
+    const { columns, strict } = this.#versions.get(version) ?? {};
+    const missing = columns === undefined ? [] : findMissing(columns, real);
+    if (missing.length === 0) return undefined;
+    const names = missing.map(({ column, table }) =>
+      column === undefined ? `the table ${table}` : `the column ${table}.${column}`,
+    );
+    const isForbidden =
+      strict !== undefined && missing.some(({ table }) => !strict.except.includes(table.toLowerCase()));
+    return { missing, isForbidden, message: describe(shortList(names, ", ", MAX_NAMED)) };
+  }
+}
