@@ -169,6 +169,11 @@ async function runtimesAreMissing() {
   return together([await missing(), await browserIsMissing(), await missingOf([nginx, ip])]);
 }
 
+async function frameworksAreMissing() {
+  const { missingFrameworks } = await import("./runtimes.mjs");
+  return together([await missingFrameworks(), await browserIsMissing()]);
+}
+
 async function firmwareIsMissing() {
   const { missing } = await import("../firmware.mjs");
   return missing();
@@ -330,6 +335,14 @@ export const PARTS = [
     cores: 1,
     missing: runtimesAreMissing,
     run: (tier) => runVitest(tier, "--config", "tests/runtimes/vitest.config.ts"),
+  },
+  {
+    name: "frameworks",
+    tier: "all",
+    title: "the guide's recipes for Next.js and SvelteKit",
+    cores: 2,
+    missing: frameworksAreMissing,
+    run: (tier) => runVitest(tier, "--config", "tests/e2e/frameworks/vitest.config.ts"),
   },
   {
     name: "kubernetes",

@@ -1,4 +1,4 @@
-/** The other JavaScript runtimes on which the library is tested, and packages that users combine it with. npm installs them in build/runtimes/. */
+/** The other JavaScript runtimes on which the library is tested, and packages that users combine it with. npm installs them below build/. */
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,33 +6,51 @@ import { mayInstall } from "../packages.mjs";
 import { progress, ROOT, runNpm } from "../process.mjs";
 
 export const RUNTIMES_DIRECTORY = join(ROOT, "build/runtimes");
+export const FRAMEWORKS_DIRECTORY = join(ROOT, "build/frameworks");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
 
-const MANIFEST = JSON.stringify({
-  private: true,
-  dependencies: {
-    "@hono/node-server": "2.2.0",
-    "@types/better-sqlite3": "9.6.0",
-    "@types/react": "19.3.4",
-    arktype: "3.0.7",
-    "better-sqlite3": "12.6.2",
-    bun: "1.5.0",
-    deno: "2.9.6",
-    "drizzle-orm": "0.45.4",
-    express: "5.3.0",
-    fastify: "5.12.10",
-    hono: "5.0.6",
-    jest: "30.5.2",
-    kysely: "0.28.21",
-    luxon: "3.7.2",
-    "node-22": `${NODE}@22.24.0`,
-    "node-24": `${NODE}@24.23.0`,
-    react: "19.3.1",
-    workerd: "1.20261211.1",
-    zod: "4.6.7",
-  },
-});
+const PACKAGES = {
+  "@fastify/cookie": "11.1.6",
+  "@fastify/session": "11.2.2",
+  "@hono/node-server": "2.2.0",
+  "@types/better-sqlite3": "9.6.0",
+  "@types/express": "5.0.6",
+  "@types/express-session": "1.19.0",
+  "@types/react": "19.3.4",
+  arktype: "3.0.7",
+  "better-sqlite3": "12.6.2",
+  bun: "1.5.0",
+  deno: "2.9.6",
+  "drizzle-orm": "0.45.4",
+  express: "5.3.0",
+  "express-session": "1.19.0",
+  fastify: "5.12.10",
+  hono: "5.0.6",
+  jest: "30.5.2",
+  jose: "6.3.1",
+  kysely: "0.28.21",
+  luxon: "3.7.2",
+  "node-22": `${NODE}@22.24.0`,
+  "node-24": `${NODE}@24.23.0`,
+  react: "19.3.1",
+  "react-dom": "19.3.1",
+  workerd: "1.20261211.1",
+  zod: "4.6.7",
+};
+
+/** These are large, so only `npm run test:all` installs them. */
+const FRAMEWORKS = {
+  "@sveltejs/adapter-node": "6.0.6",
+  "@sveltejs/kit": "3.7.0",
+  "@sveltejs/vite-plugin-svelte": "7.4.0",
+  next: "16.5.3",
+  "node-22": PACKAGES["node-22"],
+  react: PACKAGES.react,
+  "react-dom": PACKAGES["react-dom"],
+  svelte: "5.63.0",
+  vite: "8.4.6",
+};
 
 /** The path of each runtime's program. */
 export const RUNTIMES = {
@@ -43,27 +61,41 @@ export const RUNTIMES = {
   workerd: join(MODULES, ".bin/workerd"),
 };
 
-/** Written when the installation is complete. better-sqlite3 is compiled for one version of Node. */
-const STAMP = join(RUNTIMES_DIRECTORY, "installed.txt");
-const STAMPED = `${process.versions.modules} ${MANIFEST}`;
-
 /** The command line that installs them; undefined when they are there. Installs them first where allowed. */
 export async function missing() {
-  if (existsSync(STAMP) && readFileSync(STAMP, "utf8") === STAMPED) return undefined;
-  const line = "npm test -- --long runtimes";
-  if (!mayInstall()) return line;
-  progress("installing Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages (npm)");
-  mkdirSync(RUNTIMES_DIRECTORY, { recursive: true });
-  writeFileSync(join(RUNTIMES_DIRECTORY, "package.json"), MANIFEST);
-  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", RUNTIMES_DIRECTORY], { capture: true });
-  // Without their links, the two other Nodes do not replace this one in the scripts of the installation.
+  const title = "Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages";
+  const withScripts = ["prebuild-install", "better-sqlite3", "bun", "deno", "workerd"];
+  return (await install(title, RUNTIMES_DIRECTORY, PACKAGES, withScripts)) ? undefined : "npm test -- --long runtimes";
+}
+
+/** Like {@link missing}, for Next.js and SvelteKit. */
+export async function missingFrameworks() {
+  const isInstalled = await install("Next.js and SvelteKit", FRAMEWORKS_DIRECTORY, FRAMEWORKS, []);
+  return isInstalled ? undefined : "npm run test:all -- frameworks";
+}
+
+/**
+ * @param {string} title
+ * @param {string} directory
+ * @param {Readonly<Record<string, string>>} dependencies
+ * @param {readonly string[]} withScripts the packages whose installation scripts must run
+ * @returns {Promise<boolean>} whether the packages are there
+ */
+async function install(title, directory, dependencies, withScripts) {
+  const manifest = JSON.stringify({ private: true, dependencies });
+  // The stamp marks a complete installation. better-sqlite3 is compiled for one version of Node.
+  const stampFile = join(directory, "installed.txt");
+  const stamp = `${process.versions.modules} ${manifest}`;
+  if (existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp) return true;
+  if (!mayInstall()) return false;
+  progress(`installing ${title} (npm)`);
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, "package.json"), manifest);
+  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", directory], { capture: true });
+  // Without their links, the other Nodes do not replace this one in the scripts of the installation.
   let outcome = await npm("install", "--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts");
-  if (outcome.status === 0)
-    outcome = await npm("rebuild", "prebuild-install", "better-sqlite3", "bun", "deno", "workerd");
-  if (outcome.status !== 0) {
-    process.stderr.write(outcome.output);
-    return line;
-  }
-  writeFileSync(STAMP, STAMPED);
-  return undefined;
+  if (outcome.status === 0 && withScripts.length > 0) outcome = await npm("rebuild", ...withScripts);
+  if (outcome.status === 0) writeFileSync(stampFile, stamp);
+  else process.stderr.write(outcome.output);
+  return outcome.status === 0;
 }

@@ -39,6 +39,7 @@ export const LONG_FILES = ["tests/**/*.long.test.ts", "tests/{e2e,firmware}/**",
 export const OWN_SUITES = {
   explorer: "tests/sim/explorer/browser",
   etcd: "tests/e2e/etcd",
+  frameworks: "tests/e2e/frameworks",
   guide: "tests/e2e/guide",
   kubernetes: "tests/e2e/kubernetes",
   upgrade: "tests/e2e/upgrade",
