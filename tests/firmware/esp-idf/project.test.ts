@@ -105,6 +105,7 @@ describe.each(TARGETS)("the settings for %s", (target) => {
       ...CONSOLES,
       ...Object.keys({ ...ESP_IDF, ...UART }),
       "ESP_CONSOLE_UART_CUSTOM",
+      "HEAP_HAS_EXEC_HEAP",
       "WAMR_ENABLE_INTERP",
       "WAMR_INTERP_FAST",
     ];

@@ -5,13 +5,15 @@
 #   SDKCONFIG        directory of sdkconfig.h and sdkconfig.cmake
 #   COMPONENT        directory of the component
 #   PARTITION        bytes of the log's partition
-cmake_minimum_required(VERSION 3.16)
+cmake_minimum_required(VERSION 3.19)
 project(metalraft_esp_idf_test C)
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_EXTENSIONS ON)
 include(${SDKCONFIG}/sdkconfig.cmake)
 
 # ESP-IDF's functions, as far as they are used.
+set(IDF_VERSION_MAJOR 6)
+set(BUILD_COMPONENTS main metalraft espressif__wasm-micro-runtime)
 function(idf_component_register)
   cmake_parse_arguments(PART "" "" "SRCS;INCLUDE_DIRS;PRIV_INCLUDE_DIRS;PRIV_REQUIRES" ${ARGN})
   get_filename_component(name ${CMAKE_CURRENT_SOURCE_DIR} NAME)
@@ -25,7 +27,11 @@ function(idf_build_set_property property value)
   add_compile_definitions(${value})
 endfunction()
 function(idf_build_get_property variable property)
-  set(${variable} ${SDKCONFIG} PARENT_SCOPE)
+  set(PROJECT_DIR ${SDKCONFIG})
+  set(${variable} ${${property}} PARENT_SCOPE)
+endfunction()
+function(idf_component_get_property variable component property)
+  set(${variable} ${component} PARENT_SCOPE)
 endfunction()
 function(idf_component_optional_requires)
 endfunction()
@@ -42,6 +48,12 @@ add_subdirectory(../main main)
 target_compile_definitions(metalraft PRIVATE METALRAFT_STACK_BYTES=65536)
 target_link_libraries(metalraft PUBLIC ${WAMR_LIBRARY} ${MBEDTLS_LIBRARY} pthread m)
 target_link_libraries(main PUBLIC metalraft)
+
+# Stands for the line of WAMR that ESP-IDF 6 does not compile without the component's help.
+if(NOT CONFIG_METALRAFT_ENGINE_WASM2C)
+  file(WRITE ${CMAKE_BINARY_DIR}/memmap.c "#define MALLOC_CAP_8BIT 4\nconst int caps = MALLOC_CAP_EXEC;\n")
+  add_library(espressif__wasm-micro-runtime STATIC ${CMAKE_BINARY_DIR}/memmap.c)
+endif()
 
 add_executable(example fakes.c)
 target_link_libraries(example PRIVATE main)

@@ -48,9 +48,6 @@ endif()
 
 if(NOT engine STREQUAL "wasm2c")
   set(remedy "write the component with --engine wasm2c, or in a clone set CONFIG_METALRAFT_ENGINE_WASM2C=y in ${sdkconfig}")
-  if(IDF_VERSION_MAJOR GREATER_EQUAL 6)
-    message(FATAL_ERROR "With ESP-IDF 6, MetalRaft needs the engine wasm2c: ${remedy}")
-  endif()
   if(NOT CONFIG_WAMR_ENABLE_INTERP)
     message(FATAL_ERROR "MetalRaft needs WAMR's interpreter. Without the component manager, add a checkout of WAMR 2.4 to "
       "EXTRA_COMPONENT_DIRS. Or do without WAMR: ${remedy}")
@@ -59,6 +56,15 @@ if(NOT engine STREQUAL "wasm2c")
   idf_build_get_property(wamr BUILD_COMPONENTS)
   list(FILTER wamr INCLUDE REGEX "wasm-micro-runtime|wamr|WAMR")
   idf_component_optional_requires(PRIVATE ${wamr})
+  # With memory protection, ESP-IDF 6 has no MALLOC_CAP_EXEC. WAMR needs the name to compile, but its interpreter never asks for
+  # executable memory. Only WAMR gets the definition, once its target exists.
+  if(IDF_VERSION_MAJOR GREATER_EQUAL 6 AND NOT CONFIG_HEAP_HAS_EXEC_HEAP)
+    foreach(component ${wamr})
+      idf_component_get_property(library ${component} COMPONENT_LIB)
+      cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]]
+        CALL set_property TARGET ${library} APPEND PROPERTY COMPILE_DEFINITIONS MALLOC_CAP_EXEC=MALLOC_CAP_8BIT)")
+    endforeach()
+  endif()
 endif()
 
 include(${METALRAFT_FIRMWARE}/cmake/engine.cmake)
