@@ -19,7 +19,8 @@ typedef struct mr_flash_device {
   /* Sectors of the partition. */
   uint32_t sector_count;
   /* Each returns 0, or another number when the device failed. Addresses count from the start of the partition.
-   * A program begins at a multiple of 16 and is a multiple of 16 long, except that it never leaves its sector. */
+   * A program begins at a multiple of 16 and is a multiple of 16 long, except that it never leaves its sector.
+   * No read is empty: ESP-IDF restarts the chip at an empty read of encrypted flash. */
   int (*read)(void *context, uint32_t address, void *into, uint32_t length);
   int (*program)(void *context, uint32_t address, const void *bytes, uint32_t length);
   int (*erase)(void *context, uint32_t sector);

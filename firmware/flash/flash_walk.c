@@ -13,6 +13,7 @@
 #define CHUNK 64u
 
 int mr_flash_read(const mr_flash_log *log, uint32_t address, void *into, uint32_t length) {
+  if (length == 0) return MR_FLASH_OK;
   return log->device->read(log->device->context, address, into, length) == 0 ? MR_FLASH_OK : MR_FLASH_DEVICE;
 }
 

@@ -24,7 +24,7 @@ static void apply_cipher(uint32_t address, uint8_t *bytes, uint32_t length) {
 
 static int nor_read(void *context, uint32_t address, void *into, uint32_t length) {
   const nor_model *nor = context;
-  if (address + length > nor->device.sector_size * nor->device.sector_count) return -1;
+  if (length == 0 || address + length > nor->device.sector_size * nor->device.sector_count) return -1;
   memcpy(into, nor->cells + address, length);
   if (nor->is_encrypted) apply_cipher(address, into, length);
   return 0;

@@ -195,19 +195,21 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(poolBytesOf(join(dir, "hybrid"), { ...hybrid, METALRAFT_POOL_KIB: "0" })).toBeLessThanOrEqual(80 * 1024);
   }, 300_000);
 
-  it("a deployed machine is kept in the partition machines", { timeout: 300_000 }, async () => {
+  it("deployed machines are kept in both slots of the partition machines", { timeout: 300_000 }, async () => {
     const tally = (version: number) => join(BUILT, `../machines/tally-${version}.wasm`);
     buildOnFakes(join(dir, "tally"), { ...CHOSEN, METALRAFT_MACHINE_FILE: `"${tally(1)}"` }, "example");
-    const { board, port } = await loneBoard(newHardware(), "../tally/example");
-    const keyFile = join(dir, "key");
-    writeFileSync(keyFile, JSON.parse(CHOSEN.METALRAFT_DATAGRAM_KEY), { mode: 0o600 });
-    const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${port}` };
-    const options = { ...addresses, id: 2, data: join(dir, "member"), keyFile, electionTimeout: 200 };
-    const member = await startBoardMember(await loadMachine(tally(1)), { ...options, onNotice: () => undefined });
-    onTestFinished(() => member.stop());
-    await member.deploy(tally(2), { timeout: 120_000 });
-    await member.stop();
-    expect(await (await board.powerCycle()).until("migrated", /^value/)).toBe("value 1");
+    for (const hardware of [newHardware(), newHardware({ FAKE_MMU_GAP: "1" })]) {
+      const { board, port } = await loneBoard(hardware, "../tally/example");
+      const keyFile = join(dir, "key");
+      writeFileSync(keyFile, JSON.parse(CHOSEN.METALRAFT_DATAGRAM_KEY), { mode: 0o600 });
+      const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${port}` };
+      const options = { ...addresses, id: 2, data: `${hardware.FAKE_FLASH}.member`, keyFile, electionTimeout: 200 };
+      const member = await startBoardMember(await loadMachine(tally(1)), { ...options, onNotice: () => undefined });
+      onTestFinished(() => member.stop());
+      for (const version of [2, 3]) await member.deploy(tally(version), { timeout: 120_000 });
+      await member.stop();
+      expect(await (await board.powerCycle()).until("migrated", /^value/)).toBe("value 11");
+    }
   });
 
   it("the member's task has its own priority and core, and feeds the watchdog until it stops", async () => {

@@ -5,6 +5,7 @@
  *   FAKE_FLASH       the file of the log's partition; the slots and NVS are beside it
  *   FAKE_ENCRYPTED   flash encryption is on
  *   FAKE_IP          the address that the router gives; 127.0.0.1 by default
+ *   FAKE_MMU_GAP     a mapping of one page goes into a gap elsewhere; the cache works as in ESP-IDF 5.4.1
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
  *
  * A typed line that begins with "!" is for the fakes: !led, !wifi, !lose, !break. The end of the input cuts the power.
@@ -36,6 +37,8 @@
 #include "nvs_flash.h"
 
 #define SECTOR 4096u
+#define MMU_PAGE 0x10000u
+#define SLOTS_BYTES 0x40000u
 #define MAX_HANDLERS 4
 #define MAX_NVS_ENTRIES 16
 /* The exit status of a restart. */
@@ -57,8 +60,11 @@ static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
                                     .erase_size = SECTOR,
                                     .label = "raftlog"};
 /* Its cells hold what a mapping shows, so they are never encrypted. */
-static esp_partition_t slots = {.size = 0x40000, .label = "machines"};
+static esp_partition_t slots = {.size = SLOTS_BYTES, .label = "machines"};
 static uint8_t *slot_cells;
+/* The slots as mappings show them, and the pages at which a mapping begins. */
+static uint8_t cache[SLOTS_BYTES], gap[MMU_PAGE];
+static bool begins_mapping[SLOTS_BYTES / MMU_PAGE];
 
 /* Maps a file, which is made and filled if it is not there. */
 static void *map_file(const char *suffix, size_t bytes, int fill) {
@@ -102,9 +108,21 @@ static uint8_t key_at(const esp_partition_t *of, size_t offset) { return of->enc
 
 esp_err_t esp_partition_mmap(const esp_partition_t *of, size_t offset, size_t size, esp_partition_mmap_memory_t memory,
                              const void **out_ptr, esp_partition_mmap_handle_t *out_handle) {
-  *out_ptr = cells_of(of) + offset;
-  *out_handle = memory;
-  return check(of, offset, size);
+  if (of != &slots || memory != ESP_PARTITION_MMAP_DATA || size == 0 || check(of, offset, size) != ESP_OK) return ESP_ERR_INVALID_ARG;
+  *out_ptr = memcpy(cache + offset, slot_cells + offset, size);
+  if (getenv("FAKE_MMU_GAP") != NULL && offset == 0 && size <= MMU_PAGE) *out_ptr = gap;
+  *out_handle = offset / MMU_PAGE;
+  if (begins_mapping[*out_handle]) return ESP_FAIL;
+  begins_mapping[*out_handle] = true;
+  return ESP_OK;
+}
+
+void esp_partition_munmap(esp_partition_mmap_handle_t handle) { begins_mapping[handle] = false; }
+
+/* As in ESP-IDF 5.4.0, only the first page of a mapping shows a write. */
+static void flush_cache(const esp_partition_t *of, size_t offset, size_t size) {
+  if (of != &slots) return;
+  if (begins_mapping[offset / MMU_PAGE] || getenv("FAKE_MMU_GAP") != NULL) memcpy(cache + offset, slot_cells + offset, size);
 }
 
 esp_err_t esp_partition_read_raw(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
@@ -114,6 +132,11 @@ esp_err_t esp_partition_read_raw(const esp_partition_t *from, size_t src_offset,
 }
 
 esp_err_t esp_partition_read(const esp_partition_t *from, size_t src_offset, void *dst, size_t size) {
+  /* ESP-IDF decrypts through a mapping, and fails an assertion when it removes an empty one. */
+  if (from->encrypted && size == 0 && (from->address + src_offset) % MMU_PAGE == 0) {
+    fprintf(stderr, "assert failed: spi_flash_munmap\n");
+    esp_restart();
+  }
   const esp_err_t error = esp_partition_read_raw(from, src_offset, dst, size);
   for (size_t i = 0; error == ESP_OK && i < size; i++) ((uint8_t *)dst)[i] ^= key_at(from, src_offset + i);
   return error;
@@ -127,6 +150,7 @@ esp_err_t esp_partition_write(const esp_partition_t *to, size_t dst_offset, cons
   if (dst_offset % 16 != 0 || size % 16 != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
   for (size_t i = 0; i < size; i++) cells_of(to)[dst_offset + i] &= bytes[i] ^ key_at(to, dst_offset + i);
+  flush_cache(to, dst_offset, size);
   return ESP_OK;
 }
 
@@ -136,6 +160,7 @@ esp_err_t esp_partition_erase_range(const esp_partition_t *of, size_t offset, si
   if (offset % SECTOR != 0 || size % SECTOR != 0) return ESP_ERR_INVALID_ARG;
   if (is_broken) return ESP_FAIL;
   memset(cells_of(of) + offset, 0xff, size);
+  flush_cache(of, offset, size);
   return ESP_OK;
 }
 

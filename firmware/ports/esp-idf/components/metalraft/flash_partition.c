@@ -10,6 +10,9 @@
 #define SECTOR 4096u
 /* The unit of encryption. */
 #define UNIT 16u
+/* The unit in which flash is mapped, and the pages that a partition of 1 MiB may touch. */
+#define PAGE 0x10000u
+#define MAX_PAGES 17u
 
 static int read_at(void *context, uint32_t address, void *into, uint32_t length) {
   return esp_partition_read(context, address, into, length) == ESP_OK ? 0 : -1;
@@ -67,15 +70,41 @@ const char *mr_flash_partition_erase(const char *label) {
   return problem == NULL ? format(&device) : problem;
 }
 
-/* ESP-IDF drops the cached pages of a mapping at each write and erase, and decrypts what is read through it. */
+static const uint8_t *map(const esp_partition_t *partition, uint32_t offset, uint32_t size, esp_partition_mmap_handle_t *handle) {
+  const void *bytes;
+  return esp_partition_mmap(partition, offset, size, ESP_PARTITION_MMAP_DATA, &bytes, handle) == ESP_OK ? bytes : NULL;
+}
+
+/*
+ * Before 5.1.7, 5.2.6, 5.3.3 and 5.4.1, ESP-IDF flushes the cache only after writes to the first page of a mapping. So each page gets
+ * a mapping of its own. They are adjacent, unless the application has left gaps between its own mappings: then this returns NULL.
+ */
+static const uint8_t *map_by_pages(const esp_partition_t *partition) {
+  esp_partition_mmap_handle_t handles[MAX_PAGES];
+  const uint8_t *first = NULL;
+  unsigned count = 0;
+  for (uint32_t offset = 0; count < MAX_PAGES;) {
+    const uint32_t page_end = offset + PAGE - (partition->address + offset) % PAGE;
+    const uint32_t end = page_end < partition->size ? page_end : partition->size;
+    const uint8_t *page = map(partition, offset, end - offset, &handles[count]);
+    if (page == NULL) break;
+    if (count++ == 0) first = page;
+    if (page != first + offset) break;
+    if (end == partition->size) return first;
+    offset = end;
+  }
+  while (count > 0) esp_partition_munmap(handles[--count]);
+  return NULL;
+}
+
+/* A mapping also decrypts. If it shows stale bytes, the file fails its digest and the deployment is refused. */
 const mr_slots *mr_flash_partition_slots(void) {
   static mr_flash_device device;
   static mr_slots slots = {&device, NULL};
   esp_partition_mmap_handle_t handle;
-  const void *bytes;
   if (slots.bytes != NULL) return &slots;
   if (find(&device, "machines") != NULL) return NULL;
-  if (esp_partition_mmap(device.context, 0, device.sector_count * SECTOR, ESP_PARTITION_MMAP_DATA, &bytes, &handle) != ESP_OK) return NULL;
-  slots.bytes = bytes;
-  return &slots;
+  slots.bytes = map_by_pages(device.context);
+  if (slots.bytes == NULL) slots.bytes = map(device.context, 0, device.sector_count * SECTOR, &handle);
+  return slots.bytes == NULL ? NULL : &slots;
 }
