@@ -5,8 +5,8 @@ import type { Told } from "../../api.js";
 import type { Scene } from "../../scene/scene.js";
 import type { Player } from "../player.js";
 
-/** Height of a row, in px, as in panel.css: two lines of text. */
-const LINE = 36;
+/** Height of a row, in px, as in panel.css: three lines of text. */
+const LINE = 50;
 /** Lines that are asked for at a time. */
 const BLOCK = 128;
 /** Lines drawn above and below those in sight. */
