@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { BUILT_VARIABLE, builtModules } from "./host/tools/testing/built-modules.mjs";
+import { builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
 import { CURRENT_TIER, includes, LONG_FILES, OWN_SUITES, QUICK_FILES } from "./host/tools/testing/tiers.mjs";
 
@@ -58,8 +58,6 @@ class Sequencer extends BaseSequencer {
   }
 }
 
-const plugins = process.env[BUILT_VARIABLE] === undefined ? [] : [builtModules()];
-
 export default defineConfig({
   test: {
     // What was transformed is kept in node_modules/ for the next run.
@@ -72,7 +70,7 @@ export default defineConfig({
     projects: [
       { test: { ...common, name: "apart", include: apart, exclude } },
       {
-        plugins,
+        plugins: builtModules(),
         test: { ...common, name: "together", include: together, exclude: [...exclude, ...APART], isolate: false },
       },
     ],

@@ -7,12 +7,15 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { byExtent } from "../support/extent.js";
 
 /** For one run, in ms: a bound on hanging. */
 const RUN_TIMEOUT = 240_000;
 const TALLIES = [1, 2].map((version) => `build/firmware/machines/tally-${version}.wasm`);
 
-describe.each(["fast", "classic", "wasm2c"])("boards on the engine %s", (interpreter) => {
+const ENGINES = byExtent({ quick: ["fast"], all: ["fast", "classic", "wasm2c"] });
+
+describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
   const fileOf = (name: string) =>
     fileURLToPath(new URL(`../../build/firmware/posix-${interpreter}/metalraft-${name}-test`, import.meta.url));
   const run = (name: string, files: readonly string[] = []) =>

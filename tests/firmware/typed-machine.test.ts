@@ -13,6 +13,7 @@ import { headerOf } from "../../host/wasm-machine/compiler/bindings.js";
 import type { Call } from "../../host/wasm-machine/schema.js";
 import { loadMachine, type TypedMachine } from "../../host/wasm-machine/wasm-machine.js";
 import { instanceOf } from "../host/wasm-machine/sources.js";
+import { byExtent } from "../support/extent.js";
 import { Board, boardIsBuilt } from "../support/processes/board.js";
 import { temporaryDirectory } from "../support/processes/harness.js";
 import { freePorts } from "../support/processes/ports.js";
@@ -46,12 +47,13 @@ const MISFITS = [
   "push 0 0 0 0 2 a",
 ];
 
-describe.each(
-  NODE_ENGINES.flatMap((engine) => [
-    { engine, port: "posix" },
-    { engine, port: "qemu-rv32" },
-  ]),
-)("the engine $engine on $port", ({ engine, port: kind }) => {
+const ON_POSIX = NODE_ENGINES.map((engine) => ({ engine, port: "posix" }));
+const EMULATED = byExtent({ quick: ["hybrid"] as const, all: NODE_ENGINES }).map((engine) => ({
+  engine,
+  port: "qemu-rv32",
+}));
+
+describe.each([...ON_POSIX, ...EMULATED])("the engine $engine on $port", ({ engine, port: kind }) => {
   const program = built(`posix-${engine}/metalraft-node`);
   const isMissing = kind === "posix" ? !existsSync(program) : whyNoBoards(engine) !== undefined;
 

@@ -9,6 +9,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { chromiumPath } from "../../host/tools/pictures/chromium.mjs";
 import { RUNTIMES } from "../../host/tools/testing/runtimes.mjs";
 import { TestAuthority } from "../host/transport/certificates.js";
+import { exhaustiveTest } from "../support/extent.js";
 import { ROOT } from "../support/processes/example.js";
 import { freePort } from "../support/processes/ports.js";
 import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "./programs.js";
@@ -23,7 +24,7 @@ const COMMANDS = {
 const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/host/session/session.test.ts"];
 
 describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
-  it("passes the library's tests", async () => {
+  exhaustiveTest("passes the library's tests", async () => {
     const report = await run(ROOT, program, [
       ...flags,
       "node_modules/vitest/vitest.mjs",

@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import { builtModules } from "../../host/tools/testing/built-modules.mjs";
 
 /**
  * @param directory has the tests
@@ -9,7 +10,9 @@ import { defineConfig } from "vitest/config";
  */
 export function serialConfig(directory: URL, timeout: number) {
   return defineConfig({
+    plugins: builtModules(),
     test: {
+      server: { deps: { external: [/\/(dist|build)\//] } },
       root: fileURLToPath(directory),
       include: ["**/*.test.ts"],
       pool: "forks",

@@ -11,17 +11,20 @@ import { ROOT } from "../process.mjs";
 export const BUILT_VARIABLE = "METALRAFT_BUILT";
 const SHIPPED = /^(host|sim)[\\/]/;
 
-/** @returns {import("vite").Plugin} */
+/** @returns {import("vite").Plugin[]} */
 export function builtModules() {
-  return {
-    name: "built-modules",
-    enforce: "pre",
-    resolveId(source, importer) {
-      if (importer === undefined || !source.startsWith(".") || !source.endsWith(".js")) return null;
-      const module = relative(ROOT, resolve(dirname(importer), source));
-      // Vite's ids have forward slashes on Windows, too.
-      const built = join(ROOT, "dist", module).replaceAll(sep, "/");
-      return SHIPPED.test(module) && existsSync(built) ? { id: built, external: true } : null;
+  if (process.env[BUILT_VARIABLE] === undefined) return [];
+  return [
+    {
+      name: "built-modules",
+      enforce: "pre",
+      resolveId(source, importer) {
+        if (importer === undefined || !source.startsWith(".") || !source.endsWith(".js")) return null;
+        const module = relative(ROOT, resolve(dirname(importer), source));
+        // Vite's ids have forward slashes on Windows, too.
+        const built = join(ROOT, "dist", module).replaceAll(sep, "/");
+        return SHIPPED.test(module) && existsSync(built) ? { id: built, external: true } : null;
+      },
     },
-  };
+  ];
 }
