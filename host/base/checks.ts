@@ -28,7 +28,8 @@ export function expectBytes(what: string, value: unknown): asserts value is Uint
  * @throws {TypeError}
  */
 export function expectObject(what: string, value: unknown, methods: readonly string[] = []): void {
-  if (typeof value !== "object" || value === null) throw new TypeError(`${what} is ${kindOf(value)}: give an object`);
+  if (typeof value !== "object" || value === null)
+    throw new TypeError(`${what} is ${kindOfSecret(value)}: give an object`);
   for (const method of methods) {
     if (typeof Reflect.get(value, method) !== "function") throw new TypeError(`${what} has no method ${method}()`);
   }
@@ -73,6 +74,11 @@ export function expectFunction(what: string, value: unknown): void {
   if (value !== undefined && typeof value !== "function") {
     throw new TypeError(`${what} is ${kindOf(value)}: give a function, or leave it out`);
   }
+}
+
+/** Like {@link kindOf}, for a value that may be a key or a token. */
+export function kindOfSecret(value: unknown): string {
+  return typeof value === "string" && value !== "" ? "a string" : kindOf(value);
 }
 
 /** A value as messages show it. */

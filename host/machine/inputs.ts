@@ -2,6 +2,7 @@
 
 import { kindOf } from "../base/checks.js";
 import { codeOf, reasonOf } from "../base/fs-errors.js";
+import { hasEngineMessage } from "./engine-errors.js";
 import { handlerOf, isPromise, type Machine, type MaybePromise } from "./machine.js";
 import type { InputSchema, SchemaIssue, SchemaResult } from "./schema.js";
 import { validateWithZod } from "./zod.js";
@@ -42,19 +43,31 @@ export class SchemaError extends Error {
   override readonly name = "SchemaError";
 }
 
+/** Hears of an error such as "x is not defined". The caller still gets an {@link InputError}, because a retry would not help. */
+type BugListener = (description: string, error: unknown) => void;
+
 /**
  * Checks the input of a command or a query.
  * @returns the value for the handler, with the schema's defaults and transformations. It is a promise only if the schema is asynchronous
  * @throws {InputError | SchemaError}
  */
-export function validateInput(machine: Pick<Machine, "inputs">, name: string, input: unknown): MaybePromise<unknown> {
+export function validateInput(
+  machine: Pick<Machine, "inputs">,
+  name: string,
+  input: unknown,
+  onBug?: BugListener,
+): MaybePromise<unknown> {
   const schema = machine.inputs && handlerOf(machine.inputs, name);
-  return schema === undefined ? input : validate(schema, input, name);
+  return schema === undefined ? input : validate(schema, input, name, onBug);
 }
 
 /** Like {@link validateInput}, for the option `caller`. A call need not have one. */
-export function validateCaller({ caller: schema }: Pick<Machine, "caller">, caller: unknown): MaybePromise<unknown> {
-  return schema === undefined || caller === undefined ? undefined : validate(schema, caller, undefined);
+export function validateCaller(
+  { caller: schema }: Pick<Machine, "caller">,
+  caller: unknown,
+  onBug?: BugListener,
+): MaybePromise<unknown> {
+  return schema === undefined || caller === undefined ? undefined : validate(schema, caller, undefined, onBug);
 }
 
 /** The only safe way to run a schema: the standard entry of zod loses the rejections of asynchronous checks. */
@@ -68,6 +81,7 @@ function validate(
   schema: InputSchema<unknown, unknown>,
   value: unknown,
   name: string | undefined,
+  onBug: BugListener | undefined,
 ): MaybePromise<unknown> {
   const unwrap = (result: SchemaResult) => {
     if (result.issues) throw inputError(name, result.issues);
@@ -81,6 +95,7 @@ function validate(
     result = runSchema(schema, value);
   } catch (error) {
     const message = refusalIn(error) ?? fail(error);
+    if (hasEngineMessage(error)) onBug?.(`the schema of ${subjectOf(name)} has a bug`, error);
     throw inputError(name, [{ message }]);
   }
   return isPromise(result) ? result.then(unwrap, fail) : unwrap(result);

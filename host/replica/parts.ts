@@ -15,6 +15,7 @@ import type { Observer } from "../traits/observer.js";
 import type { Storage } from "../traits/storage.js";
 import type { Timers } from "../traits/timer.js";
 import type { NodeId, Transport } from "../traits/transport.js";
+import type { CredentialSource } from "../transport/tls/credentials.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
 import type { KeySettings } from "./state/deduplication.js";
@@ -103,6 +104,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
     contact(signal?: AbortSignal): Promise<Member>;
   };
   readonly transport: Transport;
+  /** Those of the transport, for the metric of their expiry. */
+  readonly credentials?: CredentialSource | undefined;
   /** See `RaftNodeOptions.standalone`. */
   readonly standalone?: boolean;
   /** Opens the backup that a new member begins with. */

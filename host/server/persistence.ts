@@ -22,6 +22,7 @@ import { type WalStats, WalStorage } from "../storage/wal/wal.js";
 import type { Storage } from "../traits/storage.js";
 import { formatAddress, type SocketAddress } from "../transport/address.js";
 import { NO_IDENTITY } from "../transport/cluster-identity.js";
+import { isPem } from "../transport/tls/pem-input.js";
 import { UDP_FRAME_HEADER_BYTES } from "../transport/udp/udp-frame.js";
 import type { UsersMemory } from "./auth/auth-activation.js";
 import type { ClusterKind } from "./cluster/cluster-kind.js";
@@ -197,7 +198,9 @@ function startOf(config: ServerConfig, { datagrams, storeBytes }: ClusterKind, l
   };
   if (tls !== undefined) {
     const { anonymousClients, ca = "", cert = "", key = "" } = tls;
-    start.tls = { ca: resolve(ca), cert: resolve(cert), key: resolve(key), anonymousClients };
+    // The record must hold no key, and a start from the record alone must fail rather than go without TLS.
+    const pathOf = (given: string) => (isPem(given) ? "(given as PEM text)" : resolve(given));
+    start.tls = { ca: pathOf(ca), cert: pathOf(cert), key: pathOf(key), anonymousClients };
   }
   if (metrics !== undefined) start.metrics = format(metrics);
   if (otlp !== undefined) start.otlp = otlp;

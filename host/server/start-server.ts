@@ -6,6 +6,7 @@ import { sleep } from "../base/runtime.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { StoreError } from "../kv/errors.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
+import { type PemInput, pemOrPath } from "../transport/tls/pem-input.js";
 import { checkHostPattern } from "./auth/host-check.js";
 import { Passwords } from "./auth/passwords.js";
 import { isWitness } from "./cluster/served-node.js";
@@ -63,11 +64,11 @@ export interface ServerOptions extends Partial<ServerTuning> {
    * API addresses of a running cluster that will add this node (`metalraft add`). `members` then has only this node.
    */
   readonly join?: readonly string[];
-  /** PEM files for TLS between members and to clients. Clients need a certificate unless `anonymousClients` is set. */
+  /** PEM files, or their contents, for TLS between members and to clients. Clients need a certificate unless `anonymousClients` is set. */
   readonly tls?: {
-    readonly ca: string;
-    readonly cert: string;
-    readonly key: string;
+    readonly ca: PemInput;
+    readonly cert: PemInput;
+    readonly key: PemInput;
     readonly anonymousClients?: boolean;
   };
   /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
@@ -198,7 +199,6 @@ function configOf(options: ServerOptions): ServerConfig {
   if (tls !== undefined) {
     expectObject("tls", tls);
     warnOfUnknownOptions("tls", tls, ["ca", "cert", "key", "anonymousClients"]);
-    for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
   }
   const { allowedHosts = [], statusWithoutQuorum = true } = options;
   if (typeof statusWithoutQuorum !== "boolean") throw new TypeError("statusWithoutQuorum is true or false");
@@ -216,7 +216,12 @@ function configOf(options: ServerOptions): ServerConfig {
     data,
     allowedHosts,
     statusWithoutQuorum,
-    tls: tls && { ca: tls.ca, cert: tls.cert, key: tls.key, anonymousClients: tls.anonymousClients === true },
+    tls: tls && {
+      ca: pemOrPath("tls.ca", tls.ca),
+      cert: pemOrPath("tls.cert", tls.cert),
+      key: pemOrPath("tls.key", tls.key),
+      anonymousClients: tls.anonymousClients === true,
+    },
     passwords: data === undefined ? new Passwords(MEMORY_PASSWORD_COST) : undefined,
     log: pino(
       { level: onLog === undefined ? "silent" : "info", base: { node: id } },

@@ -104,5 +104,7 @@ function resolveUrl(url: string): string {
     const base = page.document?.baseURI ?? page.location?.href;
     return base === undefined ? url : new URL(url, base).href;
   }
-  throw new TypeError(`a URL of connect is ${kindOf(url)}: ${URL_HINT}`);
+  // A password or a query may be a secret.
+  const shown = typeof url === "string" ? url.replace(/(^\w+:\/\/)?.*@/s, "$1...@").replace(/([?#]).+/s, "$1...") : url;
+  throw new TypeError(`a URL of connect is ${kindOf(shown)}: ${URL_HINT}`);
 }

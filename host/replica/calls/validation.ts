@@ -42,6 +42,7 @@ export class Validation {
     if (machine.inputs === undefined && machine.caller === undefined)
       return (given, options) => next(given, options, given);
     const subject = `${kind} "${name}"`;
+    const onBug = handlers.schemaFailed.bind(handlers);
     const fail = (error: unknown) => {
       if (!(error instanceof SchemaError)) return Promise.reject(error);
       const { cause, message } = error;
@@ -75,9 +76,9 @@ export class Validation {
     return (given, all) => {
       try {
         const begun = handlers.now();
-        const caller = encodeCaller(validateCaller(machine, all?.caller), subject);
+        const caller = encodeCaller(validateCaller(machine, all?.caller, onBug), subject);
         const options = machine.caller === undefined ? all : withoutCaller(all);
-        const input = validateInput(machine, name, given);
+        const input = validateInput(machine, name, given, onBug);
         handlers.took("schema", name, handlers.now() - begun);
         const earlier = kind === "command" ? this.#earlier : undefined;
         if (earlier === undefined && !isPromise(input) && !isPromise(caller))

@@ -11,7 +11,7 @@ import { MemorySnapshotStore } from "../../storage/snapshot/memory.js";
 import { RealTimers } from "../../timer/real.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
-import type { CredentialFiles, CredentialSource } from "../../transport/tls/credentials.js";
+import type { CredentialInputs, CredentialSource } from "../../transport/tls/credentials.js";
 import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
@@ -45,8 +45,8 @@ export interface ReplicaOptions extends ReplicaSettings {
   readonly address?: string | undefined;
   /** The address to listen on, such as "0.0.0.0:7001". Default: this member's address. */
   readonly listen?: string | undefined;
-  /** TLS between the members: a directory that `metalraft certs` wrote, or the three files. */
-  readonly tls?: string | CredentialFiles | CredentialSource | undefined;
+  /** TLS between the members: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
+  readonly tls?: string | CredentialInputs | CredentialSource | undefined;
   /** Connects replicas within one process, in place of TCP. Their addresses are then any distinct texts. */
   readonly network?: MemoryNetwork | undefined;
   /** Makes another transport, in place of TCP. */
@@ -58,7 +58,10 @@ export interface ReplicaOptions extends ReplicaSettings {
 }
 
 /** The parts that connect a replica. */
-export type Connection = Pick<ReplicaParts, "transport" | "members" | "join" | "standalone">;
+export type Connection = Pick<ReplicaParts, "transport" | "members" | "join" | "standalone" | "credentials"> & {
+  /** Called when the replica has stopped, or has failed to start. */
+  stopMonitors?(): void;
+};
 
 export interface ConnectionRequest {
   readonly machine: Machine;
@@ -150,6 +153,10 @@ async function assemble(
     schemas,
     restore,
     writeBackup: platform.writeBackup,
+    release() {
+      connection.stopMonitors?.();
+      parts.release?.();
+    },
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });

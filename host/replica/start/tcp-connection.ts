@@ -1,22 +1,21 @@
 /** Connects a replica over TCP: its credentials, its own address, and the first contact with a cluster that it joins. */
 
-import { existsSync } from "node:fs";
 import { createServer } from "node:net";
-import { join as joinPath } from "node:path";
-import { expectObject, expectText } from "../../base/checks.js";
 import { sleep } from "../../base/runtime.js";
 import { exposureNotice, isExposed } from "../../member/notices.js";
 import { MAX_REDIAL_MS } from "../../member/roster.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
-import { type NodeId, TransportError } from "../../traits/transport.js";
+import { TransportError } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../../transport/address.js";
+import { Names } from "../../transport/names.js";
 import type { Notice } from "../../transport/notice.js";
 import { type Greeting, greet } from "../../transport/tcp/greet.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
-import { type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
-import type { Events } from "../events.js";
+import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { clusterOf, DEFAULT_TIMEOUT } from "../parts.js";
-import type { Connection, ConnectionRequest, ReplicaOptions } from "./start.js";
+import { checkLoopback, noDataNotice } from "./setting-checks.js";
+import type { Connection, ConnectionRequest } from "./start.js";
+import { portTlsOf } from "./tls.js";
 
 /** ms between two attempts to reach the cluster. */
 const RETRY_MS = 200;
@@ -24,7 +23,8 @@ const RETRY_MS = 200;
 export async function connectOverTcp(request: ConnectionRequest): Promise<Connection> {
   const { events, id, machine, members, options, record } = request;
   const { join } = options;
-  const tls = credentialsOf(options.tls, id, events);
+  const portTls = portTlsOf(options.tls, id, "Raft", events);
+  const tls = portTls?.credentials;
   const joinAddress = typeof join === "object" ? join.address : join;
   const given = joinAddress === undefined ? members.map((member) => member.address) : [joinAddress];
   for (const each of given) parseAddress(each);
@@ -57,9 +57,23 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
     onNotice,
     backoffMaxMs: MAX_REDIAL_MS,
   });
-  if (joinAddress === undefined) return { transport, members };
+  const running = new AbortController();
+  portTls?.monitor(running.signal);
+  const peers = given.filter((each) => each !== address);
+  if (peers.length > 0 && options.data === undefined) events.notice(noDataNotice(id));
+  const names = new Names();
+  // The start does not wait for name servers.
+  void checkLoopback({ id, address, listen }, peers, names).then((notice) => {
+    if (notice !== undefined && !running.signal.aborted) events.notice(notice);
+  });
+  const stopMonitors = () => {
+    running.abort();
+    names.close();
+  };
+  const connection = { transport, members, credentials: tls, stopMonitors };
+  if (joinAddress === undefined) return connection;
   const contact = async (signal?: AbortSignal) => ({ id: (await reach(joinAddress, signal)).id, address: joinAddress });
-  return { transport, members, join: { address, contact } };
+  return { ...connection, join: { address, contact } };
 }
 
 /**
@@ -104,25 +118,4 @@ function freePort(host: string): Promise<number> {
       server.close(() => resolve(port));
     });
   });
-}
-
-export function credentialsOf(
-  tls: ReplicaOptions["tls"],
-  id: NodeId,
-  events: Pick<Events, "notice">,
-): CredentialSource | undefined {
-  if (tls === undefined) return undefined;
-  const onNotice = (message: string, isRefused: boolean) => {
-    if (isRefused) events.notice({ kind: "credentials-refused", message });
-  };
-  if (typeof tls !== "string") {
-    expectObject("tls", tls);
-    if ("current" in tls) return tls;
-    for (const name of ["ca", "cert", "key"] as const) expectText(`tls.${name}`, tls[name]);
-    return new Credentials({ ...tls, onNotice });
-  }
-  const holder = [`node-${id}`, "nodes"].map((name) => joinPath(tls, name)).find((stem) => existsSync(`${stem}.pem`));
-  if (holder === undefined)
-    throw new TransportError(`tls: ${tls} has neither node-${id}.pem nor nodes.pem: write them with metalraft certs`);
-  return new Credentials({ ca: joinPath(tls, "ca.pem"), cert: `${holder}.pem`, key: `${holder}-key.pem`, onNotice });
 }

@@ -5,6 +5,8 @@ import type { CompletedCall } from "../../replica/operations/call-monitor.js";
 import type { RunningReplica } from "../../replica/replica.js";
 import { WalStorage } from "../../storage/wal/wal.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
+import { expiryOf } from "../../transport/tls/certificate-expiry.js";
+import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { UdpTransport } from "../../transport/udp/udp.js";
 import { DURATION_BUCKETS, Metrics } from "../observe/metrics.js";
 
@@ -43,6 +45,19 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
     offLeader();
   });
   return metrics;
+}
+
+export function observeCertificates(ports: Record<string, CredentialSource | undefined>, { registry }: Metrics): void {
+  new Gauge({
+    name: "metalraft_certificate_expiry_timestamp_seconds",
+    help: "When the certificate of a port expires, or its last authority if that is earlier.",
+    labelNames: ["port"],
+    registers: [registry],
+    collect() {
+      for (const [port, credentials] of Object.entries(ports))
+        if (credentials !== undefined) this.set({ port }, expiryOf(credentials.current.options) / 1000);
+    },
+  });
 }
 
 function registerCallStats({ calls, operations }: RunningReplica, { registry }: Metrics): void {

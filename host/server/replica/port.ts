@@ -9,8 +9,9 @@ import { isForeignPage } from "../../http/browsers.js";
 import { HttpError } from "../../http/http-error.js";
 import type { RequestHandler } from "../../http/message.js";
 import type { AsyncDispose } from "../../replica/api.js";
-import { credentialsOf } from "../../replica/start/tcp-connection.js";
+import { portTlsOf } from "../../replica/start/tls.js";
 import { formatAddress } from "../../transport/address.js";
+import type { CredentialSource } from "../../transport/tls/credentials.js";
 import { CLOSE_GRACE_MS, DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../api/v1/dispatcher.js";
 import { probeRoutes } from "../api/v1/node-routes.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
@@ -21,6 +22,7 @@ import { ClientListener } from "../net/listener.js";
 import { DEFAULT_CLIENT_RATE, RateLimiter } from "../net/rate-limiter.js";
 import type { Metrics } from "../observe/metrics.js";
 import { AccessPolicy, forbidden } from "./access.js";
+import { observeCertificates } from "./metrics.js";
 import { checkCallSettings, checkOptions, listenAddress, type ServeReplicaOptions } from "./options.js";
 
 /** The methods that metrics name. A client may send any other. */
@@ -33,6 +35,8 @@ export interface PortTarget {
   /** Only administrators may use these. */
   readonly adminRoutes: readonly Route[];
   readonly stopped: Promise<unknown>;
+  /** Those of the member's Raft port. */
+  readonly credentials?: CredentialSource | undefined;
   /** @returns why the probe fails; undefined if it passes */
   checkReadiness(): string | undefined;
   checkLiveness(): string | undefined;
@@ -65,7 +69,8 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
   checkOptions(options);
   checkCallSettings(options, [...calls.commandNames, ...calls.queryNames]);
   const address = listenAddress(options.listen);
-  const credentials = credentialsOf(options.tls, id, calls);
+  const tls = portTlsOf(options.tls, id, "HTTP", calls);
+  const credentials = tls?.credentials;
   const serving = new AbortController();
   const port: Port = {
     target,
@@ -91,6 +96,8 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
     serving.abort();
     throw error;
   });
+  tls?.monitor(serving.signal);
+  observeCertificates({ raft: target.credentials, http: credentials }, port.metrics);
   void target.stopped.then(() => listener.unref());
 
   let stopping: Promise<void> | undefined;

@@ -38,6 +38,7 @@ export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends stri
     calls: replicaTarget(replica),
     adminRoutes: replicaAdminRoutes(replica),
     stopped: replica.stopped,
+    credentials: replica.operations.parts.credentials,
     checkReadiness: () => replica.unreadyReason,
     checkLiveness: () => (replica.operations.hasStopped ? replica.unreadyReason : undefined),
     observe: (signal) => observeReplica(replica, signal),

@@ -11,7 +11,7 @@
 
 import { randomBytes } from "node:crypto";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
-import { expectObject, kindOf } from "../../base/checks.js";
+import { expectObject, kindOfSecret } from "../../base/checks.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../address.js";
@@ -242,10 +242,10 @@ function checkOptions(options: TcpTransportOptions): void {
   expectObject("the options object of a transport", options);
   const { id, port } = options;
   if (!Number.isInteger(id) || id < 1 || id > MAX_NODE_ID) {
-    throw new TransportError(`id is ${kindOf(id)}: give a whole number from 1 to ${MAX_NODE_ID}`);
+    throw new TransportError(`id is ${kindOfSecret(id)}: give a whole number from 1 to ${MAX_NODE_ID}`);
   }
   if (!Number.isInteger(port) || port < 0 || port > MAX_PORT) {
-    throw new TransportError(`port is ${kindOf(port)}: give a whole number from 0 to ${MAX_PORT}`);
+    throw new TransportError(`port is ${kindOfSecret(port)}: give a whole number from 0 to ${MAX_PORT}`);
   }
   checkSocket(options);
 }
@@ -255,6 +255,6 @@ function optionsIn(tls: CredentialSource | null): SecureContextOptions {
   const options: SecureContextOptions | undefined = tls?.current?.options;
   if (options !== undefined) return options;
   throw new TransportError(
-    `tls is ${kindOf(tls)}: give new Credentials({ ca, cert, key }), with the names of the files`,
+    `tls is ${kindOfSecret(tls)}: give new Credentials({ ca, cert, key }), with the names of the files`,
   );
 }

@@ -12,6 +12,7 @@ import { readTextFile } from "../../base/text-file.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { TransportError } from "../../traits/transport.js";
 import { certificatesIn, keyIn, trustAnchors } from "./pem.js";
+import { isPem, type PemInput, pemOrPath } from "./pem-input.js";
 import { testHandshake } from "./self-test.js";
 
 export interface CredentialFiles {
@@ -21,6 +22,13 @@ export interface CredentialFiles {
   readonly cert?: string | undefined;
   /** The key of that certificate. */
   readonly key?: string | undefined;
+}
+
+/** Like {@link CredentialFiles}, but each field may also be the contents of its file, as in `node:tls`. Only files are reloaded. */
+export interface CredentialInputs {
+  readonly ca: PemInput;
+  readonly cert?: PemInput | undefined;
+  readonly key?: PemInput | undefined;
 }
 
 export interface CredentialsOptions extends CredentialFiles {
@@ -53,7 +61,7 @@ const LOOK_INTERVAL_MS = 1000;
 const OWN_VERSION = "TLSv1.3";
 
 /**
- * A certificate, its key and its authority, from files that may be replaced at any time.
+ * A certificate, its key and its authority, as PEM or from files that may be replaced at any time.
  * @example
  * const tls = new Credentials({ ca: "ca.pem", cert: "node-1.pem", key: "node-1.key" });
  * const transport = new TcpTransport({ cluster: 7n, id: 1, host: "0.0.0.0", port: 7001, tls });
@@ -69,11 +77,17 @@ export class Credentials implements CredentialSource {
   #isSelfTested = false;
 
   /** @throws {TransportError} that names the file and what is wrong with it */
-  constructor(options: CredentialsOptions) {
+  constructor(options: CredentialInputs & Pick<CredentialsOptions, "onNotice">) {
     warnOfUnknownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
-    this.#options = options;
-    this.#stamp = stampOf(options);
-    this.#loaded = load(options);
+    const { ca, cert, key, onNotice } = options;
+    this.#options = {
+      ca: pemOrPath("tls.ca", ca),
+      cert: cert === undefined ? undefined : pemOrPath("tls.cert", cert),
+      key: key === undefined ? undefined : pemOrPath("tls.key", key),
+      onNotice,
+    };
+    this.#stamp = stampOf(this.#options);
+    this.#loaded = load(this.#options);
   }
 
   addCheck(check: CredentialCheck): void {
@@ -126,9 +140,8 @@ export class Credentials implements CredentialSource {
   }
 
   #use(loaded: LoadedCredentials): void {
-    const { ca, cert = ca, onNotice } = this.#options;
     this.#loaded = loaded;
-    onNotice?.(`new connections use the new files beside ${cert}`, false);
+    this.#options.onNotice?.(`new connections use the new files beside ${namesOf(this.#options).cert}`, false);
   }
 
   #refuse(problem: string): void {
@@ -136,14 +149,20 @@ export class Credentials implements CredentialSource {
   }
 }
 
-async function checkHandshake({ ca, cert }: CredentialFiles, loaded: LoadedCredentials): Promise<string | undefined> {
+/** The names for messages, which must never show PEM: a key may be in any field. */
+function namesOf({ ca, cert = ca, key = "" }: CredentialFiles): Record<keyof CredentialFiles, string> {
+  return { ca: isPem(ca) ? "tls.ca" : ca, cert: isPem(cert) ? "tls.cert" : cert, key: isPem(key) ? "tls.key" : key };
+}
+
+async function checkHandshake(files: CredentialFiles, loaded: LoadedCredentials): Promise<string | undefined> {
   const reason = await testHandshake(loaded.options, loaded.context);
   if (reason === undefined) return undefined;
+  const { ca, cert } = namesOf(files);
   return `other nodes would refuse the certificate in ${cert} with the authorities in ${ca} (${reason}): renew the certificate or its authority`;
 }
 
 function stampOf({ ca, cert, key }: CredentialFiles): string {
-  return [ca, cert, key].map((file) => (file === undefined ? "" : stampOfFile(file))).join(" ");
+  return [ca, cert, key].map((file) => (file === undefined || isPem(file) ? "" : stampOfFile(file))).join(" ");
 }
 
 function stampOfFile(file: string): string {
@@ -160,26 +179,28 @@ function load(files: CredentialFiles): LoadedCredentials {
   if ((files.cert === undefined) !== (files.key === undefined)) {
     throw new TransportError("a certificate and its key belong together: give both, or neither");
   }
+  const names = namesOf(files);
   const ca = trustAnchors(read(files.ca));
   // An authority that is replaced may run out before it is removed.
-  if (!certificatesOf(files.ca, ca).some((one) => checkDates(files.ca, one) === undefined)) expectFirst(files.ca, ca);
+  if (!certificatesOf(names.ca, ca).some((one) => checkDates(names.ca, one) === undefined)) expectFirst(names.ca, ca);
   let options: SecureContextOptions = { ca };
   if (files.cert !== undefined && files.key !== undefined) {
     const [cert, key] = [read(files.cert), read(files.key)];
-    expectFirst(files.cert, cert);
-    expectKey(files.cert, cert, files.key, key);
+    expectFirst(names.cert, cert);
+    expectKey(names.cert, cert, names.key, key);
     options = { ca, cert, key };
   }
   try {
     return { options, context: createSecureContext({ ...options, minVersion: OWN_VERSION }) };
   } catch (error) {
     const reason = reasonOf(error);
-    throw new TransportError(`${files.cert ?? files.ca} cannot be used for TLS: ${reason}`, { cause: error });
+    throw new TransportError(`${names.cert} cannot be used for TLS: ${reason}`, { cause: error });
   }
 }
 
-/** The text of a file, as PEM wants it. */
+/** @param file its name, or its text already */
 function read(file: string): string {
+  if (isPem(file)) return file;
   try {
     return readTextFile(file);
   } catch (error) {

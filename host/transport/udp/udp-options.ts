@@ -1,6 +1,6 @@
 /** The UDP transport's options, with their limits and defaults, and its counters. */
 
-import { kindOf } from "../../base/checks.js";
+import { kindOfSecret } from "../../base/checks.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { Header } from "../../core/abi.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
@@ -158,7 +158,7 @@ export function resolveUdpOptions({
   }
   checkSocket(options);
   if (keys !== undefined && !Array.isArray(keys?.current)) {
-    throw new TransportError(`keys is ${kindOf(keys)}: give new KeyFile(...), with the name of the file`);
+    throw new TransportError(`keys is ${kindOfSecret(keys)}: give new KeyFile(...), with the name of the file`);
   }
   if (
     identity !== undefined &&

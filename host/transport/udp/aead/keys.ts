@@ -9,6 +9,7 @@ import { statSync } from "node:fs";
 import { TextError } from "../../../base/text.js";
 import { readTextFile } from "../../../base/text-file.js";
 import { TransportError } from "../../../traits/transport.js";
+import { expectPath } from "../../secrets.js";
 
 export interface ClusterKey {
   /** By which others know which key is meant: it says nothing about it. */
@@ -50,6 +51,7 @@ export class KeyFile implements KeySource {
 
   /** @throws {TransportError} that says what the file lacks */
   constructor(file: string, onNotice: (message: string, isRefused: boolean) => void = () => undefined) {
+    expectPath("the key file", file, "write the key to a file, and give its name");
     this.#file = file;
     this.#onNotice = onNotice;
     this.#changed = lastChange(file);

@@ -190,7 +190,7 @@ describe("a request", () => {
   it.each([
     ["api", {}, "or in a page a path"],
     ["http://a", { headers: { token: "secret\nline" } }, /^the header "token" does not fit HTTP: give one line/],
-    ["http://a", { headers: "cookie" }, "headers is the string"],
+    ["http://a", { headers: "cookie" }, "headers is a string"],
     ["http://a", { credentials: true }, 'give "omit"'],
     ["http://a", { attemptTimeout: 0 }, "attemptTimeout is 0"],
   ])("to %s with %j is refused at once", (url, options, message) => {

@@ -21,6 +21,7 @@ const buggy = defineMachine({
     wrapped: schemaOf(() => {
       throw new Error("db.internal has failed", { cause: new TypeError("The database connection is not open") });
     }),
+    misspelt: schemaOf((input) => (input as { trimm(): never }).trimm()),
     parsed: schemaOf((input) => ({ value: new URL(String(input)).href }) as never),
   },
   commands: {
@@ -32,6 +33,7 @@ const buggy = defineMachine({
     checked() {},
     checkedLater() {},
     wrapped() {},
+    misspelt() {},
     parsed() {},
     select() {
       throw new Error("failed query", {
@@ -92,6 +94,13 @@ it("a schema that fails by itself invites a retry, and only the notice has its t
   expect(await errorOf(replica.commands.parsed("no URL"))).toBeInstanceOf(InputError);
   const notice = { kind: "schema-failed", message: expect.stringContaining("db.internal") };
   expect(notices).toEqual([notice, notice, notice]);
+});
+
+it("a bug in a schema refuses the input, and gives one notice with its stack", async () => {
+  const { errorOf, notices, replica } = await start();
+  for (const _ of [1, 2]) expect(await errorOf(replica.commands.misspelt("ada"))).toBeInstanceOf(InputError);
+  const message = expect.stringMatching(/"misspelt" has a bug: .*trimm is not a function\n +at /);
+  expect(notices).toEqual([{ kind: "schema-failed", message }]);
 });
 
 it("the counters show the timers and the keys", async () => {

@@ -5,11 +5,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { pino } from "#included/pino";
 import { NodeFailedError } from "../../../../host/node/errors.js";
-import { CertificateExpiryMonitor } from "../../../../host/server/observe/monitors/certificate-expiry.js";
 import { DiskSpaceMonitor } from "../../../../host/server/observe/monitors/disk-space.js";
 import { NodeEvents } from "../../../../host/server/observe/monitors/node-events.js";
 import { PeerMonitor } from "../../../../host/server/observe/monitors/peers.js";
 import { StoreSpaceMonitor } from "../../../../host/server/observe/monitors/store-space.js";
+import { CertificateExpiryMonitor } from "../../../../host/transport/tls/certificate-expiry.js";
 import { TestAuthority } from "../../transport/certificates.js";
 
 function eventsOf(monitorsPeers = true) {

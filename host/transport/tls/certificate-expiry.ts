@@ -1,9 +1,7 @@
 /** Notices when a node's certificates end soon. After that, no connection can be made any more. */
 
 import type { SecureContextOptions } from "node:tls";
-import { certificatesIn } from "../../../transport/tls/pem.js";
-import type { ServerRuntime } from "../../environment/runtime.js";
-import { PeriodicMonitor } from "./periodic-monitor.js";
+import { certificatesIn } from "./pem.js";
 
 const DAY_MS = 86_400_000;
 const LOOK_MS = DAY_MS / 24;
@@ -15,23 +13,27 @@ export interface CertificateExpiryMonitorOptions {
   readonly onEndingSoon: (end: Date, days: number) => void;
 }
 
-export class CertificateExpiryMonitor extends PeriodicMonitor {
+export class CertificateExpiryMonitor {
   readonly #options: CertificateExpiryMonitorOptions;
   /** The days that were left when it was mentioned last. */
   #told: number | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(options: CertificateExpiryMonitorOptions) {
-    super(LOOK_MS);
     this.#options = options;
   }
 
-  override start(runtime?: ServerRuntime): void {
+  start(): void {
     this.look();
-    super.start(runtime);
+    this.#timer = setInterval(() => this.look(), LOOK_MS).unref();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
   }
 
   look(now = Date.now()): void {
-    const end = endOf(this.#options.current());
+    const end = expiryOf(this.#options.current());
     const days = Math.floor((end - now) / DAY_MS);
     const told = days < SOON_DAYS ? days : undefined;
     if (told !== undefined && told !== this.#told) this.#options.onEndingSoon(new Date(end), days);
@@ -39,12 +41,13 @@ export class CertificateExpiryMonitor extends PeriodicMonitor {
   }
 }
 
-/** When the own certificate ends, or the last of the authorities that are trusted. */
-function endOf({ ca, cert }: SecureContextOptions): number {
+/** When the own certificate ends, or the last of the authorities that are trusted, in ms since 1970. Infinite if neither is known. */
+export function expiryOf({ ca, cert }: SecureContextOptions): number {
   const [own = Number.POSITIVE_INFINITY] = endsIn(cert);
-  return Math.min(own, Math.max(...endsIn(ca)));
+  const authorities = endsIn(ca);
+  return authorities.length === 0 ? own : Math.min(own, Math.max(...authorities));
 }
 
-function endsIn(pem: unknown): number[] {
-  return typeof pem === "string" ? certificatesIn(pem).map(({ validTo }) => Date.parse(validTo)) : [];
+function endsIn(pem: SecureContextOptions["ca"]): number[] {
+  return certificatesIn([pem].flat().join("\n")).map(({ validTo }) => Date.parse(validTo));
 }

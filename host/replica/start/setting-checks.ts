@@ -1,0 +1,48 @@
+/** Finds settings with which a member starts, but cannot do its part in a cluster. Tests use such settings, so these are only warnings. */
+
+import { isExposed } from "../../member/notices.js";
+import type { NodeId } from "../../traits/transport.js";
+import { parseAddress } from "../../transport/address.js";
+import type { Names } from "../../transport/names.js";
+import type { KnownNotice } from "../events.js";
+
+export function noDataNotice(id: NodeId): KnownNotice {
+  return {
+    kind: "no-data-directory",
+    message:
+      `member ${id} has no data directory. At a restart it loses its log and its votes, and the cluster then refuses it: ` +
+      "set the option data",
+  };
+}
+
+/**
+ * Debian and Ubuntu map a machine's own name to 127.0.1.1. A member that listens on that name hears no other machine.
+ * @param peers the addresses of the other members
+ */
+export async function checkLoopback(
+  member: { readonly id: NodeId; readonly address: string; readonly listen: string },
+  peers: readonly string[],
+  names: Pick<Names, "find">,
+): Promise<KnownNotice | undefined> {
+  const loopbackOf = async (address: string) => {
+    const { host } = parseAddress(address);
+    if (!isExposed(host)) return host;
+    const [first] = await names.find(host).catch(() => []);
+    return first === undefined || isExposed(first.address) ? undefined : first.address;
+  };
+  const { host, port } = parseAddress(member.listen);
+  // Another host in `listen` is deliberate, as behind a proxy.
+  const own = host === parseAddress(member.address).host ? await loopbackOf(member.listen) : undefined;
+  if (own === undefined) return undefined;
+  const remote = peers[(await Promise.all(peers.map(loopbackOf))).indexOf(undefined)];
+  if (remote === undefined) return undefined;
+  const cause = own === host ? "is a loopback address" : `resolves to the loopback address ${own}`;
+  const hint =
+    own === host
+      ? "give it an address that its peers can reach"
+      : `set listen to "0.0.0.0:${port}", or correct /etc/hosts`;
+  return {
+    kind: "loopback-address",
+    message: `member ${member.id} listens on ${host}, which ${cause}, so its peer at ${remote} cannot connect to it: ${hint}`,
+  };
+}

@@ -1,0 +1,66 @@
+/** The credentials of a replica's Raft port or HTTP port, and the notices about their expiry and renewal. */
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { expectObject } from "../../base/checks.js";
+import { type NodeId, TransportError } from "../../traits/transport.js";
+import { expectPath } from "../../transport/secrets.js";
+import { CertificateExpiryMonitor } from "../../transport/tls/certificate-expiry.js";
+import { type CredentialInputs, type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
+import { pemOrPath } from "../../transport/tls/pem-input.js";
+import type { Events } from "../events.js";
+
+export interface PortTls {
+  readonly credentials: CredentialSource;
+  /** Looks for new files and for the expiry, until the signal is aborted. */
+  monitor(signal: AbortSignal): void;
+}
+
+export function portTlsOf(
+  tls: string | CredentialInputs | CredentialSource | undefined,
+  id: NodeId,
+  port: "Raft" | "HTTP",
+  events: Pick<Events, "notice">,
+): PortTls | undefined {
+  if (tls === undefined) return undefined;
+  const subject = `the ${port} port of member ${id}`;
+  const onNotice = (message: string, isRefused: boolean) =>
+    events.notice({
+      kind: isRefused ? "credentials-refused" : "certificates-renewed",
+      message: `${subject}: ${message}`,
+    });
+  const given = typeof tls === "string" ? filesIn(tls, id) : tls;
+  expectObject("tls", given);
+  const own = "current" in given ? undefined : new Credentials({ ...withOwnCertificate(given), onNotice });
+  const credentials = own ?? (given as CredentialSource);
+  const expiry = new CertificateExpiryMonitor({
+    current: () => credentials.current.options,
+    onEndingSoon: (end) =>
+      events.notice({
+        kind: "certificates-end",
+        message: `${subject}: its certificates expire at ${end.toISOString()}. Renew them (metalraft certs), or new connections will fail`,
+      }),
+  });
+  const monitor = (signal: AbortSignal) => {
+    for (const each of [own, expiry]) {
+      each?.start();
+      signal.addEventListener("abort", () => each?.stop());
+    }
+  };
+  return { credentials, monitor };
+}
+
+/** Only a client may do without a certificate and a key. */
+function withOwnCertificate(inputs: CredentialInputs): CredentialInputs {
+  return { ...inputs, cert: pemOrPath("tls.cert", inputs.cert), key: pemOrPath("tls.key", inputs.key) };
+}
+
+function filesIn(directory: string, id: NodeId): CredentialInputs {
+  expectPath("tls", directory, "give a directory, or { ca, cert, key }");
+  const holder = [`node-${id}`, "nodes"].map((name) => join(directory, name)).find((stem) => existsSync(`${stem}.pem`));
+  if (holder === undefined)
+    throw new TransportError(
+      `tls: ${directory} has neither node-${id}.pem nor nodes.pem: write them with metalraft certs`,
+    );
+  return { ca: join(directory, "ca.pem"), cert: `${holder}.pem`, key: `${holder}-key.pem` };
+}

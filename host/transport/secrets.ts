@@ -1,0 +1,13 @@
+/** Keeps keys out of error messages. An error about a file names the file, and a key may have been given in place of that name. */
+
+import { existsSync } from "node:fs";
+import { TransportError } from "../traits/transport.js";
+
+/** PEM, base64 or hexadecimal digits. The shortest key has 64 characters. */
+const KEY_LIKE = /-----BEGIN |^["']?[A-Za-z0-9+/=\s]{64,}["']?$/;
+
+/** @throws {TransportError} that does not quote the text, if it looks like a key and names no file */
+export function expectPath(option: string, text: string, hint: string): void {
+  if (KEY_LIKE.test(text) && !existsSync(text))
+    throw new TransportError(`${option} names no file, and looks like the contents of one: ${hint}`);
+}

@@ -1,0 +1,32 @@
+/** The warnings about settings that cannot work in a cluster. */
+
+import { expect, it } from "vitest";
+import { defineMachine, startReplica } from "../../../../host/index.js";
+import { checkLoopback } from "../../../../host/replica/start/setting-checks.js";
+import { freePorts } from "../../../support/processes/ports.js";
+
+const HOSTS: Record<string, string> = { debian: "127.0.1.1", local: "::1", near: "10.0.0.1", far: "10.0.0.2" };
+const names = {
+  find: async (host: string) =>
+    HOSTS[host] === undefined ? Promise.reject(new Error("no such name")) : [{ address: HOSTS[host], family: 4 }],
+};
+
+it.each([
+  ["debian:1", "debian:1", ["local:2", "far:1"], /127\.0\.1\.1.* far:1 .*"0\.0\.0\.0:1"/],
+  ["debian:1", "debian:1", ["not-started:1"], /not-started:1/],
+  ["localhost:1", "localhost:1", ["far:1"], /is a loopback address/],
+  ["debian:1", "0.0.0.0:1", ["far:1"], /^$/],
+  ["near:1", "127.0.0.1:1", ["far:1"], /^$/],
+  ["near:1", "near:1", ["far:1"], /^$/],
+  ["debian:1", "debian:1", ["local:2", "127.0.0.1:3"], /^$/],
+])("a member at %s that listens on %s, with the peers %j", async (address, listen, peers, message) => {
+  expect((await checkLoopback({ id: 1, address, listen }, peers, names))?.message ?? "").toMatch(message);
+});
+
+it.each([1, 3])("a member without data warns only if it has peers: %i members", async (size) => {
+  const machine = defineMachine({ name: "m", initial: () => ({}), commands: { run() {} } });
+  const members = Object.fromEntries((await freePorts(size)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
+  const kinds: string[] = [];
+  await (await startReplica(machine, { id: 1, members, onNotice: ({ kind }) => kinds.push(kind) })).stop();
+  expect(kinds.includes("no-data-directory")).toBe(size > 1);
+});
