@@ -1,6 +1,7 @@
-/** The parts of docs/guide/applications.md that need other programs: Express behind nginx, React's types, and workerd. */
+/** The parts of docs/guide/applications.md that need other programs: Express behind nginx, and workerd. */
 
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,8 +15,16 @@ import { EXAMPLE_TIMEOUT, makeProject, ROOT } from "../support/processes/example
 import { freePort } from "../support/processes/ports.js";
 
 const WAIT = { timeout: EXAMPLE_TIMEOUT / 3 };
+const SECRET = "a secret of at least thirty-two characters";
 const block = (phrase: string) => snippet("applications", phrase);
 const installed = (name: string) => join(RUNTIMES_DIRECTORY, "node_modules", name);
+
+/** The header with a JWT that is valid for this many seconds. */
+function loginOf(sub: string, seconds = 3600) {
+  const parts = [{ alg: "HS256" }, { sub, exp: Date.now() / 1000 + seconds }];
+  const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
+  return { authorization: `Bearer ${text}.${createHmac("sha256", SECRET).update(text).digest("base64url")}` };
+}
 
 /** @returns a function that ends the program */
 async function start(cwd: string, port: number, program: string, ...args: string[]): Promise<() => Promise<unknown>> {
@@ -32,12 +41,16 @@ async function start(cwd: string, port: number, program: string, ...args: string
 }
 
 it("users call through nginx, and a live query outlasts a restart", { timeout: EXAMPLE_TIMEOUT }, async () => {
-  const cwd = makeProject({ express: installed("express"), valibot: join(ROOT, "node_modules/valibot") });
+  const cwd = makeProject({
+    express: installed("express"),
+    jose: installed("jose"),
+    valibot: join(ROOT, "node_modules/valibot"),
+  });
   const [proxy, member, absent] = [await freePort(), await freePort(), await freePort()];
   const program = `import express from "express";
     const app = express();
-    const userOf = (cookie) => cookie?.split("=")[1];
-    ${block("defineMachine")}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
+    const secret = Buffer.from("${SECRET}");
+    ${block('name: "seats"')}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
   const site = block("proxy_pass")
     .replace("8080", `${proxy}`)
     .replace("8201", `${member}`)
@@ -54,7 +67,7 @@ it("users call through nginx, and a live query outlasts a restart", { timeout: E
     onTestFinished(() => client.close());
     return client;
   };
-  const [ada, bob, visitor] = [open({ cookie: "user=ada" }), open({ cookie: "user=bob" }), open({})];
+  const [ada, bob, visitor] = [open(loginOf("ada")), open(loginOf("bob")), open({})];
 
   const mine = ada.watch["mine"]?.();
   expect((await mine?.next())?.value).toEqual([]);
@@ -63,31 +76,13 @@ it("users call through nginx, and a live query outlasts a restart", { timeout: E
   expect((await mine?.next())?.value).toEqual(["A1"]);
   expect(await visitor.queries["taken"]?.()).toEqual(["B1", "A1"]);
   await expect(visitor.queries["mine"]?.()).rejects.toMatchObject({ status: 401 });
+  await expect(open(loginOf("ada", -60)).queries["mine"]?.()).rejects.toMatchObject({ status: 401 });
   await expect(open({ origin: "http://other.test" }).queries["taken"]?.()).rejects.toMatchObject({ status: 403 });
   await stop();
   expect((await fetch(`${origin}/api/v1/queries/taken`, { method: "POST" })).status).toBe(502);
   await start(cwd, member, process.execPath, "member.mjs");
   await ada.commands["hold"]?.({ seat: "A2" });
   expect((await mine?.next())?.value).toEqual(["A1", "A2"]);
-});
-
-it("the React hook takes its types from the machine", { timeout: EXAMPLE_TIMEOUT }, () => {
-  const cwd = makeProject({ react: installed("react"), "@types/react": installed("@types/react") });
-  const component = `
-    import { connect } from "metalraft/client";
-    type Row = (state: { rows: string[][] }, at: number) => string[];
-    const client = connect<{ commands: {}; queries: { row: Row; count(state: unknown): number } }>("/api");
-    export const useSeats = (): string[] | undefined => useLive(client.watch.row, 1);
-    export const useCount = (): number | undefined => useLive(client.watch.count, undefined);
-    // @ts-expect-error
-    export const useWrongInput = () => useLive(client.watch.row, "A");
-    // @ts-expect-error
-    export const useWrongResult = (): string | undefined => useLive(client.watch.count, undefined);`;
-  writeFileSync(join(cwd, "hook.ts"), block("useLive") + component);
-  const flags = ["--strict", "--noEmit", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"];
-  const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
-  const { status, stdout } = spawnSync(process.execPath, [tsc, ...flags, "hook.ts"], { cwd, encoding: "utf8" });
-  expect([status, stdout]).toEqual([0, ""]);
 });
 
 it("in workerd, each request has a client of its own", { timeout: EXAMPLE_TIMEOUT }, async () => {

@@ -1,7 +1,7 @@
 /** The programs in programs/, in a project of their own. */
 
 import { execFile } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { makeProject, ROOT } from "../support/processes/example.js";
@@ -24,6 +24,17 @@ export async function run(directory: string, program: string, args: readonly str
     (error: Error & { stdout?: string }) => Promise.reject(new Error(`${error.message}\n${error.stdout}`)),
   );
   return stdout.trim();
+}
+
+/** Writes these files, and rejects if they have type errors. */
+export function checkTypes(directory: string, files: Readonly<Record<string, string>>): Promise<string> {
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
+  const flags = ["--strict", "--noEmit", "--skipLibCheck", "--module", "nodenext", "--target", "es2022"];
+  return run(directory, process.execPath, [
+    join(ROOT, "node_modules/typescript/bin/tsc"),
+    ...flags,
+    ...Object.keys(files),
+  ]);
 }
 
 export async function threePorts(): Promise<string[]> {

@@ -24,7 +24,7 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
     const sendTicket = ({ seat }) => { console.log("mail", seat); return replica.stop(); };`;
   const rest = ["metalraft/client", "event.id", "draw(", "sendTicket"].map(block);
   const output = await reader.run(
-    block("defineMachine"),
+    block('name: "seats"'),
     block("serveReplica"),
     between,
     ...rest,
@@ -32,4 +32,26 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
   );
   for (const line of ['{"result":["A1"]}', 'data: ["A1"]', "[ 'A1', 'A2' ]", "sold with 2", "mail A1"])
     expect(output).toContain(line);
+});
+
+test("applications.md: a logout ends the live queries of one session, and a ban those of all", async () => {
+  const reader = new Reader();
+  symlinkSync(join(ROOT, "node_modules/valibot"), join(reader.directory, "node_modules/valibot"));
+  const program = `
+    import { connect } from "metalraft/client";
+    import { callHandler, defineMachine, startReplica } from "metalraft/replica";
+    import * as v from "valibot";
+    const replica = await startReplica(news);
+    const handler = callHandler(replica, { calls: ["articles"], authorize: (_, { context }) => context });
+    const [phone, laptop] = ["phone", "laptop"].map((sessionId) =>
+      connect("http://news.example", { fetch: (url, init) => handler(new Request(url, init), { userId: "ada", sessionId }) }));
+    for (const [client, id] of [[phone, "phone"], [laptop, "ada"]]) {
+      const live = client.watch.articles();
+      await live.next();
+      await replica.commands.revoke(id);
+      await live.next().catch(({ code, message, stack }) => console.log(id, code, message, stack.includes("checkAccess")));
+    }
+    await replica.stop();`;
+  const output = await reader.run(snippet("applications", "checkAccess"), program);
+  for (const id of ["phone", "ada"]) expect(output).toContain(`${id} revoked Please log in again false`);
 });
