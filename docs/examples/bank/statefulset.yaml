@@ -44,9 +44,12 @@ spec:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2
             failureThreshold: 900
+          # A migration blocks every member twice: for its rehearsal, and for the real run. This allows 10 minutes for both.
           livenessProbe:
             httpGet: { path: /livez, port: http }
             timeoutSeconds: 5
+            periodSeconds: 10
+            failureThreshold: 60
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
