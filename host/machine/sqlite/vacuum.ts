@@ -5,7 +5,7 @@
 
 import { statfsSync } from "node:fs";
 import type { StoreNotice } from "../machine.js";
-import { sqliteFailureOf } from "../store-errors.js";
+import { markStoreError, sqliteFailureOf } from "../store-errors.js";
 import { type Executable, hasTable, selectNumber, selectValue } from "./driver.js";
 import { VACUUM_TABLE } from "./nesting.js";
 import { quoteName } from "./sql-text.js";
@@ -33,15 +33,24 @@ export function vacuumIfDue(db: Executable, path: string, notice: (notice: Store
     if (free < needed && renumbered === undefined) skip();
     else db.exec("VACUUM");
   } catch (error) {
-    if (!(error instanceof Error) || sqliteFailureOf(error) !== "FULL") throw error;
-    db.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+    if (sqliteFailureOf(error) !== "FULL") throw error;
+    releaseSpace(db);
     if (renumbered !== undefined) {
-      error.message += `: ${shortage}. It cannot be skipped, because it changes the rowids of the table ${renumbered}. Add space, and start this member again`;
-      throw error;
+      const message = `${shortage}. It cannot be skipped, because it changes the rowids of the table ${renumbered}. Add space, and start this member again`;
+      throw markStoreError(Object.assign(new Error(message, { cause: error }), { code: "SQLITE_FULL" }));
     }
     skip();
   }
   db.exec(`DROP TABLE ${VACUUM_TABLE}`);
+}
+
+/** The pages of a failed attempt stay in the write-ahead log. */
+function releaseSpace(db: Executable): void {
+  try {
+    db.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  } catch (error) {
+    if (sqliteFailureOf(error) !== "FULL") throw error;
+  }
 }
 
 function findRenumberedTable(db: Executable): string | undefined {
