@@ -103,7 +103,8 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
     warnings.push(...keepEarlier(output, `${output}.earlier`, file));
     await writeFile(output, bytes);
     if (calls.length === 0) return;
-    await writeFile(`${output}.d.ts`, declarationsOf(name, calls));
+    const replaced = await readFile(`${output}.d.ts`, "utf8").catch(() => "");
+    await writeFile(`${output}.d.ts`, declarationsOf(name, calls, replaced));
     await writeFile(`${output}.h`, headerOf(name, calls));
   });
   if (component === undefined) return describe(output, bytes, { json, warnings, flashed: previous });
