@@ -196,6 +196,13 @@ static int32_t add_requester(mr_node *node, const mr_rpc *request) {
   return mr_peers_is_address(address) ? mr_node_add(node, request->peer, address, !stays_learner) : METALRAFT_STATUS_BAD_CONFIGURATION;
 }
 
+static int is_discoverable(const mr_node *node, uint32_t requester) {
+  /* Of two nodes that are told to create a cluster at once, the one with the lower id does. */
+  if (node->join.state == MR_JOIN_PROBING) return node->options.plan.id < requester;
+  /* A node that is still joining may hold an early configuration, and hears its own broadcasts. */
+  return node->join.state == MR_JOIN_IDLE && node->core.state->members != 0;
+}
+
 void mr_join_receive(mr_node *node, const mr_rpc *rpc) {
   if (rpc->is_response) {
     if (rpc->kind == MR_RPC_DISCOVER) take_discover_response(node, rpc->peer);
@@ -204,9 +211,7 @@ void mr_join_receive(mr_node *node, const mr_rpc *rpc) {
   }
   if (rpc->kind == MR_RPC_DISCOVER) {
     const mr_rpc response = {.kind = MR_RPC_DISCOVER, .is_response = 1, .peer = rpc->peer};
-    /* Of two nodes that are told to create a cluster at once, the one with the lower id does. */
-    const int goes_first = node->join.state == MR_JOIN_PROBING && node->options.plan.id < rpc->peer;
-    if (rpc->length >= DISCOVER_PADDING && (node->core.state->members != 0 || goes_first)) mr_wire_send_rpc(node, &response);
+    if (rpc->length >= DISCOVER_PADDING && is_discoverable(node, rpc->peer)) mr_wire_send_rpc(node, &response);
     return;
   }
   mr_rpc response = mr_wire_response(node, rpc, add_requester(node, rpc));

@@ -1,7 +1,10 @@
-/* Datagrams before decryption: a stranger edits those that it has overheard. No board may stop, or change its log or its term. */
+/* Datagrams before decryption: a stranger edits those that it has overheard. No board may stop, or change its log or its term.
+ * A further board is searching, and must not take the stranger for a member. */
 #include <string.h>
 
 #include "support.h"
+
+#define SEARCHER (FUZZ_BOARDS + 1)
 
 static struct {
   uint32_t length;
@@ -16,14 +19,27 @@ static void overhear(uint32_t to, const uint8_t *bytes, uint32_t length) {
   overheard[count++].length = length;
 }
 
+static void ignore_outcome(void *context, const mr_completion *completion) { (void)context, (void)completion; }
+
+/* The stranger knows the form of a response to a search. */
+static void add_discovery(void) {
+  const mr_rpc response = {.kind = MR_RPC_DISCOVER, .is_response = 1, .peer = SEARCHER};
+  if (count == FUZZ_SAMPLES) count--;
+  overheard[count].length = mr_rpc_encode(overheard[count].bytes, cluster_board(1)->options.plan.cluster, 1, &response);
+  count++;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
   fuzz_input input = {data, size};
   count = 0;
   fuzz_open(FUZZ_BOARDS, 0, FUZZ_KEY, overhear);
-  fuzz_isolate(FUZZ_BOARDS);
+  add_discovery();
+  cluster_start(SEARCHER, 0, CLUSTER_SECTORS);
+  fuzz_isolate(SEARCHER);
+  fuzz_expect(mr_node_join(cluster_board(SEARCHER), NULL, "board:1", ignore_outcome, NULL) == METALRAFT_STATUS_OK, "no search begins");
   while (input.length > 0) {
     uint8_t bytes[FUZZ_DATAGRAM] = {0}, framed[FUZZ_DATAGRAM];
-    const uint32_t way = fuzz_take(&input, 1), sample = fuzz_take(&input, 1) % count, to = 1 + (way & 1);
+    const uint32_t way = fuzz_take(&input, 1), sample = fuzz_take(&input, 1) % count, to = (way & 8) != 0 ? SEARCHER : 1 + (way & 1);
     const metalraft_node before = *cluster_board(to)->core.state;
     memcpy(bytes, overheard[sample].bytes, overheard[sample].length);
     const uint32_t end = fuzz_edit(&input, bytes, sizeof bytes);
@@ -35,6 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const metalraft_node *after = cluster_board(to)->core.state;
     fuzz_expect(after->term == before.term && after->last == before.last, "a stranger has changed a log or a term");
   }
+  fuzz_expect(!cluster_board(SEARCHER)->join.has_found, "a search has found the stranger");
   cluster_close();
   return 0;
 }
