@@ -169,9 +169,10 @@ export class CallProtocol {
   async #watchMany(context: CallContext): Promise<void> {
     parametersOf(context.route, []);
     const queries = parseStreamQueries(await context.readInput(this.target.maxInputBytes + LIST_BYTES));
-    const subscribers = queries.map(([name, input, consistency]) =>
-      this.#subscriber(context, name, () => decodeInput(CBOR_FORMAT, input), consistency),
-    );
+    const subscribers = queries.map(([name, input, consistency, digest]) => ({
+      subscribe: this.#subscriber(context, name, () => decodeInput(CBOR_FORMAT, input), consistency),
+      digest,
+    }));
     await this.#live.serveMany(context, subscribers);
   }
 

@@ -25,7 +25,7 @@ export interface ResultOptions extends TargetOptions {
 export interface LiveOptions extends TargetOptions {
   readonly consistency: Consistency;
   readonly signal: AbortSignal;
-  /** Called with the longest run of a slow query, and again when that grows. */
+  /** Called with the ms of each slow run, and at the start if there was one recently. */
   readonly onSlow?: ((ms: number) => void) | undefined;
 }
 

@@ -1,10 +1,19 @@
 /** One response of server-sent events. It carries the results of one live query, or of several with an id each. */
 
+import { equalBytes } from "../base/bytes.js";
 import type { MemoryBudget } from "../base/memory-budget.js";
-import { EVENT_STREAM_TYPE, FAILURE_EVENT, RENEW_EVENT, SLOW_EVENT } from "../client/replica/protocol.js";
+import {
+  EVENT_STREAM_TYPE,
+  FAILURE_EVENT,
+  RENEW_EVENT,
+  SLOW_EVENT,
+  UNCHANGED_EVENT,
+} from "../client/replica/protocol.js";
+import { digestOf } from "../client/replica/result-digest.js";
 import { FREE_RESPONSE_BYTES } from "../http/backpressure.js";
 import { noRoom } from "../http/http-error.js";
 import { encodeData } from "../machine/codec.js";
+import { RecentDelays } from "../replica/calls/live/recent-delays.js";
 import type { WatchResult } from "../replica/calls/watches.js";
 import type { CallContext } from "./call-context.js";
 import type { Body } from "./call-target.js";
@@ -12,19 +21,19 @@ import { bytesOf, type Format } from "./formats.js";
 
 /** An event is usually no longer than this multiple of its result in CBOR. */
 const EVENT_GROWTH = 2;
-/** A run of a slow query is expected to take at most this multiple of the longest one so far. */
+/** A run of a slow query is expected to take at most this multiple of the longest recent one. */
 const SLOW_GROWTH = 8;
 const COMMENT = ":\n\n";
 
 /** A result is encoded once for all its watchers. */
 const events = new WeakMap<WatchResult, Map<Format, Uint8Array>>();
+const digests = new WeakMap<WatchResult, Uint8Array>();
 
 /** The number of places at which a result waits behind another event. It is charged once for all of them. */
 const queued = new WeakMap<WatchResult, number>();
 
 export class EventStream {
-  /** The ms for which its slow queries may block the member. */
-  maxDelay = 0;
+  readonly #delays: RecentDelays;
   readonly #ended = new AbortController();
   /** Events are written one at a time, so a slow reader has only one of them encoded. */
   #sending: Promise<unknown> = Promise.resolve();
@@ -35,7 +44,9 @@ export class EventStream {
   constructor(
     private readonly context: CallContext,
     private readonly budget: MemoryBudget,
+    clock: { now(): number },
   ) {
+    this.#delays = new RecentDelays(clock);
     if (context.response.closed) this.end();
     else context.response.once("close", () => this.end());
   }
@@ -43,6 +54,11 @@ export class EventStream {
   /** Aborted when the stream ends, for any reason. */
   get signal(): AbortSignal {
     return this.#ended.signal;
+  }
+
+  /** The ms for which its slow queries may block the member. */
+  get maxDelay(): number {
+    return this.#delays.longest;
   }
 
   get isOpen(): boolean {
@@ -62,9 +78,12 @@ export class EventStream {
 
   /**
    * Resolves when the reader can take more.
+   * @param known the digest of a result that need not be sent
    * @throws {HttpError} if the result has to wait, and there is no room for it
    */
-  async sendResult(result: WatchResult, id?: number): Promise<void> {
+  async sendResult(result: WatchResult, id?: number, known?: Uint8Array): Promise<void> {
+    if (known !== undefined && hasDigest(result, known))
+      return this.#send(0, id, () => `event: ${UNCHANGED_EVENT}\ndata:\n\n`);
     const { length } = result.bytes;
     const release = this.#unsent > 0 && length > FREE_RESPONSE_BYTES ? chargeQueued(result, this.budget) : undefined;
     try {
@@ -83,10 +102,9 @@ export class EventStream {
   /** The event is written at once, also behind a slow reader, because the next slow run may follow in this tick. */
   reportSlow(runMs: number): void {
     const { format, response } = this.context;
-    const delay = Math.ceil(SLOW_GROWTH * runMs);
-    if (delay <= this.maxDelay || this.signal.aborted) return;
-    this.maxDelay = delay;
-    response.write(`event: ${SLOW_EVENT}\ndata: ${format.eventData(encodeData(delay))}\n\n`);
+    if (this.signal.aborted) return;
+    this.#delays.record(Math.ceil(SLOW_GROWTH * runMs));
+    response.write(`event: ${SLOW_EVENT}\ndata: ${format.eventData(encodeData(this.maxDelay))}\n\n`);
   }
 
   /** Ends the stream, and asks the client to open it again. */
@@ -146,6 +164,12 @@ function chargeQueued(result: WatchResult, budget: MemoryBudget): () => void {
     queued.set(result, left);
     if (left === 0) budget.give(result.bytes.length);
   };
+}
+
+function hasDigest(result: WatchResult, known: Uint8Array): boolean {
+  const digest = digests.get(result) ?? digestOf(result.bytes);
+  digests.set(result, digest);
+  return equalBytes(digest, known);
 }
 
 function eventOf(result: WatchResult, format: Format): Uint8Array {

@@ -27,6 +27,12 @@ export type Subscribe = (
   onSlow?: (ms: number) => void,
 ) => Promise<AsyncGenerator<WatchResult, void>>;
 
+export interface Subscriber {
+  readonly subscribe: Subscribe;
+  /** Names the result that the client has already. */
+  readonly digest: Uint8Array | undefined;
+}
+
 export class StreamLimitError extends HttpError {}
 
 export interface LiveQueriesOptions {
@@ -64,13 +70,14 @@ export class LiveQueries {
   }
 
   /** The failure of a query ends only that query. */
-  serveMany(context: CallContext, queries: readonly Subscribe[]): Promise<void> {
+  serveMany(context: CallContext, queries: readonly Subscriber[]): Promise<void> {
     return this.#serve(context, queries.length, async (stream) => {
       stream.open();
       stream.heartbeat();
       await context.flush();
       const slow = new Set<number>();
-      const follow = async (subscribe: Subscribe, id: number): Promise<void> => {
+      const follow = async ({ digest, subscribe }: Subscriber, id: number): Promise<void> => {
+        let known = digest;
         const slowBefore = slow.size;
         const onSlow = (ms: number) => {
           stream.reportSlow(ms);
@@ -78,10 +85,14 @@ export class LiveQueries {
           context.restartTimeLimit();
         };
         try {
-          for await (const result of await subscribe(stream.signal, onSlow)) await stream.sendResult(result, id);
+          for await (const result of await subscribe(stream.signal, onSlow)) {
+            await stream.sendResult(result, id, known);
+            known = undefined;
+          }
         } catch (error) {
           // A slow query has used up this one's time. At another member, it would do so again.
-          if (error instanceof NotAppliedError && slow.size > slowBefore) return follow(subscribe, id);
+          if (error instanceof NotAppliedError && slow.size > slowBefore)
+            return follow({ subscribe, digest: known }, id);
           await stream.sendFailure(error, id);
         }
       };
@@ -98,7 +109,7 @@ export class LiveQueries {
   async #serve(context: CallContext, count: number, run: (stream: EventStream) => Promise<void>): Promise<void> {
     if (this.#isClosed) throw new StoppedError("this member is stopping");
     const release = this.#admit(context, count);
-    const stream = new EventStream(context, this.options.target.budget);
+    const stream = new EventStream(context, this.options.target.budget, this.options.target.runtime);
     const cancel = this.#startTimers(stream);
     this.#streams.add(stream);
     try {

@@ -122,8 +122,9 @@ function isBatchCommand(item: unknown): item is BatchCommand {
 
 function isStreamQuery(item: unknown): item is StreamQuery {
   if (!Array.isArray(item)) return false;
-  const [name, input, consistency] = item as unknown[];
-  return typeof name === "string" && input instanceof Uint8Array && isConsistency(consistency);
+  const [name, input, consistency, digest] = item as unknown[];
+  const isDigest = digest === undefined || digest instanceof Uint8Array;
+  return typeof name === "string" && input instanceof Uint8Array && isConsistency(consistency) && isDigest;
 }
 
 function isList<Item>(value: unknown, max: number, isItem: (item: unknown) => item is Item): value is Item[] {

@@ -55,6 +55,12 @@ export interface EndpointRequest {
   readonly onReply?: (reply: Reply) => void;
 }
 
+/** The part of a browser's `document` that the client uses. */
+export interface Page {
+  readonly hidden: boolean;
+  addEventListener(type: "visibilitychange", listener: () => void, options: { signal: AbortSignal }): void;
+}
+
 export interface Endpoints {
   readonly urls: readonly string[];
   /** The position of the member that gets the next request. */
@@ -64,6 +70,8 @@ export interface Endpoints {
   readonly headers: () => Promise<Readonly<Record<string, string>>>;
   readonly attemptTimeout: number;
   readonly runtime: MemberRuntime;
+  /** Set if live queries pause while the page is hidden. */
+  readonly page: Page | undefined;
 }
 
 /** The ms for which a member may be silent after it has started a call with this time limit. */

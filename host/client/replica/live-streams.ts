@@ -1,10 +1,12 @@
 /**
  * Carries a client's live queries in one stream, because a browser opens only six connections to a server. When the list changes, the stream's
- * request is replaced by one with the new list. A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
+ * request is replaced by one with the new list, and with the digests of the results that need not be sent again.
+ * A member of 0.3.0 has no such route, so there each live query continues in a stream of its own.
  */
 
 import { yieldTick } from "../../base/runtime.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
+import { DELAY_WINDOW_MS, RecentDelays } from "../../replica/calls/live/recent-delays.js";
 import { eventsOf } from "../event-stream.js";
 import { Attempts } from "./attempts.js";
 import {
@@ -27,8 +29,10 @@ import {
   type Reply,
   SLOW_EVENT,
   type StreamQuery,
+  UNCHANGED_EVENT,
   WATCH_MANY_PATH,
 } from "./protocol.js";
+import { digestOf } from "./result-digest.js";
 
 const ENDED: Failure = { status: 503, error: "unreachable", message: "the live query has ended", definite: true };
 /**
@@ -48,7 +52,7 @@ export interface LiveQuery {
   /** Set while it has not ended. */
   stream: LiveStream | undefined;
   onResult(data: string): void;
-  /** Its member is lost. Another one will be tried. */
+  /** Its member is lost, or its page is hidden. It will resume. */
   onInterruption(): void;
   onError(error: unknown): void;
 }
@@ -64,8 +68,8 @@ interface StreamRequest {
   readonly busyTimeout: number;
   /** It has had the time for its first results, so it may be replaced. */
   isSettled: boolean;
-  /** The ms of silence that its slow queries explain; 0 if the member has reported none. */
-  slowSilence: number;
+  /** The silences that the member has announced for its slow queries. */
+  readonly silences: RecentDelays;
   /** The time of the last event or heartbeat. */
   lastEventAt: number;
   /** The pause after the first query that has failed and needs another request. */
@@ -97,6 +101,8 @@ export class LiveStream {
   #request: StreamRequest | undefined;
   /** The request has an old list, or one of its queries is due for another attempt. */
   #isOutdated = false;
+  /** Ends a pause. */
+  #resume: (() => void) | undefined;
 
   constructor(
     private readonly endpoints: Endpoints,
@@ -105,6 +111,7 @@ export class LiveStream {
   ) {
     this.attempts = new Attempts(endpoints);
     this.#login = new LoginMonitor(endpoints);
+    endpoints.page?.addEventListener("visibilitychange", () => this.#pauseOrResume(), { signal: this.#emptied.signal });
     void this.#run();
   }
 
@@ -138,6 +145,25 @@ export class LiveStream {
   #outdate(): void {
     this.#isOutdated = true;
     if (this.#request?.isSettled === true) this.#request.replaced.abort();
+    this.#resume?.();
+  }
+
+  /** A hidden page still gets first results, because they have a time limit. */
+  #mustPause(): boolean {
+    return this.endpoints.page?.hidden === true && [...this.#queries].every(({ latest }) => latest !== undefined);
+  }
+
+  #pauseOrResume(): void {
+    if (this.#mustPause()) this.#request?.replaced.abort();
+    else this.#resume?.();
+  }
+
+  /** Resolves when the page is shown, or the list changes. */
+  #pause(): Promise<void> {
+    for (const query of this.#queries) query.onInterruption();
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+    });
   }
 
   #settle(request: StreamRequest): void {
@@ -151,50 +177,53 @@ export class LiveStream {
       // The changes of one tick share a request.
       await yieldTick(this.endpoints.runtime);
       if (signal.aborted) return;
-      const queries = [...this.#queries];
-      const request: StreamRequest = {
-        queries,
-        unanswered: new Set(this.#queries),
-        replaced: new AbortController(),
-        busyTimeout: Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout))),
-        isSettled: false,
-        slowSilence: 0,
-        lastEventAt: 0,
-        retry: undefined,
-      };
-      [this.#request, this.#isOutdated] = [request, false];
-      const reply = await this.attempts.send(this.#endpointRequestOf(request));
-      this.#request = undefined;
-      if (request.replaced.signal.aborted) {
-        const left = request.lastEventAt + request.slowSilence - this.endpoints.runtime.now();
-        if (left > 0 && request.retry === undefined) this.attempts.stay(Math.ceil(left));
-        continue;
-      }
-      const failure = "result" in reply ? ENDED : reply;
-      const isLoggedOut = this.#login.hasExpiredAfter(failure);
-      for (const query of request.queries) {
-        if (query.stream !== this) continue;
-        if (isLoggedOut) this.#fail(query, failure);
-        else this.#onRequestFailure(query, failure);
-      }
-      await (request.retry ?? this.attempts.failed(failure, signal));
+      await (this.#mustPause() ? this.#pause() : this.#send(signal));
     }
+  }
+
+  /** Resolves when the request has ended, and the next one may begin. */
+  async #send(signal: AbortSignal): Promise<void> {
+    const queries = [...this.#queries];
+    const request: StreamRequest = {
+      queries,
+      unanswered: new Set(this.#queries),
+      replaced: new AbortController(),
+      busyTimeout: Math.max(...queries.map(({ timeout }) => busyTimeoutOf(this.endpoints, timeout))),
+      isSettled: false,
+      silences: new RecentDelays(this.endpoints.runtime),
+      lastEventAt: 0,
+      retry: undefined,
+    };
+    [this.#request, this.#isOutdated] = [request, false];
+    const reply = await this.attempts.send(this.#endpointRequestOf(request));
+    this.#request = undefined;
+    if (request.replaced.signal.aborted) {
+      const left = request.lastEventAt + request.silences.longest - this.endpoints.runtime.now();
+      if (left > 0 && request.retry === undefined) this.attempts.stay(Math.ceil(left));
+      return;
+    }
+    const failure = "result" in reply ? ENDED : reply;
+    const isLoggedOut = this.#login.hasExpiredAfter(failure);
+    for (const query of request.queries) {
+      if (query.stream !== this) continue;
+      if (isLoggedOut) this.#fail(query, failure);
+      else this.#onRequestFailure(query, failure);
+    }
+    await (request.retry ?? this.attempts.failed(failure, signal));
   }
 
   #endpointRequestOf(request: StreamRequest): EndpointRequest {
     const { attemptTimeout, runtime } = this.endpoints;
-    // A resumed query is linearizable, so its first result is not older than any from another member.
-    const queries = request.queries.map(
-      ({ consistency, input, latest, name }): StreamQuery => [name, input, latest ? "linearizable" : consistency],
-    );
+    const queries = request.queries.map(streamQueryOf);
     const [[name, input, consistency]] = queries as [StreamQuery];
     const begun = runtime.now();
-    let silence: number | undefined;
+    let answeredAt: number | undefined;
     const maxSilence = () => {
       if (request.unanswered.size > 0) return request.busyTimeout;
+      answeredAt ??= runtime.now();
       // A query that was slow at first will hold its member again. The default leaves room for the heartbeats.
-      silence ??= Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, Math.ceil(2 * (runtime.now() - begun)));
-      return Math.max(silence, request.slowSilence);
+      const atFirst = runtime.now() - answeredAt < DELAY_WINDOW_MS ? Math.ceil(2 * (answeredAt - begun)) : 0;
+      return Math.max(DEFAULT_ATTEMPT_TIMEOUT, attemptTimeout, atFirst, request.silences.longest);
     };
     const isShared = this.route === "shared";
     return {
@@ -216,11 +245,13 @@ export class LiveStream {
       if (request !== this.#request || request.replaced.signal.aborted) break;
       request.lastEventAt = runtime.now();
       if (event === SLOW_EVENT) {
-        request.slowSilence = Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), request.busyTimeout);
+        request.silences.record(Math.min(HEARTBEAT_MS + (decodeEvent(data) as number), request.busyTimeout));
         continue;
       }
       const query = request.queries[Number(id)];
-      if (data !== "" && query?.stream === this) this.#onEvent(request, query, event, data);
+      const payload = event === UNCHANGED_EVENT ? query?.latest : data;
+      if (payload && query?.stream === this) this.#onEvent(request, query, event, payload);
+      this.#pauseOrResume();
       if (request.unanswered.size === 0 || request.lastEventAt >= settledAt) this.#settle(request);
     }
     return ENDED;
@@ -268,6 +299,11 @@ export class LiveStream {
   }
 }
 
+/** A resumed query is linearizable, so its first result is not older than any from another member. */
+function streamQueryOf({ consistency, input, latest, name }: LiveQuery): StreamQuery {
+  return latest === undefined ? [name, input, consistency] : [name, input, "linearizable", digestOf(bytesOf(latest))];
+}
+
 /** After a result, the URL is known to be right. A proxy's error is then temporary, unless the login has expired. */
 function isRetried({ latest }: LiveQuery, failure: Failure): boolean {
   return isTransient(failure) || (latest !== undefined && failure.error === NOT_FROM_REPLICA);
@@ -278,8 +314,12 @@ export function queryPathOf(prefix: string, name: string, consistency: StreamQue
 }
 
 export function decodeEvent(base64: string): unknown {
+  return decodeData(bytesOf(base64));
+}
+
+function bytesOf(base64: string): Uint8Array {
   const text = atob(base64);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
-  return decodeData(bytes);
+  return bytes;
 }

@@ -5,9 +5,18 @@ import { expectKnownFields } from "../../machine/machine.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { checkTimeout } from "../../replica/calls/limits.js";
 import { checkToken } from "../headers.js";
-import { type Credentials, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type Fetch } from "./endpoints.js";
+import { type Credentials, DEFAULT_ATTEMPT_TIMEOUT, type Endpoints, type Fetch, type Page } from "./endpoints.js";
 
-const FIELDS = ["token", "headers", "credentials", "timeout", "attemptTimeout", "maxPending", "fetch"];
+const FIELDS = [
+  "token",
+  "headers",
+  "credentials",
+  "timeout",
+  "attemptTimeout",
+  "maxPending",
+  "fetch",
+  "pauseWhenHidden",
+];
 const CREDENTIALS: readonly unknown[] = [undefined, "omit", "same-origin", "include"];
 const MAX_ATTEMPT_TIMEOUT = 3_600_000;
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
@@ -32,6 +41,11 @@ export interface ClientOptions {
   readonly maxPending?: number | undefined;
   /** In place of the global function, such as one that presents a certificate. */
   readonly fetch?: Fetch | undefined;
+  /**
+   * Closes the connection of the live queries while the page is hidden, and catches up when it is shown again. Over HTTP/1.1, all tabs of a
+   * site share six connections. It has no effect outside a page. Default false.
+   */
+  readonly pauseWhenHidden?: boolean | undefined;
 }
 
 /** @throws {TypeError | RangeError} for a bad URL or option */
@@ -55,6 +69,7 @@ export function endpointsOf(
     headers: async () => (typeof headers === "function" ? { ...fixed, ...checkHeaders(await headers()) } : fixed),
     attemptTimeout,
     runtime,
+    page: options.pauseWhenHidden === true ? (globalThis as { document?: Page }).document : undefined,
   };
 }
 
@@ -79,6 +94,8 @@ function checkOptions(options: ClientOptions): void {
   expectWhole("attemptTimeout", options.attemptTimeout ?? 1, 1, MAX_ATTEMPT_TIMEOUT);
   expectWhole("maxPending", options.maxPending ?? 1, 1, Number.MAX_SAFE_INTEGER);
   expectFunction("fetch", options.fetch);
+  if (typeof (options.pauseWhenHidden ?? false) !== "boolean")
+    throw new TypeError(`pauseWhenHidden is ${kindOf(options.pauseWhenHidden)}: give true or false`);
   if (!CREDENTIALS.includes(options.credentials))
     throw new TypeError(`credentials is ${kindOf(options.credentials)}: give "omit", "same-origin" or "include"`);
 }

@@ -30,11 +30,19 @@ export const FAILURE_EVENT = "failure";
 export const RENEW_EVENT = "renew";
 /** A query of a shared stream is slow. The event's data is the ms by which its later runs may delay a heartbeat. */
 export const SLOW_EVENT = "slow";
-/** A slow run counts for this long. Afterwards, a frozen member is detected as quickly as before it. */
-export const SLOW_WINDOW_MS = 60_000;
+/** Takes the place of a query's first result, if the client has that result already. */
+export const UNCHANGED_EVENT = "unchanged";
 
-/** The input is in CBOR. The query's position in the request is the id of its events. */
-export type StreamQuery = readonly [name: string, input: Uint8Array, consistency: "linearizable" | "local"];
+/**
+ * The input is in CBOR. The query's position in the request is the id of its events. The digest names the client's latest result; a member
+ * of 0.4.0 ignores it.
+ */
+export type StreamQuery = readonly [
+  name: string,
+  input: Uint8Array,
+  consistency: "linearizable" | "local",
+  digest?: Uint8Array,
+];
 
 /** The input is in CBOR. */
 export type BatchCommand = readonly [sequence: number, name: string, input: Uint8Array, key: string | null];

@@ -59,9 +59,11 @@ it.each([
 });
 
 it("a stream reports a slow query, also to a watcher who gets the stored result", async () => {
-  const { watch } = await serve();
+  const { clock, watch } = await serve();
   expect(await watch(1, ["block", 100])).toEqual([100]);
   for (const _ of ["first", "second"]) expect(await watch(2, ["block", 300])).toEqual(["slow", 300]);
+  await clock.sleep(61_000);
+  expect(await watch(1, ["block", 300])).toEqual([300]);
 });
 
 it("a slow query does not use up the time of the others in its stream", async () => {

@@ -15,6 +15,9 @@ import type { QueuedMachine } from "../../state/queued-machine.js";
 import { Throttle } from "../throttle.js";
 
 const SLICE_MS = 2;
+/** Behind a backlog of commands, slices are rare. So a slice may last this share of its wait in the machine's queue, up to a limit. */
+const BACKLOG_SHARE = 0.25;
+const MAX_SLICE_MS = 20;
 /** A user waits for a first result as for an ordinary query, and after a failover thousands do so at once. */
 const FIRST_RESULTS_SHARE = 0.5;
 /** The most that each further watcher is charged for a result, because its tick has other work too. */
@@ -26,6 +29,13 @@ interface Lane<Item> {
   /** With the time at which each began to wait. */
   readonly items: Map<Item, number>;
   readonly throttle: Throttle;
+}
+
+interface Slice<Item> {
+  readonly lane: Lane<Item>;
+  readonly rest: Iterator<[Item, number]>;
+  readonly begun: number;
+  readonly ms: number;
 }
 
 export interface RefreshQueueOptions<Item> {
@@ -80,34 +90,43 @@ export class RefreshQueue<Item> {
   /** Gives a slice to the next lane that has both items and time. */
   #serveFrom(position: number): void {
     if (this.#state === "closed") return;
-    const { queue, runtime } = this.options;
     const inTurn = [...this.#order.slice(position), ...this.#order.slice(0, position)];
     const waiting = inTurn.filter(({ items }) => items.size > 0);
     const lane = waiting.find(({ throttle }) => throttle.delay === 0);
     this.#state = lane === undefined ? "idle" : "busy";
-    if (lane !== undefined) queue.run(() => this.#runSlice(lane, lane.items.entries(), runtime.now()));
+    if (lane !== undefined) this.#queueSlice(lane);
     else if (waiting.length > 0) {
       const delay = Math.min(...waiting.map(({ throttle }) => throttle.delay));
-      this.#cancelTimer = runtime.after(delay, () => this.#serveFrom(0));
+      this.#cancelTimer = this.options.runtime.after(delay, () => this.#serveFrom(0));
     }
   }
 
+  #queueSlice(lane: Lane<Item>): void {
+    const { queue, runtime } = this.options;
+    const queuedAt = runtime.now();
+    queue.run(() => {
+      const begun = runtime.now();
+      const ms = Math.min(Math.max(SLICE_MS, BACKLOG_SHARE * (begun - queuedAt)), MAX_SLICE_MS);
+      return this.#runSlice({ lane, rest: lane.items.entries(), begun, ms });
+    });
+  }
+
   /** Runs at least one item. It is synchronous as long as the queries are. */
-  #runSlice(lane: Lane<Item>, rest: Iterator<[Item, number]>, begun: number): MaybePromise<void> {
+  #runSlice(slice: Slice<Item>): MaybePromise<void> {
+    const { begun, lane, ms, rest } = slice;
     const { refresh, runtime } = this.options;
-    const isOver = () => runtime.now() - begun >= SLICE_MS;
+    const isOver = () => runtime.now() - begun >= ms;
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
       const [item, since] = next.value;
       this.delete(item);
       const running = refresh(item, lane === this.#lanes.all ? begun - since : undefined);
-      if (isPromise(running))
-        return running.then(() => (isOver() ? this.#endSlice(lane, begun) : this.#runSlice(lane, rest, begun)));
+      if (isPromise(running)) return running.then(() => (isOver() ? this.#endSlice(slice) : this.#runSlice(slice)));
       if (isOver()) break;
     }
-    this.#endSlice(lane, begun);
+    this.#endSlice(slice);
   }
 
-  #endSlice(lane: Lane<Item>, begun: number): void {
+  #endSlice({ begun, lane }: Slice<Item>): void {
     const { runtime } = this.options;
     const ended = runtime.now();
     const maxDeliveryMs = Math.max(0, this.#deliveries - 1) * MAX_MS_PER_WATCHER;

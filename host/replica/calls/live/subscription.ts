@@ -2,12 +2,11 @@
 
 import { equalBytes } from "../../../base/bytes.js";
 import type { Reservation } from "../../../base/memory-budget.js";
-import { RecentMaximum } from "../../../base/recent-maximum.js";
-import { SLOW_WINDOW_MS } from "../../../client/replica/protocol.js";
 import type { Machine } from "../../../machine/machine.js";
 import type { CallTags } from "../../../machine/tags.js";
 import { FREE_BYTES, noRoomError } from "../delivery.js";
 import type { EncodedQuery } from "../queries.js";
+import { RecentDelays } from "./recent-delays.js";
 
 /** A run of this length is slow. */
 const SLOW_MS = 250;
@@ -39,7 +38,7 @@ export class Subscription {
   /** The version that the tags come from. */
   taggedBy: Machine | undefined;
   #result: WatchResult | undefined;
-  #slowRuns: RecentMaximum | undefined;
+  #slowRuns: RecentDelays | undefined;
 
   /** @param callerKey undefined without a caller */
   constructor(
@@ -54,13 +53,13 @@ export class Subscription {
 
   add(watcher: Watcher): void {
     this.watchers.add(watcher);
-    const slowMs = this.#slowRuns?.value ?? 0;
+    const slowMs = this.#slowRuns?.longest ?? 0;
     if (slowMs > 0) watcher.onSlow?.(slowMs);
   }
 
   recordRun(ms: number, clock: { now(): number }): void {
     if (ms < SLOW_MS) return;
-    this.#slowRuns ??= new RecentMaximum(clock, SLOW_WINDOW_MS);
+    this.#slowRuns ??= new RecentDelays(clock);
     this.#slowRuns.record(ms);
     for (const watcher of this.watchers) watcher.onSlow?.(ms);
   }

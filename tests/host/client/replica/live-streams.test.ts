@@ -1,6 +1,6 @@
 /** The stream that carries a client's live queries. */
 
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import type { WatchOptions } from "../../../../host/client/replica/index.js";
 import {
   FAILURE_EVENT,
@@ -131,6 +131,57 @@ it.each([
   expect([asked(), log]).toEqual(["aa", [true, 1]]);
   await pass(200);
   expect([asked(), log]).toEqual(["aab", [true, 1, false]]);
+});
+
+it("forgets a slow run after a minute", async () => {
+  const { asked, client, last } = scriptedClient((request) => request.begin());
+  follow(client.watch.one);
+  await pass(4000);
+  last().event(undefined, 32_000, SLOW_EVENT).event(0, 1);
+  for (let seconds = 0; seconds < 62; seconds++, await pass(1000)) last().write(":\n\n");
+  expect(asked()).toBe("a");
+  await pass(2600);
+  expect(asked()).toBe("ab");
+});
+
+/** @returns a function that hides or shows the page */
+function stubPage(): (hidden: boolean) => Promise<unknown> {
+  const page = new EventTarget();
+  vi.stubGlobal("document", page);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  return (hidden) => {
+    Object.assign(page, { hidden }).dispatchEvent(new Event("visibilitychange"));
+    return pass(10);
+  };
+}
+
+it("stays open in a hidden page by default", async () => {
+  const setHidden = stubPage();
+  const { client, last } = scriptedClient(answerAll);
+  const { log } = follow(client.watch.one);
+  await setHidden(true);
+  last().event(0, "newer");
+  await pass(10);
+  expect(log).toEqual([true, "one", "newer"]);
+});
+
+it("with pauseWhenHidden, opens in a hidden page only for first results", async () => {
+  const setHidden = stubPage();
+  const { asked, client, last, requests } = scriptedClient(answerAll, { pauseWhenHidden: true });
+  const one = follow(client.watch.one);
+  await pass(10);
+  await setHidden(true);
+  await pass(60_000);
+  expect([asked(), openOf(requests), one.log]).toEqual(["a", [], [true, "one", false]]);
+  const two = follow(client.watch.two);
+  await pass(10);
+  one.leave();
+  await pass(10);
+  expect([asked(), openOf(requests)]).toEqual(["aa", []]);
+  await setHidden(false);
+  last().event(0, "newer");
+  await pass(10);
+  expect([asked(), two.log]).toEqual(["aaa", [true, "two", false, true, "newer"]]);
 });
 
 it("leaves a member whose heartbeats stop", async () => {
