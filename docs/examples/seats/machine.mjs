@@ -5,6 +5,7 @@ import * as v from "valibot";
 export const SEATS = [..."ABCDEFGH"].flatMap((row) => Array.from({ length: 12 }, (_, at) => row + (at + 1)));
 const HOLD_MS = 20_000;
 const holdOf = (state, buyer) => [...state.holds.values()].find((hold) => hold.buyer === buyer);
+const tagsOf = ({ buyer, seats }) => [`buyer/${buyer}`, ...seats.map((seat) => `row/${seat[0]}`)];
 
 export const seats = defineMachine({
   name: "seats",
@@ -35,20 +36,23 @@ export const seats = defineMachine({
       return id;
     },
     paid(state, id) {
-      if (!state.holds.has(id)) return "expired";
+      if (!state.holds.has(id)) return { status: "expired" };
       const { buyer, seats } = state.holds.get(id);
       state.holds.delete(id);
       for (const seat of seats) state.seats.set(seat, "sold");
       state.tickets.set(buyer, [...(state.tickets.get(buyer) ?? []), ...seats]);
       state.outbox.set(id, { id, to: buyer, seats });
-      return "sold";
+      return { status: "sold", buyer, seats };
     },
     expire(state, _, { now }) {
+      const expired = [];
       for (const [id, hold] of state.holds) {
         if (hold.until > now) break;
         state.holds.delete(id);
         for (const seat of hold.seats) state.seats.set(seat, "free");
+        expired.push(hold);
       }
+      return expired;
     },
     mailed: (state, id) => state.outbox.delete(id),
   },
@@ -57,6 +61,16 @@ export const seats = defineMachine({
     free: (state) => [...state.seats.values()].filter((status) => status === "free").length,
     mine: (state, _, { caller }) => ({ caller, hold: holdOf(state, caller), tickets: state.tickets.get(caller) ?? [] }),
     nextMail: (state) => state.outbox.values().next().value,
+  },
+  // A command reruns only the live queries that share a tag with it, and `free`, which has no entry.
+  tags: {
+    row: (letter) => [`row/${letter}`],
+    mine: (_, { caller }) => [`buyer/${caller}`],
+    nextMail: () => ["outbox"],
+    hold: (seats, { caller }) => tagsOf({ buyer: caller, seats }),
+    paid: (_, { result }) => (result.status === "sold" ? [...tagsOf(result), "outbox"] : []),
+    expire: (_, { result }) => result.flatMap(tagsOf),
+    mailed: () => ["outbox"],
   },
   due: { expire: (state) => state.holds.values().next().value?.until },
 });

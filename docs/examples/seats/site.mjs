@@ -29,5 +29,6 @@ export async function serveSite(replica, request, response) {
   if (pathname !== `/webhook/${process.env.WEBHOOK_SECRET}`) return response.writeHead(404).end();
   const event = await json(request);
   // Without the key, the second delivery would find no hold, and the provider would refund a sold seat.
-  response.end(await replica.commands.paid(event.hold, { key: event.id }));
+  const { status } = await replica.commands.paid(event.hold, { key: event.id });
+  response.end(status);
 }

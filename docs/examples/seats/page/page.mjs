@@ -4,7 +4,7 @@ import { connect, RaftError } from "metalraft/client";
 const PRICE = 24;
 const { OUTSIDE, SEATS, SITES } = globalThis.SETTINGS;
 const others = SITES.filter((site) => site !== location.origin).map((site) => `${site}/api`);
-const client = connect(["/api", ...others], { credentials: "include", timeout: 15_000 });
+const client = connect(["/api", ...others], { credentials: "include", pauseWhenHidden: true, timeout: 15_000 });
 const element = (id) => document.getElementById(id);
 
 const [statuses, chosen] = [new Map(), new Set()];
