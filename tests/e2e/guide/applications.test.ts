@@ -55,3 +55,29 @@ test("applications.md: a logout ends the live queries of one session, and a ban 
   const output = await reader.run(snippet("applications", "checkAccess"), program);
   for (const id of ["phone", "ada"]) expect(output).toContain(`${id} revoked Please log in again false`);
 });
+
+test("applications.md: clients spread over the members, and follow a query with tags", async () => {
+  const block = (phrase: string) => snippet("applications", phrase);
+  const program = `
+    import { connect } from "metalraft/client";
+    import { callHandler, defineMachine, startReplica } from "metalraft/replica";
+    const replica = await startReplica(chat);
+    const handler = callHandler(replica, { calls: true });
+    const urls = ["http://a.example", "http://b.example", "http://c.example"], asked = new Set();
+    globalThis.fetch = (url, init) => asked.add(new URL(url).origin) && handler(new Request(url, init));
+    async function visit(client, room) {
+      const live = client.watch.messages(room);
+      await live.next();
+      await client.commands.post({ room, text: "hello" });
+      console.log(room, ...(await live.next()).value);
+      client.close();
+    }
+    for (let room = 0; room < 100 && asked.size < 3; room++) { ${block("shuffled")} await visit(client, room); }
+    console.log(asked.size, "members");
+    globalThis.document = Object.assign(new EventTarget(), { baseURI: urls[0] });
+    ${block("pauseWhenHidden")}
+    await visit(client, "tab");
+    await replica.stop();`;
+  const output = await new Reader().run(block('name: "chat"'), program);
+  for (const line of ["0 hello", "3 members", "tab hello"]) expect(output).toContain(line);
+});
