@@ -11,8 +11,8 @@ import type { AccessPolicy } from "../../server/replica/access.js";
 import type { Call } from "../../wasm-machine/schema.js";
 import type { TypedMachine } from "../../wasm-machine/wasm-machine.js";
 
-/** From dist/host/cli/machine/. host/tools/bundle.mjs writes the files. */
-const FILES = new URL("../../../../build/program/", import.meta.url);
+/** From the sources, and from dist/. host/tools/bundle.mjs writes the files. */
+const FILES = new URL(`${import.meta.url.endsWith(".ts") ? "" : "../"}../../../build/program/`, import.meta.url);
 const PAGE = [
   ["/", "page.html", "text/html"],
   ["/page.js", "page.js", "text/javascript"],

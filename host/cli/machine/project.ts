@@ -5,6 +5,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, write
 import { basename, join } from "node:path";
 import { Command, Option } from "#included/commander";
 import { buildMachine } from "../../wasm-machine/compile.js";
+import { Compiler } from "../../wasm-machine/compiler/assemblyscript.js";
 import { headerOf } from "../../wasm-machine/compiler/bindings.js";
 import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 import { askLine } from "../flags/ask-line.js";
@@ -86,8 +87,10 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   await naming(component, async () => checkComponentDirectory(component));
   const previous = flags.previous ?? project.runningMachine;
   const running = previous === undefined ? undefined : readMachine(previous);
-  const built = await naming(source, () => (running ? buildNextVersion(source, running) : buildMachine(source)));
+  // A missing file or compiler is reported before the questions.
+  await naming(source, () => Compiler.for(source));
   const wifi = await askForWifi(project, flags);
+  const built = await naming(source, () => (running ? buildNextVersion(source, running) : buildMachine(source)));
 
   const { bytes } = built;
   const file = readMachineFile(bytes);

@@ -8,7 +8,7 @@ const VIEWPORT = { width: 360, height: 740 };
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 120_000;
 
-/** Opens the page, and logs in: first with a wrong token. */
+/** Opens the page, and logs in: with a wrong token, with the right one, and by a link. */
 export async function openPhone(url: string, token: string) {
   const browser = await chromium.launch({ executablePath: chromiumPath() ?? "" });
   onTestFinished(() => browser.close());
@@ -23,6 +23,11 @@ export async function openPhone(url: string, token: string) {
   await page.getByText("The token is wrong.").waitFor();
   await logIn(token);
   await page.getByText("Live", { exact: true }).waitFor();
+  await page.evaluate("localStorage.clear()");
+  await page.goto("about:blank");
+  await page.goto(`${url}/#token=${token}`);
+  await page.getByText("Live", { exact: true }).waitFor();
+  expect(page.url()).toBe(`${url}/`);
   return {
     page,
     /** Fills in the form of a call that may be repeated, and sends it until its output has a text. */

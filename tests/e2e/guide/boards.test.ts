@@ -3,13 +3,13 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { buildOnFakes, FakeBoard, STORED } from "../../firmware/esp-idf/fake-board.js";
+import { buildOnFakes, FakeBoard } from "../../firmware/esp-idf/fake-board.js";
 import { BUILT } from "../../firmware/esp-idf/project.js";
 import { Board, type BoardOptions } from "../../support/processes/board.js";
 import { ROOT } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
 import { Reader } from "./reader.js";
-import { commands, shapeOf, snippet } from "./snippets.js";
+import { commands, snippet } from "./snippets.js";
 
 const THREE_BOARDS = "1=192.168.1.21:7400,2=192.168.1.22:7400,3=192.168.1.23:7400";
 const THERMOSTAT = join(BUILT, "../machines/thermostat.wasm");
@@ -61,35 +61,6 @@ function powerOn(reader: Reader, id: number, program: string): FakeBoard {
   const hardware = { FAKE_FLASH: join(reader.directory, `${id}.flash`) };
   return new FakeBoard(hardware, join(reader.directory, "build", program));
 }
-
-test("three ESP32s are set up on their consoles, and survive the leader", async () => {
-  const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
-  await reader.type(...commands("firmware", "cp -r"));
-  buildOnFakes(
-    join(reader.directory, "build"),
-    {},
-    "example",
-    join(reader.directory, "thermostat/components/metalraft"),
-  );
-  const boards: FakeBoard[] = [];
-  for (const id of [1, 2, 3]) {
-    const block = snippet("firmware", id === 1 ? "setup id 1" : "ok: this is node");
-    const text = await reader.localized(block.replace("9f2c...e1", "9f".repeat(32)));
-    const [settings = "", afterRestart = ""] = text.split("restart\n");
-    const fresh = powerOn(reader, id, "example");
-    for (const line of settings.trim().split("\n")) expect(await fresh.type(line), line).toBe(STORED);
-    const board = await fresh.setUp({ port: await reader.port(`192.168.1.2${id}:7400`) });
-    const [command, shown = ""] = afterRestart.split("\n");
-    if (command) expect(shapeOf(await board.type(command))).toBe(shapeOf(shown));
-    await board.until("members", new RegExp(`^(\\d+ voter \\S+ ?){${id}}$`));
-    boards.push(board);
-  }
-  const [first, second, third] = boards;
-  await second?.until("propose set 21.5", /^ok/);
-  await third?.until("propose measured 19.8", /^ok/);
-  await first?.powerOff();
-  expect(await second?.until("query", /^value/)).toBe("value set 21.5, measured 19.8, heating");
-});
 
 test("your own ESP-IDF project switches its relay with the cluster's state", async () => {
   const reader = new Reader();

@@ -29,14 +29,17 @@ test.skipIf(rootOf("WAMR") === undefined)(
     const at = (path: string) => join(project, path);
     await installInto(project, at((await pack(project)).archive));
     symlinkSync(resolve("node_modules/assemblyscript"), at("node_modules/assemblyscript"));
-    const build = (source: string, flags: string) => {
-      const args = ["machine", "build", resolve(`firmware/wasm/test/${source}`), ...flags.split(" ")];
+    const build = (source: string, flags: string, command = "build") => {
+      const args = ["machine", command, resolve(`firmware/wasm/test/${source}`), ...flags.split(" ")];
       const main = at("node_modules/metalraft/dist/host/cli/main.js");
       const { stderr, stdout } = spawnSync(process.execPath, [main, ...args], { cwd: project, encoding: "utf8" });
       return stdout + stderr;
     };
     const dependencies = () => Object.keys(parse(readFileSync(at("c/idf_component.yml"), "utf8")).dependencies);
 
+    expect(build("tally-1.ts", "p --wifi home --wifi-password secret", "project")).toContain("room to grow");
+    for (const file of [".gitignore", "main/Kconfig.projbuild", "partitions.csv", "sdkconfig.defaults.esp32c3"])
+      expect(existsSync(at(`p/${file}`)), file).toBe(true);
     expect(build("tally-1.ts", "--component .")).toContain("it has other files");
     expect(build("tally-1.ts", "--engine wasm2c")).toContain("--engine needs --component");
     expect(build("kinds.ts", "--component c")).toMatch(

@@ -5,6 +5,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { type BoardMemberOptions, startBoardMember } from "../../../../host/boards/board-member.js";
+import { serveMachine } from "../../../../host/cli/machine/serve.js";
 import { serveReplica } from "../../../../host/server/index.js";
 import { ignorePauses } from "../../../support/clocks.js";
 import { CliProcess, eventually, runCli, temporaryDirectory } from "../../../support/processes/harness.js";
@@ -117,4 +118,21 @@ it("machine serve keeps its id across a restart, and needs a token beyond loopba
     expect(await gateway.ended).toMatchObject({ code: 0 });
   }
   expect(first.node.members()).toHaveLength(2);
+});
+
+it("machine deploy of a source asks before it loses values, and repeats no version", { timeout: 300_000 }, async () => {
+  const { address, directory, start } = await site();
+  const member = await start(1, { members: { 1: address(1) } });
+  const untyped = member as unknown as Parameters<typeof serveMachine>[0];
+  const served = await serveMachine(untyped, "tally", { listen: address(2) }, () => ["too large for a chip"]);
+  onTestFinished(() => served.stop());
+  const source = join(directory, "other.ts");
+  writeFileSync(source, "let other = 0; export function up(): i32 { return ++other; }");
+  const deploy = async (...flags: string[]) => {
+    const { stderr } = await runCli(["machine", "deploy", source, "--node", address(2), ...flags]);
+    return `${stderr}version ${member.version}`;
+  };
+  expect(await deploy()).toMatch(/its value is lost.*--yes.*version 1$/s);
+  expect(await deploy("--yes")).toMatch(/warning: too large for a chip.*version 2$/s);
+  expect(await deploy()).toMatch(/has not changed.*version 2$/s);
 });
