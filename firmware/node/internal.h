@@ -114,8 +114,9 @@ void mr_wire_send(mr_node *node, uint32_t to, const uint8_t *message, uint32_t l
 void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc);
 /* The response to a request, without a payload. */
 mr_rpc mr_wire_response(const mr_node *node, const mr_rpc *request, int32_t status);
-/* The message in the received datagram; NULL if there is none for this node. */
-const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length);
+/* The message in the received datagram; NULL if there is none for this node.
+ * If the datagram answers a challenge of this node, `*authenticated` is set to its sender. */
+const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length, uint32_t *authenticated);
 /* Counts the received datagram as dropped. */
 void mr_wire_drop(mr_node *node, const char *reason);
 /* Starts the handshakes that sealed datagrams need, and logs drops now and then. */
@@ -230,11 +231,10 @@ void mr_forwarder_stop(mr_node *node);
 uint64_t mr_join_tick(mr_node *node, uint64_t now);
 void mr_join_receive(mr_node *node, const mr_rpc *rpc);
 void mr_join_stop(mr_node *node);
-int mr_join_is_searching(const mr_node *node);
 /* The source of the last datagram has proved the key, in response to this node's challenge. */
 void mr_join_authenticated(mr_node *node, uint32_t peer);
-/* The first step of a tick: it may restart the node, and it ends the probe of a node that cannot search before anything is sent. */
-void mr_join_create_if_due(mr_node *node);
+/* Whether the search of `create` has ended without finding a member. */
+int mr_join_may_create(const mr_node *node);
 
 /* rpc_server.c */
 

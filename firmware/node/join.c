@@ -27,8 +27,6 @@ static int has_log(const mr_node *node) { return node->core.state->members != 0 
 
 static int can_search(const mr_node *node) { return node->options.aead != NULL && node->platform->broadcast != NULL; }
 
-int mr_join_is_searching(const mr_node *node) { return node->join.state == MR_JOIN_SEARCHING || node->join.state == MR_JOIN_PROBING; }
-
 static void enter(mr_node *node, mr_join_state state, uint32_t target) {
   node->join.state = state;
   node->join.target = target;
@@ -71,23 +69,8 @@ static void complete(mr_node *node, metalraft_outcome outcome, int32_t status) {
   node->join.done(node->join.context, &completion);
 }
 
-/* The core takes initial members only at its start, so the node starts again. Flash has the member from then on. */
-void mr_join_create_if_due(mr_node *node) {
-  if (!node->running || node->join.state != MR_JOIN_PROBING || mr_node_now(node) < node->join.deadline || has_log(node)) return;
-  uint64_t members[(METALRAFT_CONFIGURATION_SIZE + METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS + 7) / 8] = {0};
-  metalraft_core *core = node->core.core;
-  mr_node_options options = node->options;
-  mr_node_done *done = node->join.done;
-  void *context = node->join.context;
-  options.bootstrap = (const uint8_t *)members;
-  options.bootstrap_length =
-      mr_configuration_add((uint8_t *)members, sizeof members, options.plan.id, METALRAFT_MEMBER_ROLE_VOTER, node->join.own_address);
-  node->join.state = MR_JOIN_IDLE;
-  mr_node_stop(node);
-  const int has_started = mr_node_start(node, core, node->platform, &options) == 0;
-  node->join.done = done;
-  node->join.context = context;
-  complete(node, has_started ? METALRAFT_DONE : METALRAFT_UNKNOWN, has_started ? METALRAFT_STATUS_OK : METALRAFT_STATUS_STOPPED);
+int mr_join_may_create(const mr_node *node) {
+  return node->running && node->join.state == MR_JOIN_PROBING && mr_node_now(node) >= node->join.deadline && !has_log(node);
 }
 
 static void send_request(mr_node *node) {

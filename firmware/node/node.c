@@ -112,9 +112,10 @@ static void take_rpc(mr_node *node, const mr_rpc *rpc) {
 }
 
 static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length) {
-  uint32_t length;
+  uint32_t length, authenticated = 0;
   mr_rpc rpc;
-  const uint8_t *message = mr_wire_open(node, datagram_length, &length);
+  const uint8_t *message = mr_wire_open(node, datagram_length, &length, &authenticated);
+  if (authenticated != 0) mr_join_authenticated(node, authenticated);
   if (message == NULL) return;
   node->counts.messages_in++;
   if (mr_rpc_is_rpc(message)) {
@@ -170,8 +171,30 @@ static uint64_t advance_requests(mr_node *node, uint64_t now) {
   return due;
 }
 
+/* The core takes initial members only at its start, so the node starts again. Not inlined: other ticks do without its stack. */
+__attribute__((noinline)) static void create_cluster(mr_node *node) {
+  uint64_t members[(METALRAFT_CONFIGURATION_SIZE + METALRAFT_MEMBER_SIZE + METALRAFT_BOARD_ADDRESS + 7) / 8] = {0};
+  metalraft_core *core = node->core.core;
+  mr_node_options options = node->options;
+  mr_node_done *done = node->join.done;
+  void *context = node->join.context;
+  mr_completion completion = {.outcome = METALRAFT_DONE};
+  options.bootstrap = (const uint8_t *)members;
+  options.bootstrap_length =
+      mr_configuration_add((uint8_t *)members, sizeof members, options.plan.id, METALRAFT_MEMBER_ROLE_VOTER, node->join.own_address);
+  node->join.state = MR_JOIN_IDLE;
+  node->platform->locate(node->platform->context, 0, NULL, 0);
+  mr_node_stop(node);
+  if (mr_node_start(node, core, node->platform, &options) != 0) {
+    completion.outcome = METALRAFT_UNKNOWN;
+    completion.status = METALRAFT_STATUS_STOPPED;
+  }
+  done(context, &completion);
+}
+
 int32_t mr_node_tick(mr_node *node) {
-  mr_join_create_if_due(node);
+  /* First, so that a node that cannot search never tries to. */
+  if (mr_join_may_create(node)) create_cluster(node);
   const mr_platform *platform = node->platform;
   const uint64_t now = mr_node_now(node);
   uint32_t taken = 0;

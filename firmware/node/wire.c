@@ -34,7 +34,7 @@ void mr_wire_send_rpc(mr_node *node, const mr_rpc *rpc) {
   }
   const uint32_t bytes = mr_frame_wrap(node->datagram, sizeof node->datagram, message, length);
   if (rpc->is_response) platform->reply(platform->context, node->datagram, bytes);
-  else if (mr_join_is_searching(node)) platform->broadcast(platform->context, 0, node->datagram, bytes);
+  else if (node->join.state != MR_JOIN_CONTACTING) platform->broadcast(platform->context, 0, node->datagram, bytes);
   else platform->send(platform->context, 0, node->datagram, bytes);
 }
 
@@ -62,7 +62,7 @@ static const uint8_t *drop(mr_node *node, const char *reason) {
   return NULL;
 }
 
-static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *message_length) {
+static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *message_length, uint32_t *authenticated) {
   const mr_platform *platform = node->platform;
   mr_aead_opened opened;
   const mr_aead_result result = mr_aead_open(node->options.aead, node->datagram, length, &opened);
@@ -70,7 +70,7 @@ static const uint8_t *open_sealed(mr_node *node, uint32_t length, uint32_t *mess
   if (result == MR_AEAD_UNKNOWN) mr_aead_want(node->options.aead, platform->last_sender(platform->context));
   else if (opened.reply_length > 0) platform->reply(platform->context, opened.reply, opened.reply_length);
   if (opened.proof != MR_AEAD_NO_PROOF) mr_routes_heard(node, &opened);
-  if (opened.proof == MR_AEAD_ROUND_TRIP) mr_join_authenticated(node, opened.from);
+  if (opened.proof == MR_AEAD_ROUND_TRIP) *authenticated = opened.from;
   if (result != MR_AEAD_MESSAGE) return NULL;
   if (opened.length > node->options.plan.max_message) return drop(node, mr_frame_text(MR_FRAME_OVERSIZED));
   const int is_own = opened.length >= METALRAFT_HEADER_SIZE &&
@@ -101,12 +101,12 @@ static int is_for_this_node(const mr_node *node, const uint8_t *message, uint32_
   return to == node->options.plan.id || (to == 0 && is_discovery(message, length));
 }
 
-const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length) {
+const uint8_t *mr_wire_open(mr_node *node, uint32_t length, uint32_t *message_length, uint32_t *authenticated) {
   const int is_sealed = mr_aead_is_sealed(node->datagram, length);
   if (is_sealed && node->options.aead == NULL) {
     return drop(node, "encrypted, and this node has no key: give all members the same");
   }
-  const uint8_t *message = is_sealed ? open_sealed(node, length, message_length) : open_plain(node, length, message_length);
+  const uint8_t *message = is_sealed ? open_sealed(node, length, message_length, authenticated) : open_plain(node, length, message_length);
   if (message == NULL) return NULL;
   if (!is_for_this_node(node, message, *message_length)) {
     return drop(node, "of another cluster, or for another node: if addresses have changed, set `members`");
