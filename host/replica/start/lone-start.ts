@@ -51,7 +51,7 @@ export class LoneStart {
 
   /** Call this when the replica leads. Without the old version's code it can serve nothing, so a failed migration fails the start. */
   async finish(): Promise<void> {
-    const { heartbeat, interpreter, machine, node, notice, runtime, signal } = this.context;
+    const { heartbeat, interpreter, node, notice, runtime, signal } = this.context;
     const { versions } = interpreter;
     while (versions.lacksCode && this.isAlone && !signal.aborted) {
       if (this.#migrationFailure !== undefined) throw new Error(this.#migrationFailure);
@@ -61,11 +61,11 @@ export class LoneStart {
     versions.expectCode();
     const hasReplayed = this.#replayed.size + this.#skipped.size > 0;
     if (hasReplayed) notice({ kind: "history-replayed", message: this.#describeReplay() });
-    // The next edit may drop `previous`, which a replay of its log would need.
-    const mayLosePrevious = this.options.isDevelopment && machine.previous !== undefined && machine.isDurable !== true;
+    // Any start in development may bring an edit, or drop `previous`.
+    const changedAt = Math.max(interpreter.changedAt, interpreter.journal.last);
+    const hasOldLog = this.options.isDevelopment && changedAt > node.status.snapshotIndex;
     // The node emits a notice if the snapshot fails.
-    if (hasReplayed || mayLosePrevious || versions.hasPassedUnknownVersion)
-      await node.snapshot().catch(() => undefined);
+    if (hasReplayed || hasOldLog || versions.hasPassedUnknownVersion) await node.snapshot().catch(() => undefined);
   }
 
   #describeReplay(): string {
