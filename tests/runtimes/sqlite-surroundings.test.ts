@@ -1,0 +1,46 @@
+/** SQLite replicas with an ORM that queues its statements, in a container, and when data must be erased. */
+
+import { spawnSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { snippet } from "../e2e/guide/snippets.js";
+import { projectWithPrograms, run } from "./programs.js";
+
+const PACKAGES = Object.fromEntries(
+  ["better-sqlite3", "kysely"].map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]),
+);
+const UNSHARE = ["--map-root-user", "--mount"];
+const hasNamespaces = spawnSync("unshare", [...UNSHARE, "true"]).status === 0;
+/** In a mount namespace of its own, only `volume` is writable among the places that SQLite tries. */
+const CONTAINER = `mkdir volume; mount -t tmpfs -o size=24m tmpfs volume; unset TMPDIR SQLITE_TMPDIR
+  for d in "$PWD" /tmp /var/tmp; do mount --rbind "$d" "$d"; mount -o remount,bind,ro "$d"; done
+  cd "$PWD"; exec "$0" "$@"`;
+
+it("statements that Kysely has queued stay in their command, query or migration", async () => {
+  const args = ["--test-reporter=tap", "sqlite-kysely.mjs"];
+  expect(await run(projectWithPrograms(PACKAGES), process.execPath, args)).toMatch(/^# fail 0$/m);
+});
+
+it.runIf(hasNamespaces).each([
+  { driver: "better-sqlite3", program: process.execPath },
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
+])("$driver: a replica works with a read-only root and a small volume", async ({ driver, program }) => {
+  const args = [...UNSHARE, "sh", "-ec", CONTAINER, program, "--test-reporter=tap", "sqlite-container.mjs", driver];
+  expect(await run(projectWithPrograms(PACKAGES), "unshare", args)).toMatch(/^# fail 0$/m);
+});
+
+it("the guide's steps erase a person from all files of all members", async () => {
+  const directory = projectWithPrograms(PACKAGES);
+  const steps = `
+    export const commands = { ${snippet("operating-replicas", "DELETE FROM users")} };
+    export async function purge(startReplica, app, options) {
+      ${snippet("operating-replicas", "keepEntries")}
+      return replica;
+    }`;
+  writeFileSync(join(directory, "steps.mjs"), steps);
+  const { before, after } = JSON.parse(await run(directory, process.execPath, ["sqlite-erasure.mjs"]));
+  for (const kind of ["wal-", "snapshot-", "responses", "state.db"]) expect(before.join()).toContain(kind);
+  expect(after).toEqual([]);
+});
