@@ -1,8 +1,9 @@
-/** Mutants of replicas and of the rules of members. A campaign of worlds of replicas finds each within a minute. */
+/** Mutants of replicas and of the rules of members. A campaign of worlds of replicas finds each within a minute, except those of tags. */
 
 import type { HostMutant } from "../mutant.js";
 
 const FOUND_BY_REPLICAS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
+const FOUND_BY_TAGS = { tests: ["tests/host/replica/calls/live/tags.test.ts"] } as const;
 
 export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
@@ -189,6 +190,30 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     text: "this.deduplication = deduplication;",
     instead: "this.deduplication = new Deduplication();",
     ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-live-query-misses-a-snapshot",
+    rule: "A snapshot or a migration reruns all live queries, whatever their tags.",
+    file: "host/replica/calls/watches.ts",
+    text: 'this.#invalidate("everything");',
+    instead: "this.#invalidate([]);",
+    ...FOUND_BY_TAGS,
+  },
+  {
+    name: "replica-live-query-misses-a-failed-command",
+    rule: "A command that throws reruns all live queries, unless its changes are undone.",
+    file: "host/machine/tags.ts",
+    text: "isAtomic === true",
+    instead: "isAtomic !== true",
+    ...FOUND_BY_TAGS,
+  },
+  {
+    name: "replica-live-query-keeps-old-tags",
+    rule: "A live query has the tags of the active version.",
+    file: "host/replica/calls/watches.ts",
+    text: "subscription.taggedBy !== machine",
+    instead: "subscription.taggedBy === undefined",
+    ...FOUND_BY_TAGS,
   },
   {
     name: "replica-client-retry-runs-again",
