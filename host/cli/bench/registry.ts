@@ -74,6 +74,7 @@ const BENCHMARKS: readonly (ShippedBenchmark | CheckoutBenchmark)[] = [
     summary: "the CPU time of calls, connect beside the server, and live queries",
     flags: "[--rounds n] [--costs] [--against checkout]",
   },
+  { name: "live", summary: "the delay of a live query, by the number of readers", flags: "[--only words]" },
 ];
 
 export const SHIPPED_BENCHMARKS = BENCHMARKS.filter((benchmark) => "run" in benchmark);
