@@ -118,7 +118,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   readonly node: RaftNode<Applied>;
   /** @internal */
   readonly operations: BoardOperations;
-  /** @internal Asks the members at these addresses to add this one as a learner, if it is new or was removed. */
+  /** @internal Asks the members at these addresses to add this one as a learner, if it is new. */
   readonly join: (contacts: readonly string[]) => void;
   readonly #machine: BoardMachine;
   readonly #removalProbe: RemovalProbe;
@@ -219,8 +219,7 @@ export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
     const links = { node: this.node, rpc: this.#rpc, transport, notice: onNotice };
     const views = { digest: () => this.digest, stopReason: () => this.#stopReason() };
     this.operations = new BoardOperations({ ...links, ...views, storage, directory: data });
-    const isMember = () => this.node.status.lastIndex > 0 && !this.#lifecycle.isRemoved;
-    this.join = (contacts) => void joinAsLearner({ ...links, contacts, isMember, signal: this.#running.signal });
+    this.join = (contacts) => void joinAsLearner({ ...links, contacts, signal: this.#running.signal });
     const service = new LeaderService({ node: this.node, send, propose, status: () => this.operations.ownStatus() });
     this.#rpc.onRequest((request) => service.serve(request));
     transport.onRpc((message) => (isFetch(message) ? this.#deployment?.transfer : this.#rpc)?.received(message));

@@ -5,6 +5,7 @@ import { sleep } from "../base/runtime.js";
 import { StatusCode } from "../core/abi.js";
 import type { MemberNotice } from "../member/notices.js";
 import { PROCESS_RUNTIME } from "../member/runtime.js";
+import type { RaftNode } from "../node/raft-node.js";
 import type { NodeId } from "../traits/transport.js";
 import { formatAddress, parseAddress } from "../transport/address.js";
 import type { RpcClient } from "../transport/udp/rpc-client.js";
@@ -20,18 +21,18 @@ const REPORT_AFTER = 4;
 export interface JoinOptions {
   /** The addresses of members, which are tried in turn. */
   readonly contacts: readonly string[];
-  readonly isMember: () => boolean;
+  readonly node: Pick<RaftNode<unknown>, "status">;
   readonly transport: Pick<UdpTransport, "addPeer" | "address" | "cluster" | "id">;
   readonly rpc: Pick<RpcClient, "request">;
   readonly signal: AbortSignal;
   readonly notice: (notice: MemberNotice) => void;
 }
 
-/** Repeats the request until the node is a member, or the signal is aborted. */
+/** Repeats the request until the node is a member, or the signal is aborted. A node with a log has joined before. */
 export async function joinAsLearner(options: JoinOptions): Promise<void> {
-  const { contacts, isMember, notice, signal } = options;
+  const { contacts, node, notice, signal } = options;
   const lastProblems = new Map<string, { problem: string | undefined; count: number }>();
-  for (let turn = 0; !signal.aborted && !isMember(); turn++) {
+  for (let turn = 0; !signal.aborted && node.status.lastIndex === 0; turn++) {
     const contact = contacts[turn % contacts.length] ?? "";
     const problem = await attempt(contact, options).catch((error: unknown) => `${contact}: ${reasonOf(error)}`);
     const last = lastProblems.get(contact);

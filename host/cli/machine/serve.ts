@@ -1,7 +1,9 @@
 /** `metalraft machine serve`: joins a cluster of boards as a learner, and serves its calls and a page. */
 
-import { basename, extname } from "node:path";
+import { renameSync } from "node:fs";
+import { basename, extname, resolve, sep } from "node:path";
 import { Command, Option } from "#included/commander";
+import { reasonOf } from "../../base/fs-errors.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { search } from "../../boards/discovery.js";
 import { AccessPolicy } from "../../server/replica/access.js";
@@ -60,14 +62,44 @@ export function serveMachine(
 
 const text = ({ host, port }: SocketAddress) => formatAddress(host, port);
 
+/** Why a member's run has ended, unless by a signal. */
+type End = Error | "removed";
+
 async function runServe(file: string | undefined, flags: ServeFlags): Promise<void> {
   const project = Project.here();
-  const plan = planServe(file, flags, project);
-  let fail = (_: Error) => {};
-  const failed = new Promise<Error>((resolve) => {
-    fail = resolve;
+  for (;;) {
+    const plan = planServe(file, flags, project);
+    if (!(await serve(plan, flags, project)).wasRemoved) return;
+    setAside(plan);
+  }
+}
+
+/** A removed member cannot go on from its log: it may have missed versions of the machine that nobody has any more. */
+function setAside({ data, file, id, keyFile = file }: ServePlan): void {
+  const removal = `member ${id} was removed from its cluster`;
+  const aside = `${resolve(data)}.removed-${Date.now()}`;
+  try {
+    if ([".", file, keyFile].some((path) => (resolve(path) + sep).startsWith(resolve(data) + sep)))
+      throw new Error("it holds more than the member's data");
+    renameSync(resolve(data), aside);
+  } catch (error) {
+    throw new UsageError(
+      `${removal}, and ${data} cannot be moved (${reasonOf(error)}): give an empty --data to join again`,
+    );
+  }
+  tell(`${removal}, and joins again as a new member. Its old data is in ${aside}, which you can delete`);
+}
+
+async function serve(
+  plan: ServePlan,
+  flags: ServeFlags,
+  project: Project | undefined,
+): Promise<{ wasRemoved: boolean }> {
+  let finish = (_: End) => {};
+  const finished = new Promise<End>((settle) => {
+    finish = settle;
   });
-  const member = await startMember(plan, fail);
+  const member = await startMember(plan, finish);
   const stop = onStopSignals(() => process.exit(1));
   try {
     const { adminToken, listen, token } = plan;
@@ -81,9 +113,10 @@ async function runServe(file: string | undefined, flags: ServeFlags): Promise<vo
       const login = token === flags.token ? "" : `#token=${token}`;
       const urls = pageUrls({ host: listen.host, port: served.port }, hosts).map((url) => url + login);
       say(`member ${plan.id} serves ${urls.join(" and ")} until Ctrl-C`);
-      if (project !== undefined) recordVersions(member, project).catch(fail);
-      const end = await Promise.race([stop.requested, failed]);
+      if (project !== undefined) recordVersions(member, project).catch(finish);
+      const end = await Promise.race([stop.requested, finished]);
       if (end instanceof Error) throw end;
+      return { wasRemoved: end === "removed" };
     } finally {
       await served.stop();
     }
@@ -93,16 +126,15 @@ async function runServe(file: string | undefined, flags: ServeFlags): Promise<vo
   }
 }
 
-/** A learner has never voted, so it can safely return with its id and its log. It does that only at a start: a removal is deliberate. */
-async function startMember(plan: ServePlan, fail: (error: Error) => void): Promise<BoardMember<TypedMachine>> {
+async function startMember(plan: ServePlan, finish: (end: End) => void): Promise<BoardMember<TypedMachine>> {
   const { cluster, data, electionTimeout, id, keyFile } = plan;
   let hadLeader = false;
-  const onRemoved = () => {
-    if (hadLeader) return tell(`member ${id} was removed from its cluster: restart this command to join again`);
-    tell(`member ${id} was removed from its cluster while it was off, and joins again`);
-    starting.then((member) => join(member, plan)).catch(fail);
-  };
-  const starting = startBoardMember(await loadMachine<TypedMachine>(plan.file), {
+  // Joining again at once would undo a removal that someone has just typed.
+  const onRemoved = () =>
+    hadLeader
+      ? tell(`member ${id} was removed from its cluster: restart this command to join again`)
+      : finish("removed");
+  return startBoardMember(await loadMachine<TypedMachine>(plan.file), {
     id,
     cluster,
     data,
@@ -114,9 +146,8 @@ async function startMember(plan: ServePlan, fail: (error: Error) => void): Promi
       tell(leader === 0 ? "no leader is known" : `member ${leader} leads`);
     },
     onNotice: ({ kind, message }) => (kind === "removed" ? onRemoved() : tell(message)),
-    onFailure: fail,
+    onFailure: finish,
   });
-  return starting;
 }
 
 /** @returns the addresses of the boards that are being asked */
@@ -136,10 +167,15 @@ async function join(member: BoardMember<TypedMachine>, plan: ServePlan): Promise
 async function recordVersions(member: BoardMember<TypedMachine>, project: Project): Promise<void> {
   const { signal } = new AbortController();
   for (let recorded = ""; member.node.status.running; await member.operations.nextChange(signal)) {
+    if (member.runningFile.sha256 === recorded) continue;
+    // A member that is behind would record an old version.
+    const isCurrent = await member.catchUp().then(
+      () => true,
+      () => false,
+    );
     const { bytes, sha256 } = member.runningFile;
-    // A new member has the image's machine until it hears from the cluster.
-    if (bytes === undefined || sha256 === recorded || member.node.status.applied === 0) continue;
-    project.recordRunning(bytes);
+    if (!isCurrent) continue;
+    if (bytes !== undefined) project.recordRunning(bytes);
     recorded = sha256;
   }
 }

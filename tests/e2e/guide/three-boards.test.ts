@@ -126,7 +126,7 @@ test.skipIf(!hasNamespaces())(
     expect(readFileSync(at("door/components/metalraft/modules/machine/door.wasm"))).toEqual(
       readFileSync(at("door/running.wasm")),
     );
-    await inProject("machine serve").shows(/removed from its cluster while it was off.*leads/s);
+    await inProject("machine serve").shows(/removed from its cluster, and joins again.*leads/s);
     await first.powerOff();
     await second.until("measured 21.5", /^ok/);
     await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 1 swipes") || undefined);
