@@ -3,10 +3,10 @@
 import { createRequire } from "node:module";
 import { portableCrc32c } from "./portable-crc32c.js";
 
-/** Bundlers do not follow this call, so they never meet the native file. */
+/** Bundlers must not follow this call to the native file. Turbopack would, without its comment. */
 function loadNative(): typeof portableCrc32c | undefined {
   try {
-    return createRequire(import.meta.url)("@node-rs/crc32").crc32c;
+    return createRequire(import.meta.url)(/* turbopackIgnore: true */ "@node-rs/crc32").crc32c;
   } catch {
     return undefined;
   }
