@@ -10,6 +10,7 @@ const id = Number(process.argv[2]);
 const replica = await startReplica(seats, { id, members: MEMBERS, data: `data/box-office-${id}` });
 const handler = callHandler(replica, {
   calls: ["row", "free", "hold", "mine"],
+  prefix: "/api",
   // The map is public. It has no caller, so all visitors share its results.
   authorize: (request, { name }) => name === "row" || name === "free" || buyerOf(request),
   // A page goes on at another member when its own is lost.
