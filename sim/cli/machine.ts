@@ -8,7 +8,8 @@ import { readTextFile } from "../../host/base/text-file.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import { runWorkers } from "../campaign/pool.js";
-import { mergeCoverage, warningsOf } from "../simulate/checks/coverage.js";
+import { mergeCoverage } from "../simulate/checks/coverage.js";
+import { warningsOf } from "../simulate/checks/warnings.js";
 import { type Failure, failureOfCoverage, writeFailure } from "../simulate/failure.js";
 import { type FailureFile, failureSchema } from "../simulate/failure-file.js";
 import { plural } from "../simulate/report.js";
@@ -22,6 +23,7 @@ import { Progress } from "./progress.js";
 /** Without --runs and --minutes. */
 const DEFAULT_RUNS = 200;
 const MINUTE = 60_000;
+const COUNT_WIDTH = 12;
 
 /** The output of `--json`. */
 export const machineReportSchema = v.object({
@@ -34,6 +36,7 @@ export const machineReportSchema = v.object({
   soloRuns: v.optional(v.number(), 0),
   soloCommands: v.optional(v.number(), 0),
   isSoloCutShort: v.optional(v.boolean(), false),
+  outcomes: v.optional(v.record(v.string(), v.object({ succeeded: v.number(), refused: v.number() })), {}),
   warnings: v.optional(v.array(v.string()), []),
   /** `repeat` is the command line that repeats the failure. */
   failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),
@@ -62,14 +65,23 @@ export async function simulateMachine(
   const budget = isGiven("minutes") ? flags.minutes * MINUTE : Number.POSITIVE_INFINITY;
   const runs = isGiven("runs") || isGiven("minutes") ? flags.runs : DEFAULT_RUNS;
   const taken = new BigInt64Array(new SharedArrayBuffer(BigInt64Array.BYTES_PER_ELEMENT));
-  const task = { file, overrides, seed: flags.seed + flags.share, runs, deadline: Date.now() + budget, taken };
+  const givenRuns = isGiven("runs") ? runs : undefined;
+  const task = {
+    file,
+    overrides,
+    seed: flags.seed + flags.share,
+    runs,
+    givenRuns,
+    deadline: Date.now() + budget,
+    taken,
+  };
   const summary = emptySummary();
   const progress = new Progress();
   const failure = await searchInWorkers(
     task,
     Math.min(runs, isGiven("jobs") ? flags.jobs : availableParallelism()),
-    (more) => {
-      addSummary(summary, more);
+    summary,
+    () => {
       progress.update(
         Math.max(summary.runs / runs, progress.elapsed / budget),
         `${plural(summary.runs, "run")}, ${plural(summary.commands, "command")}`,
@@ -99,6 +111,7 @@ export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<
   const lines = [
     `${plural(soloCommands, "command")} in ${plural(soloRuns, "solo run")}${report.isSoloCutShort ? ", which the time limit has cut short" : ""}`,
     `${plural(commands, "command")} (${errors} threw) and ${plural(queries, "query", "queries")} in ${Math.round(virtualSeconds)} s of virtual time`,
+    ...(failures.length === 0 ? outcomeTable(report.outcomes) : []),
     ...counterTables(verbose, { "faults injected, and rare paths reached": counts }),
     ...warnings.map((warning) => `warning: ${warning}`),
     ...failures.flatMap(({ explanation, repeat, rule, seed }) => [
@@ -111,6 +124,15 @@ export function sayMachineReport(report: MachineReport, { json, verbose }: Pick<
     ...(failures.length === 0 ? [`no rule is broken in ${plural(runs, "run")}`] : []),
   ];
   for (const line of lines) say(line);
+}
+
+function outcomeTable(outcomes: MachineReport["outcomes"]): string[] {
+  const rows = Object.entries(outcomes);
+  const width = Math.max("command".length, ...rows.map(([name]) => name.length));
+  const line = (name: string, ...cells: unknown[]) =>
+    `  ${name.padEnd(width)}${cells.map((cell) => `${cell}`.padStart(COUNT_WIDTH)).join("")}`;
+  const lines = rows.map(([name, { refused, succeeded }]) => line(name, succeeded, refused));
+  return lines.length === 0 ? [] : [line("command", "succeeded", "refused"), ...lines];
 }
 
 export async function showFailure(file: string): Promise<void> {
@@ -141,7 +163,8 @@ function saveFailure(failure: Failure, directory: string): string | undefined {
 async function searchInWorkers(
   task: WorkerTask,
   jobs: number,
-  onRun: (summary: SimulationSummary) => void,
+  total: SimulationSummary,
+  onRun: () => void,
 ): Promise<Failure | undefined> {
   const found = new AbortController();
   let first: Failure | undefined;
@@ -153,7 +176,8 @@ async function searchInWorkers(
     dataOf: () => task,
     onReport({ coverage, failure, machine, summary }) {
       all = { machine, coverage: mergeCoverage(all?.coverage ?? coverage, coverage) };
-      onRun(summary);
+      addSummary(total, summary);
+      onRun();
       first ??= failure;
       if (failure !== undefined) found.abort();
     },
@@ -162,6 +186,6 @@ async function searchInWorkers(
     },
   });
   if (first !== undefined || all === undefined) return first;
-  onRun({ ...emptySummary(), warnings: warningsOf(all.coverage).map(({ text }) => text) });
+  total.warnings = warningsOf(all.coverage, total).map(({ text }) => text);
   return failureOfCoverage(all.machine, task.seed, all.coverage);
 }

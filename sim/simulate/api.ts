@@ -149,8 +149,8 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   /** Decides all runs. Default 1. */
   readonly seed?: number;
   /**
-   * The number of cluster runs. Default: as many as fit `seconds`, or else 2. With a `program` or an upgrade it is 20, and more until every
-   * kind of fault has occurred.
+   * The number of cluster runs. More runs also lengthen the solo search. Default: as many as fit `seconds`, or else 2, and 1 with
+   * `sqliteStore`. With a `program` or an upgrade it is 20, and more until every kind of fault has occurred.
    */
   readonly runs?: number;
   /** A budget of real time: no run starts after it. */

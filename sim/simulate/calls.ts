@@ -10,7 +10,7 @@ export interface Recipe {
   readonly draws: readonly number[];
   /** The ids of the earlier calls whose results or inputs it took. */
   readonly links: readonly number[];
-  /** For each link of a schema's input: the value that it took, and its place in the earlier call. */
+  /** For each link of a schema's input: the value that it took, and its place in the earlier call, or "" for the initial state. */
   readonly reused: readonly ({ readonly path: string; readonly value: unknown } | undefined)[];
   /** Set for an arbitrary, which lists simpler values itself: the ones that were taken, and the number that it now offers. */
   readonly shrinks?: { readonly path: readonly number[]; readonly offered: number } | undefined;
@@ -58,6 +58,15 @@ export function lazyRandom(seed: number, onFirstDraw?: () => void): () => number
 
 export function resultOf(outcome: Outcome): unknown {
   return "result" in outcome ? outcome.result : undefined;
+}
+
+/** Whether a call has thrown, or a command has returned one of the usual refusals. Nobody gets the result of a timer. */
+export function isRefusal({ isTimer, kind }: Call, outcome: Outcome): boolean {
+  if ("error" in outcome) return true;
+  if (kind === "query" || isTimer === true) return false;
+  if (typeof outcome.result !== "object" || outcome.result === null) return outcome.result === false;
+  const { error, ok, success } = outcome.result as Record<string, unknown>;
+  return ok === false || success === false || (Boolean(error) && Object.keys(outcome.result).length === 1);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { TimeSlicer } from "../../host/base/time-slicer.js";
 import type { Machine, MaybePromise, StateStore } from "../../host/machine/machine.js";
+import type { SqliteDatabase } from "../../host/machine/sqlite/driver.js";
 import { isSqliteError } from "../../host/machine/store-errors.js";
 import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
 import { andThen, settle } from "./maybe-async.js";
@@ -9,6 +10,7 @@ import { andThen, settle } from "./maybe-async.js";
 export class LoneStore {
   directory = new MachineDirectory();
   isDurable = false;
+  isSqlite = false;
   #store: StateStore | undefined;
 
   constructor(private readonly id: number) {}
@@ -24,6 +26,9 @@ export class LoneStore {
     const slicer = new TimeSlicer(setImmediate, () => 0);
     this.#store = await machine.openStore({ id: this.id, directory: async () => this.directory.open(), slicer });
     this.isDurable = this.#store.durability !== undefined;
+    this.isSqlite = this.#store.durability?.isolation !== undefined;
+    // No power fails here, so nothing needs to wait for the disk.
+    if (this.isSqlite) (this.state as SqliteDatabase).exec("PRAGMA synchronous = OFF");
     return this.#store;
   }
 

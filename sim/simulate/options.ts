@@ -10,6 +10,7 @@ import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
+import { InitialValues } from "./inputs/initial-values.js";
 import { keepingDefault } from "./inputs/parameters.js";
 import { type Sources, sourcesOf } from "./inputs/sources.js";
 import { checkMachineFile, type MachineFile } from "./solo/isolated/option.js";
@@ -34,6 +35,8 @@ export interface Simulation extends Variation {
   readonly machine: Machine;
   readonly previous: Machine | undefined;
   readonly sources: Sources;
+  /** Filled before the first run. */
+  readonly initialValues: InitialValues;
   /** The commands and queries that have a source. */
   readonly generated: readonly Pick<Call, "kind" | "name">[];
   readonly invariants: readonly Condition<(MachineStep & StepContext) | undefined>[];
@@ -111,6 +114,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     machine,
     previous,
     sources,
+    initialValues: new InitialValues(),
     generated,
     invariants: listConditions("invariants", options.invariants).map(([name, holds]) => [
       name,
@@ -121,7 +125,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     examples,
     outside,
     program,
-    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, Object.keys(machine.due ?? {})),
+    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine),
     view,
     members,
     faults: parseFaults(faults),

@@ -3,27 +3,59 @@
 import { drawPlan, type Plan } from "./cluster/plan.js";
 import { runPlan } from "./cluster/run.js";
 import { explainCluster, reportCluster } from "./cluster/shrink.js";
-import { yieldToEventLoop } from "./environment/real-time.js";
+import { realTime, yieldToEventLoop } from "./environment/real-time.js";
 import { intercepted } from "./environment/sources.js";
 import { readExamples } from "./examples.js";
 import { type Failure, failureOf } from "./failure.js";
 import type { Simulation } from "./options.js";
 import type { FailedRun } from "./report.js";
 import { SoloSearch } from "./solo/search.js";
-import { addSummary, emptySummary, type SimulationSummary } from "./summary.js";
+import { addSummary, countOutcome, emptySummary, type SimulationSummary } from "./summary.js";
 
-/** Each cluster run brings a share of solo runs. The first shares are all spent before the first cluster run. */
+/** The unit of solo runs. */
 const SHARE = { cost: 10_000, ms: 125 };
+/** These are spent before the first cluster run. Of a budget of time, they take at most half. */
 const EARLY_SHARES = 20;
-/** Of a budget of time, the early shares take at most this part. */
-const EARLY_PART = 0.5;
+/** Solo runs find the bugs of logic. Only a program or an upgrade depends much on the faults of a cluster. */
+export const DEFAULT_RUNS = { sqlite: 1, few: 2, many: 20 };
+/** The user has written nothing of SQLite's store, so the time of a second cluster run is better spent on solo runs. */
+const SQLITE_SHARE = { cost: 20_000, ms: 180 };
+/** For each further cluster run that the user asks for. */
+const SHARES_PER_RUN = 5;
+/** If only time limits a simulation, solo runs get so many times the time of cluster runs. */
+const SOLO_TIME_RATIO = { few: 3, many: 0.5 };
+/** About a twentieth of a usual search. */
+const MIN_SOLO_COMMANDS = { inMemory: 10_000, durable: 1000 };
+
+/** The limits that the user has given. */
+export interface Limits {
+  readonly runs: number | undefined;
+  /** On the clock of `realTime`; infinite if there is none. */
+  readonly deadline: number;
+}
 
 export class Search {
   readonly #solo: SoloSearch;
   #clusterRuns = 0;
+  #lastClusterMs = 0;
 
-  constructor(private readonly simulation: Simulation) {
+  static async start(simulation: Simulation, limits: Limits): Promise<Search> {
+    const search = new Search(simulation, limits);
+    await search.#inTurn(() => search.#solo.prepare());
+    return search;
+  }
+
+  private constructor(
+    private readonly simulation: Simulation,
+    private readonly limits: Limits,
+  ) {
     this.#solo = new SoloSearch(simulation);
+  }
+
+  /** The number of cluster runs, unless the user gives a limit. */
+  get defaultRuns(): number {
+    const { previous, program } = this.simulation;
+    return DEFAULT_RUNS[(program ?? previous) ? "many" : this.#solo.isSqlite ? "sqlite" : "few"];
   }
 
   /** @param seed the one that a failure names; any seed repeats an example */
@@ -40,27 +72,46 @@ export class Search {
     return undefined;
   }
 
-  /** @param limits of the whole simulation */
-  runEarlySolos(
-    seed: number,
-    limits: { runs: number; ms: number },
-    summary: SimulationSummary,
-  ): Promise<Failure | undefined> {
+  async runEarlySolos(seed: number, summary: SimulationSummary): Promise<Failure | undefined> {
+    const { coverage, generated, machine } = this.simulation;
     // A single run is meant to repeat a failure.
-    const cost = (limits.runs === 1 ? 1 : EARLY_SHARES) * SHARE.cost;
-    return this.#runSolos(seed, { cost, ms: Math.min(limits.ms * EARLY_PART, EARLY_SHARES * SHARE.ms) }, summary);
+    const isRepeat = this.limits.runs === 1;
+    const budget = { ...this.#shares(EARLY_SHARES), ...(isRepeat && { cost: SHARE.cost }) };
+    const failure = await this.#runSolos(seed, budget, summary);
+    if ((!isRepeat || summary.isSoloCutShort) && generated.some(({ kind }) => kind === "command"))
+      coverage.minSoloCommands =
+        MIN_SOLO_COMMANDS[machine.isDurable === true ? "durable" : "inMemory"] / (isRepeat ? EARLY_SHARES : 1);
+    return failure;
   }
 
-  /** Does the cluster run of a seed. */
+  /** Does the solo runs and the cluster run of a seed. */
   async run(seed: number, summary: SimulationSummary): Promise<Failure | undefined> {
-    const failure = ++this.#clusterRuns > EARLY_SHARES ? await this.#runSolos(seed, SHARE, summary) : undefined;
+    const budget = this.#soloBudget(++this.#clusterRuns);
+    const failure = budget && (await this.#runSolos(seed, budget, summary));
     if (failure !== undefined) return failure;
+    const start = realTime();
     const run = await this.#inTurn(() => this.#runCluster(drawPlan(this.simulation, seed), summary));
+    this.#lastClusterMs = realTime() - start;
     return run && failureOf(this.simulation.machine.name, seed, run);
   }
 
+  /** @param run counts from 1 */
+  #soloBudget(run: number): typeof SHARE | undefined {
+    const { deadline, runs } = this.limits;
+    if (runs !== undefined) return run > DEFAULT_RUNS.few ? this.#shares(SHARES_PER_RUN) : undefined;
+    if (!Number.isFinite(deadline)) return run > DEFAULT_RUNS.many ? SHARE : undefined;
+    const ratio = SOLO_TIME_RATIO[this.defaultRuns === DEFAULT_RUNS.many ? "many" : "few"];
+    return run > 1 ? { cost: Number.POSITIVE_INFINITY, ms: ratio * this.#lastClusterMs } : undefined;
+  }
+
+  #shares(count: number): typeof SHARE {
+    const { cost, ms } = this.defaultRuns === DEFAULT_RUNS.sqlite ? SQLITE_SHARE : SHARE;
+    return { cost: count * cost, ms: count * ms };
+  }
+
   async #runSolos(seed: number, budget: typeof SHARE, summary: SimulationSummary): Promise<Failure | undefined> {
-    const found = await this.#inTurn(() => this.#solo.search(seed, budget, summary));
+    const ms = Math.min(budget.ms, (this.limits.deadline - realTime()) / 2);
+    const found = await this.#inTurn(() => this.#solo.search(seed, { ...budget, ms }, summary));
     return found && failureOf(this.simulation.machine.name, found.seed, found.run);
   }
 
@@ -77,6 +128,7 @@ export class Search {
       counts,
       digest,
     });
+    for (const { call, outcome } of history.commands) countOutcome(summary, call, outcome);
     // A plan that lists its faults is an example, and has been shrunk already.
     const explain = plan.injections === undefined ? explainCluster : reportCluster;
     return finding && explain(this.simulation, result);

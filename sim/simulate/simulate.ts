@@ -5,17 +5,15 @@ import { warn } from "../../host/base/warning.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { GivenOptions, SimulateOptions } from "./api.js";
-import { warningsOf } from "./checks/coverage.js";
+import { warningsOf } from "./checks/warnings.js";
 import { AIMS, seedOfRun } from "./cluster/focus.js";
 import { realTime } from "./environment/real-time.js";
 import { type Failure, failureOfCoverage, writeFailure } from "./failure.js";
 import { checkSimulation, type Simulation } from "./options.js";
-import { Search } from "./search.js";
+import { DEFAULT_RUNS, Search } from "./search.js";
 import { emptySummary, type SimulationSummary } from "./summary.js";
 
 const DEFAULT_SEED = 1;
-/** Solo runs find the bugs of logic. Only a program or an upgrade depends much on the faults of a cluster. */
-const DEFAULT_RUNS = { few: 2, many: 20 };
 /** Later runs focus on the kinds of faults that have not occurred yet. */
 const UNDIRECTED_RUNS = 10;
 /** A smaller cluster cannot have every kind of fault. */
@@ -56,10 +54,10 @@ export async function simulate<State, C, Q, Outside = undefined, Caller = unknow
 ): Promise<SimulationSummary> {
   const untyped = options as unknown as SimulateOptions;
   const simulation = checkSimulation(machine as Machine, untyped);
-  const summary = emptySummary();
+  const summary = emptySummary(simulation.machine.commands);
   let failure = await findFailure(simulation, untyped, summary);
   if (failure === undefined) {
-    for (const { code, text } of warningsOf(simulation.coverage)) {
+    for (const { code, text } of warningsOf(simulation.coverage, summary)) {
       summary.warnings.push(text);
       warn(code, `machine "${machine.name}": ${text}`);
     }
@@ -75,10 +73,9 @@ async function findFailure(
   summary: SimulationSummary,
 ): Promise<Failure | undefined> {
   const { seconds = Number.POSITIVE_INFINITY, seed = DEFAULT_SEED } = options;
-  const limits = { runs: runLimit(simulation, options, false), ms: seconds * 1000 };
-  const deadline = realTime() + limits.ms;
-  const search = new Search(simulation);
-  const early = (await search.runExamples(seed)) ?? (await search.runEarlySolos(seed, limits, summary));
+  const deadline = realTime() + seconds * 1000;
+  const search = await Search.start(simulation, { runs: options.runs, deadline });
+  const early = (await search.runExamples(seed)) ?? (await search.runEarlySolos(seed, summary));
   if (early !== undefined) return early;
   let missing = [...simulation.faults.keys()];
   do {
@@ -89,15 +86,15 @@ async function findFailure(
     const failure = await search.run(seedOfRun(seed, runs, focus, aim), summary);
     if (failure !== undefined) return failure;
     missing = missing.filter((fault) => summary.counts[fault] === undefined);
-  } while (summary.runs < runLimit(simulation, options, missing.length > 0) && realTime() < deadline);
+  } while (summary.runs < runLimit(search, options, missing.length > 0) && realTime() < deadline);
   return undefined;
 }
 
 /** Many runs go on until every kind of fault has occurred. A list of faults may name one that cannot occur. */
-function runLimit({ previous, program }: Simulation, options: SimulateOptions, lacksFaults: boolean): number {
+function runLimit({ defaultRuns }: Search, options: SimulateOptions, lacksFaults: boolean): number {
   const { faults, members, runs, seconds } = options;
   if (runs !== undefined || seconds !== undefined) return runs ?? Number.POSITIVE_INFINITY;
-  if (program === undefined && previous === undefined) return DEFAULT_RUNS.few;
+  if (defaultRuns < DEFAULT_RUNS.many) return defaultRuns;
   const canHaveAll = (faults ?? "all") === "all" && (members === undefined || members >= MIN_MEMBERS_FOR_ALL_FAULTS);
   return lacksFaults && canHaveAll ? MAX_DEFAULT_RUNS : DEFAULT_RUNS.many;
 }

@@ -1,4 +1,7 @@
-/** The totals of a simulation. All but the solo ones are those of its cluster runs. */
+import type { Outcome } from "../../host/replica/state/outcome.js";
+import { type Call, isRefusal } from "./calls.js";
+
+/** The totals of a simulation. The fields up to `digest` describe its cluster runs. */
 export interface SimulationSummary {
   runs: number;
   /** Commands that took effect, and those of them that threw. */
@@ -15,13 +18,16 @@ export interface SimulationSummary {
   soloCommands: number;
   /** The time limit has ended the solo runs, so a faster computer would have tried more calls. */
   isSoloCutShort: boolean;
+  /** By command, in solo and cluster runs. A command refuses by throwing, or by returning a result such as `false` or `{ ok: false }`. */
+  readonly outcomes: Record<string, { succeeded: number; refused: number }>;
   /** Such as a call that never succeeded, or a read of a clock that showed no effect. */
   warnings: string[];
 }
 
 const TOTALS = ["runs", "commands", "errors", "queries", "virtualSeconds", "soloRuns", "soloCommands"] as const;
 
-export function emptySummary(): SimulationSummary {
+/** @param commands are listed even if they never run */
+export function emptySummary(commands: object = {}): SimulationSummary {
   return {
     runs: 0,
     commands: 0,
@@ -33,14 +39,24 @@ export function emptySummary(): SimulationSummary {
     soloRuns: 0,
     soloCommands: 0,
     isSoloCutShort: false,
+    outcomes: Object.fromEntries(Object.keys(commands).map((name) => [name, { succeeded: 0, refused: 0 }])),
     warnings: [],
   };
+}
+
+export function countOutcome({ outcomes }: SimulationSummary, call: Call, outcome: Outcome): void {
+  const counts = outcomes[call.name];
+  if (counts !== undefined) counts[isRefusal(call, outcome) ? "refused" : "succeeded"]++;
 }
 
 export function addSummary(sum: SimulationSummary, more: SimulationSummary): SimulationSummary {
   for (const field of TOTALS) sum[field] += more[field];
   for (const [name, count] of Object.entries(more.counts))
     if (count > 0) sum.counts[name] = (sum.counts[name] ?? 0) + count;
+  for (const [name, counts] of Object.entries(more.outcomes)) {
+    const { refused = 0, succeeded = 0 } = sum.outcomes[name] ?? {};
+    sum.outcomes[name] = { succeeded: succeeded + counts.succeeded, refused: refused + counts.refused };
+  }
   sum.isSoloCutShort ||= more.isSoloCutShort;
   sum.digest = more.digest;
   sum.warnings = [...new Set([...sum.warnings, ...more.warnings])];

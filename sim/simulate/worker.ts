@@ -4,6 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { SimulateOptions } from "./api.js";
 import type { Coverage } from "./checks/coverage.js";
 import { seedOfRun } from "./cluster/focus.js";
+import { realTime } from "./environment/real-time.js";
 import type { Failure } from "./failure.js";
 import { loadSimulation } from "./machine-file.js";
 import { Search } from "./search.js";
@@ -14,6 +15,7 @@ export interface WorkerTask {
   readonly overrides: Pick<SimulateOptions, "faults" | "members">;
   readonly seed: number;
   readonly runs: number;
+  readonly givenRuns: number | undefined;
   /** In ms since 1970. */
   readonly deadline: number;
   /** The number of runs that all workers have taken. */
@@ -28,17 +30,17 @@ export interface WorkerReport {
   readonly failure: Failure | undefined;
 }
 
-const { deadline, file, overrides, runs, seed, taken }: WorkerTask = workerData;
+const { deadline, file, givenRuns, overrides, runs, seed, taken }: WorkerTask = workerData;
 const simulation = await loadSimulation(file, overrides);
 const { coverage, machine } = simulation;
-const search = new Search(simulation);
+const search = await Search.start(simulation, { runs: givenRuns, deadline: realTime() + deadline - Date.now() });
 const takeRun = () => Number(Atomics.add(taken, 0, 1n));
 const first = takeRun();
 for (let run = first; run < runs && (run === 0 || Date.now() < deadline); run = takeRun()) {
-  const summary = emptySummary();
+  const summary = emptySummary(machine.commands);
   const own = seedOfRun(seed, run);
   let failure = run === 0 ? await search.runExamples(own) : undefined;
-  if (run === first) failure ??= await search.runEarlySolos(own, { runs, ms: deadline - Date.now() }, summary);
+  if (run === first) failure ??= await search.runEarlySolos(own, summary);
   failure ??= await search.run(own, summary);
   parentPort?.postMessage({ machine: machine.name, coverage, summary, failure } satisfies WorkerReport);
   if (failure !== undefined) break;

@@ -11,6 +11,7 @@ test("no seat is held twice", async () => {
       mailed: (_, past) => past.result("hold") ?? 0,
       row: () => "A",
       mine: () => undefined,
+      nextMail: () => undefined,
     },
     invariants: {
       "each held seat has one hold": (state) =>

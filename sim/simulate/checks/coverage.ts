@@ -1,40 +1,55 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
+import type { Machine } from "../../../host/machine/machine.js";
 import { adviceFor, CALLER, type Sources } from "../inputs/sources.js";
 import type { Finding } from "./finding.js";
-import { type UncheckedReads, warningOfReads } from "./unchecked-reads.js";
+import { type InputPart, mergeParts } from "./input-parts.js";
+import type { UncheckedReads } from "./unchecked-reads.js";
 
 /** The goals that are still open, by name, each with its last obstacle. */
 export interface Coverage {
   /** Conditions that were never true. */
   readonly sometimes: Map<string, string>;
-  /** Generated calls and timers that never returned. */
+  /** Generated calls and timers that never succeeded. */
   readonly calls: Map<string, string>;
   /** Calls, and {@link CALLER}, whose schema has accepted none of the values that were drawn for it. */
   readonly unmet: Map<string, string>;
+  /** Calls whose tag function has not returned a list yet. */
+  readonly tags: Map<string, string>;
+  /** By call, one of its refusals. */
+  readonly refusals: Map<string, string>;
+  /** By call, and for {@link CALLER}, if all values come from the schema. */
+  readonly parts: Map<string, InputPart>;
+  /** A search with fewer was far too short. */
+  minSoloCommands: number;
   readonly reads: UncheckedReads;
   /** By code and subject. */
   readonly warnings: Map<string, Warning>;
 }
 
-interface Warning {
+export interface Warning {
   readonly code: string;
   readonly text: string;
 }
 
-export function openGoals(sometimes: string[], { caller, calls, leftOut }: Sources, timers: string[]): Coverage {
+export function openGoals(sometimes: string[], sources: Sources, { due = {}, tags = {} }: Machine): Coverage {
+  const { caller, calls, leftOut, withoutValue } = sources;
   const entries = (names: Iterable<string>, obstacle: string) => [...names].map((name) => [name, obstacle] as const);
   const drawn = [...calls, [CALLER, caller] as const].filter(([, source]) => source?.schema && !source.generator);
   return {
     sometimes: new Map(entries(sometimes, "")),
     calls: new Map([
-      ...entries(timers, "it was never due"),
+      ...entries(Object.keys(due), "it was never due"),
       ...entries(calls.keys(), "no earlier call had what its generator asks of past"),
       ...leftOut,
     ]),
     unmet: new Map(drawn.map(([name]) => [name, ""])),
+    tags: new Map(Object.keys(tags).map((name) => [name, `no solo run has called it. ${adviceFor(name)}`])),
+    refusals: new Map(),
+    parts: new Map(),
+    minSoloCommands: 0,
     reads: new Map(),
-    warnings: new Map(),
+    warnings: new Map(withoutValue.map((text) => [text, { code: "missing-input", text }])),
   };
 }
 
@@ -45,27 +60,19 @@ export function noteWarning({ warnings }: Coverage, code: string, subject: strin
 
 /** The goals that neither has reached. */
 export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
-  const common = (part: "sometimes" | "calls" | "unmet") =>
+  const common = (part: "sometimes" | "calls" | "unmet" | "tags") =>
     new Map([...other[part]].filter(([name]) => one[part].has(name)));
   return {
     sometimes: common("sometimes"),
     calls: common("calls"),
     unmet: common("unmet"),
+    tags: common("tags"),
+    refusals: new Map([...one.refusals, ...other.refusals]),
+    parts: mergeParts(one.parts, other.parts),
+    minSoloCommands: Math.max(one.minSoloCommands, other.minSoloCommands),
     reads: new Map([...one.reads, ...other.reads]),
     warnings: new Map([...other.warnings, ...one.warnings]),
   };
-}
-
-export function warningsOf({ calls, reads, warnings }: Coverage): Warning[] {
-  const ofReads = warningOfReads(reads);
-  return [
-    ...[...calls].map(([name, obstacle]) => ({
-      code: "never-succeeded",
-      text: `"${name}" never succeeded, so it is hardly tested: ${obstacle}`,
-    })),
-    ...(ofReads === undefined ? [] : [{ code: "unchecked-read", text: ofReads }]),
-    ...warnings.values(),
-  ];
 }
 
 export function checkCoverage({ sometimes, unmet }: Coverage): Finding | undefined {

@@ -1,7 +1,7 @@
 /** The rules for the outcome of one call. */
 
 import type { Outcome } from "../../../host/replica/state/outcome.js";
-import { type Call, subjectOf } from "../calls.js";
+import { type Call, isRefusal, subjectOf } from "../calls.js";
 import { isEngineError } from "../environment/engine-errors.js";
 import { framesOf } from "../environment/frames.js";
 import { showOutcome } from "./agreement.js";
@@ -9,16 +9,22 @@ import type { Coverage } from "./coverage.js";
 import type { Finding } from "./finding.js";
 import { dataProblemOf } from "./states.js";
 
+/** The first refusal of a call is seldom a typical one, and describing each would be slow. */
+const REFUSALS_PER_SAMPLE = 64;
+
+export function showRefusal(outcome: Outcome): string {
+  return `${"result" in outcome ? "returns " : ""}${showOutcome(outcome)}`;
+}
+
 /**
  * Notes whether a call has succeeded, and refuses an error of the engine.
  * @param outcome with the error itself, not a copy
  */
-export function checkOutcome({ calls }: Coverage, call: Call, outcome: Outcome): Finding | undefined {
-  if ("result" in outcome) {
-    if (calls.size > 0) calls.delete(call.name);
-    return undefined;
-  }
-  if (calls.has(call.name)) calls.set(call.name, `the last call ${showOutcome(outcome)}`);
+export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome: Outcome): Finding | undefined {
+  if (!isRefusal(call, outcome)) calls.delete(call.name);
+  else if (!refusals.has(call.name) || call.seed % REFUSALS_PER_SAMPLE === 0)
+    refusals.set(call.name, showRefusal(outcome));
+  if ("result" in outcome) return undefined;
   if (call.kind === "query" && /^attempt to write a readonly database/.test(Object(outcome.error).message))
     return {
       rule: "queries change nothing",

@@ -10,11 +10,17 @@ const FUNCTION_NAME = /^\s+at [^(\\/]*?([^\s.<>[\]]+)(?: \[as .*?\])? \(/;
 const FILE_NAME = /([^\\/(?]+)(?:\?[^\\/]*)?:\d+:\d+\)?$/;
 
 export function captureTrace(): Error {
+  return withTraceDepth(TRACE_DEPTH, () => new Error());
+}
+
+export function withTraceDepth<Result>(depth: number, work: () => Result): Result {
   const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = TRACE_DEPTH;
-  const trace = new Error();
-  Error.stackTraceLimit = stackTraceLimit;
-  return trace;
+  Error.stackTraceLimit = depth;
+  try {
+    return work();
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }
 
 /** The files and positions of the nearest callers of a function. It skips source maps, so it is cheap enough for every read. */

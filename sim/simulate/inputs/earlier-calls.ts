@@ -87,8 +87,11 @@ export class EarlierCalls {
     return this.#series.get(path);
   }
 
-  /** @param reused parts that came from earlier calls. A link to their origin outlasts the removal of this call. */
-  add(id: number, name: string, part: Part, value: unknown, reused?: Recipe["reused"]): void {
+  /**
+   * @param reused parts that came from earlier calls. A link to their origin outlasts the removal of this call.
+   * @param isRefused its texts and numbers would crowd out those that work
+   */
+  add(id: number, name: string, part: Part, value: unknown, reused?: Recipe["reused"], isRefused = false): void {
     if (value === undefined || value === null) return;
     let places = this.#calls.get(name);
     if (places === undefined) {
@@ -98,7 +101,7 @@ export class EarlierCalls {
     }
     this.#seriesAt(places[part], "whole").add(id, value);
     this.#room = MAX_PARTS;
-    if (this.keepsParts) this.#addParts(id, places[part], value, reused);
+    if (this.keepsParts && !isRefused) this.#addParts(id, places[part], value, reused);
   }
 
   /**
@@ -118,7 +121,7 @@ export class EarlierCalls {
   #addParts(id: number, place: Place | undefined, value: unknown, reused: Recipe["reused"] | undefined): void {
     if (place === undefined || this.#room-- <= 0) return;
     if (typeof value === "string" || typeof value === "number") {
-      if (!reused?.some((link) => link?.value === value))
+      if (!reused?.some((link) => link?.value === value && link.path !== ""))
         this.#seriesAt(place, typeof value as "string" | "number").add(id, value);
     } else if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return;
     else if (Symbol.iterator in value) {

@@ -7,11 +7,13 @@ import type { InputSchema } from "../../../host/machine/schema.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { Random } from "../../base/random.js";
 import type { Past } from "../api.js";
-import { type Call, copyValue, type Recipe } from "../calls.js";
+import { type Call, copyValue, isRefusal, type Recipe } from "../calls.js";
+import { type InputPart, noteRefusal, partOf } from "../checks/input-parts.js";
+import { showRefusal } from "../checks/outcomes.js";
 import { CallEnvironment, isSetting, within } from "../environment/environment.js";
 import type { Simulation } from "../options.js";
 import { drawArbitrary } from "./arbitraries.js";
-import { EarlierCalls } from "./earlier-calls.js";
+import { EarlierCalls, isIdKey, type Series } from "./earlier-calls.js";
 import type { JsonSchema } from "./json-schema.js";
 import { RecordedRandom } from "./recorded-random.js";
 import { type DrawContext, drawValue } from "./schema-values.js";
@@ -21,6 +23,13 @@ import { CALLER, type Source } from "./sources.js";
 const NOTHING_YET = Symbol("nothing yet");
 const NO_RECIPE: Recipe = { draws: [], links: [], reused: [], isOpen: true };
 const NO_LINK = -1;
+const INITIAL_STATE = -2;
+/** Each run takes one of these shares of its reused values from the initial state. */
+const INITIAL_SHARES = [0.05, 0.25, 0.5, 0.8];
+/** An earlier value may not fit the field's pattern or range. */
+const MAX_REUSE_TRIES = 3;
+/** Of the calls that reuse an id, one in so many does not come from the caller who created it. */
+const CALLS_PER_STRANGER = 4;
 /** A schema may refuse most draws, as a refinement does. */
 const MAX_TRIES = 32;
 /** One draw for a schema in so many is undefined. JSON Schema does not tell whether that is allowed. */
@@ -35,6 +44,10 @@ export class GeneratorError extends TypeError {}
 class Drawing {
   readonly links: number[] = [];
   readonly reused: Recipe["reused"][number][] = [];
+  /** The parts of the value that no accepted value has had yet. */
+  parts: InputPart[] = [];
+  /** The caller of the call that this one has its id from. */
+  owner: { readonly caller: unknown; readonly isOfId: boolean } | undefined;
   shrinks: Recipe["shrinks"];
   isOpen = false;
   isRefused = false;
@@ -50,7 +63,14 @@ export class Inputs {
   readonly #random = new RecordedRandom();
   readonly #past: Past;
   readonly #context: DrawContext;
+  /** By the id of a call. */
+  readonly #callers = new Map<number, unknown>();
+  /** The parts that wait for the outcome of their call. */
+  readonly #pending = new Map<Recipe | undefined, { input: InputPart[]; caller: InputPart[] }>();
   readonly hasSchemas: boolean;
+  /** The commands that were refused since the last one that succeeded. */
+  refusalsInARow = 0;
+  #initialShare: number | undefined;
   #drawing = new Drawing(0, NO_RECIPE);
 
   constructor(private readonly simulation: Simulation) {
@@ -61,7 +81,16 @@ export class Inputs {
       this.#drawing.isOpen = true;
       return this.#drawing.now;
     };
-    this.#context = { random: this.#random, now, reuse: (fresh, key, fits) => this.#reuse(fresh, key, fits) };
+    this.#context = {
+      random: this.#random,
+      now,
+      enter: (parent, step) => {
+        const part = parent && partOf(parent.children, step);
+        if (part?.isAccepted === false) this.#drawing.parts.push(part);
+        return part;
+      },
+      reuse: (fresh, key, fits) => this.#reuse(fresh, key, fits),
+    };
     this.#past = {
       result: (name) => this.#follow("result", name),
       input: (name) => this.#follow("input", name),
@@ -72,11 +101,27 @@ export class Inputs {
   }
 
   /** Offers a call to later ones, unless it threw. */
-  completed({ caller, id, input, name, recipe }: Call, outcome: Outcome): void {
+  completed(call: Call, outcome: Outcome): void {
+    const { caller, id, input, name, recipe } = call;
+    const isRefused = isRefusal(call, outcome);
+    if (call.kind === "command") this.refusalsInARow = isRefused ? this.refusalsInARow + 1 : 0;
+    const parts = this.#pending.get(recipe);
+    if (parts !== undefined) {
+      // A machine may refuse a kind of caller by design.
+      for (const part of parts.caller) part.isAccepted = true;
+      for (const part of parts.input) part.isAccepted ||= !isRefused || part.isConstant;
+      if (isRefused) noteRefusal(parts.input, () => `the call ${showRefusal(outcome)}`);
+    }
     if (!("result" in outcome)) return;
+    if (caller !== undefined && !isRefused) this.#callers.set(id, caller);
     this.#earlier.add(id, name, "result", outcome.result);
-    this.#earlier.add(id, name, "input", input, recipe?.reused);
+    this.#earlier.add(id, name, "input", input, recipe?.reused, isRefused);
     this.#earlier.add(id, name, "caller", caller, recipe?.reused);
+  }
+
+  /** Notes that a schema has refused a call. The verdict of an asynchronous schema is not known before. */
+  refused({ recipe }: Call, argument: "input" | "caller", error: unknown): void {
+    noteRefusal(this.#pending.get(recipe)?.[argument] ?? [], () => reasonOf(error));
   }
 
   /** The call with the input that it has in this run; undefined if a call that it needs has not happened. */
@@ -105,11 +150,16 @@ export class Inputs {
       this.#random.begin(random, planned.draws);
       try {
         const input = this.#drawFrom(sources.calls.get(name) ?? {}, name, machine.inputs?.[name]);
-        const caller = sources.caller && this.#drawFrom(sources.caller, CALLER, machine.caller);
+        const inputParts = drawing.parts;
+        drawing.parts = [];
+        const caller = sources.caller && this.#drawCaller(sources.caller);
         const { isOpen, isRefused, links, reused, shrinks } = drawing;
         // The run itself skips a refused call, and notes the reason.
         if (isRefused && tries > 1) continue;
-        return { input, caller, recipe: { draws: this.#random.draws(), links, reused, shrinks, isOpen } };
+        const recipe = { draws: this.#random.draws(), links, reused, shrinks, isOpen };
+        if (inputParts.length + drawing.parts.length > 0)
+          this.#pending.set(recipe, { input: inputParts, caller: drawing.parts });
+        return { input, caller, recipe };
       } catch (error) {
         if (error !== NOTHING_YET) throw error;
         if (!drawing.isRefused) break;
@@ -118,9 +168,25 @@ export class Inputs {
     return undefined;
   }
 
+  /** A generator has the last word, because a test may count on its callers. */
+  #drawCaller(source: Source): unknown {
+    const { owner } = this.#drawing;
+    const prefersOwner = source.schema !== undefined && this.#random.below(CALLS_PER_STRANGER) < CALLS_PER_STRANGER - 1;
+    return prefersOwner && owner
+      ? copyValue(owner.caller)
+      : this.#drawFrom(source, CALLER, this.simulation.machine.caller);
+  }
+
+  /** The first id of an input decides, or else its first reused text. */
+  #noteOwner(link: number, isOfId: boolean): void {
+    const [caller, { owner }] = [this.#callers.get(link), this.#drawing];
+    if (caller !== undefined && (owner === undefined || (isOfId && !owner.isOfId)))
+      this.#drawing.owner = { caller, isOfId };
+  }
+
   #drawFrom({ generator, schema }: Source, name: string, validator: InputSchema | undefined): unknown {
     if (schema !== undefined && (generator === undefined || this.#random.below(2) === 1))
-      return this.#drawForSchema(schema, name, validator as InputSchema);
+      return this.#drawForSchema(schema, name, validator as InputSchema, generator === undefined);
     const what = name === CALLER ? "caller" : `generate.${name}`;
     const environment = this.#environment(what);
     let value: unknown;
@@ -151,25 +217,33 @@ export class Inputs {
     return value;
   }
 
-  #drawForSchema(schema: JsonSchema, name: string, validator: InputSchema): unknown {
-    const { unmet } = this.simulation.coverage;
+  /** @param tracksParts false if a generator may supply the parts that these draws miss */
+  #drawForSchema(schema: JsonSchema, name: string, validator: InputSchema, tracksParts: boolean): unknown {
+    const { parts, unmet } = this.simulation.coverage;
+    const isReplay = this.#drawing.planned.draws.length > 0;
     const isUndefined = this.#random.below(DRAWS_PER_UNDEFINED) === DRAWS_PER_UNDEFINED - 1;
+    const whole = tracksParts && !isReplay && !isUndefined ? this.#context.enter({ children: parts }, name) : undefined;
     // A call need not have a caller.
     if (isUndefined && name === CALLER) return undefined;
     try {
-      const value = isUndefined ? undefined : copyValue(drawValue(schema, this.#context));
+      const value = isUndefined ? undefined : copyValue(drawValue(schema, this.#context, whole));
       // A replay gets no further try.
-      if (this.#drawing.planned.draws.length > 0) return value;
+      if (isReplay) return value;
       const result = within(this.#environment(name), () => runSchema(validator, value));
       // A draw cannot wait, so an asynchronous schema gets one try.
       if (isPromise(result)) Promise.resolve(result).catch(() => undefined);
-      else if (result.issues !== undefined) this.#drawing.isRefused = true;
+      else if (result.issues !== undefined) this.#refuse(() => result.issues[0]?.message);
       return value;
     } catch (error) {
       if (unmet.has(name)) unmet.set(name, reasonOf(error));
-      this.#drawing.isRefused = true;
+      this.#refuse(() => reasonOf(error));
       throw NOTHING_YET;
     }
+  }
+
+  #refuse(explain: () => string | undefined): void {
+    this.#drawing.isRefused = true;
+    noteRefusal(this.#drawing.parts, () => `the schema refuses it (${explain()})`);
   }
 
   #environment(caller: string): CallEnvironment {
@@ -188,6 +262,7 @@ export class Inputs {
     const value = series?.of(id);
     if (value === undefined) throw NOTHING_YET;
     links.push(id);
+    this.#noteOwner(id, true);
     this.#drawing.isOpen = true;
     return copyValue(value) as NonNullable<unknown>;
   }
@@ -195,18 +270,38 @@ export class Inputs {
   /** A value follows its call while a run is shrunk. If that call is removed, the value stays: it is still a valid input. */
   #reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value {
     const { links, planned, reused } = this.#drawing;
-    const before = planned.reused[links.length];
-    const link = planned.links[links.length];
-    const donor = links.findLast((each) => each !== NO_LINK);
-    const [series, id = NO_LINK] =
-      fits === undefined || link !== undefined
-        ? [before && this.#earlier.at(before.path), link]
-        : this.#earlier.choose(typeof fresh, key, this.#random.source, donor);
-    const value = (series?.of(id) ?? before?.value) as Value;
-    const isReused = typeof value === typeof fresh && fits?.(value) === true;
-    if (isReused) reused[links.length] = { path: series?.path ?? before?.path ?? "", value };
-    links.push(isReused ? id : NO_LINK);
-    this.#drawing.isOpen ||= isReused;
-    return isReused ? value : fresh;
+    const [link, before] = [planned.links[links.length], planned.reused[links.length]];
+    for (let tries = link === undefined ? MAX_REUSE_TRIES : 1; fits !== undefined && tries > 0; tries--) {
+      const [series, id = NO_LINK, fallback] =
+        link === undefined
+          ? this.#chooseOrigin(typeof fresh, key)
+          : [before && this.#earlier.at(before.path), link, before?.value];
+      const value = (series?.of(id) ?? fallback) as Value;
+      if (typeof value !== typeof fresh || !fits(value)) continue;
+      const [path, isId] = [series?.path ?? before?.path ?? "", key === "" || isIdKey(key)];
+      // A call that names an earlier caller, as the receiver of a message, seldom comes from that caller.
+      if (this.#callers.size > 0 && (isId || typeof value === "string") && !path.includes(".caller"))
+        this.#noteOwner(id, isId);
+      reused[links.length] = { path, value };
+      links.push(id);
+      this.#drawing.isOpen = true;
+      return value;
+    }
+    links.push(NO_LINK);
+    return fresh;
+  }
+
+  #chooseOrigin(type: string, key: string): [Series | undefined, link: number | undefined, initial?: unknown] {
+    const random = this.#random.source;
+    this.#initialShare ??= random.pick(INITIAL_SHARES);
+    const initial =
+      random.float() < this.#initialShare ? this.simulation.initialValues.choose(type, key, random) : undefined;
+    if (initial !== undefined) return [undefined, INITIAL_STATE, initial];
+    return this.#earlier.choose(
+      type,
+      key,
+      random,
+      this.#drawing.links.findLast((link) => link >= 0),
+    );
   }
 }

@@ -7,6 +7,12 @@ export function takesInput(handler: CallableFunction): boolean {
   return name === undefined || (!name.startsWith("_") && String(handler).split(new RegExp(`\\b${name}\\b`)).length > 2);
 }
 
+/** Whether it has an input that `length` does not count, because the parameter has a default or is a rest parameter. */
+export function mayTakeInput(handler: CallableFunction): boolean {
+  if (handler.length >= 2 || /^[^(]*=>/.test(String(handler))) return false;
+  return /^[^(]*\(\s*\.{3}/.test(String(handler)) || /^(\.{3})?[a-z${[]/i.test(fromSecondParameter(handler));
+}
+
 /** The second parameters that stand for something else. A default for `step` may be any object, because `step` can be undefined. */
 const OWN_PARAMETERS = { past: /^(?!past\b)\w+\s*=/, step: /^(?!step\b)\w+\s*=\s*(?:[-\d"'`]|true\b|false\b)/ };
 

@@ -1,6 +1,6 @@
 /** Draws texts for a regular expression. It skips lookarounds and backreferences, so a text may not match. */
 
-import type { Random } from "../../base/random.js";
+import { Random } from "../../base/random.js";
 
 /** @param room the optional repeats that the text may still have */
 type Draw = (random: Random, room: { repeats: number }) => string;
@@ -16,6 +16,8 @@ const ALPHABET = [
   ..."abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_-. !#$%&'()*+,/:;=?@[]~\"\\\t\néЯ字😀",
 ];
 
+const LOWEST_CHOICES = Object.assign(new Random(0), { next: () => 0 });
+
 const compiled = new Map<string, { readonly regExp: RegExp; readonly draw: Draw }>();
 
 export function matches(pattern: string, text: string): boolean {
@@ -25,6 +27,11 @@ export function matches(pattern: string, text: string): boolean {
 /** @param repeats the most optional repeats of all quantifiers together */
 export function drawMatch(pattern: string, random: Random, repeats: number): string {
   return compile(pattern).draw(random, { repeats });
+}
+
+/** Always the same text for a pattern and a number, so that calls meet the same keys. Number 0 is the simplest text. */
+export function usualMatch(pattern: string, n: number, repeats: number): string {
+  return drawMatch(pattern, n === 0 ? LOWEST_CHOICES : new Random(n), repeats);
 }
 
 function compile(pattern: string) {

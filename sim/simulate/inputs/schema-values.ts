@@ -4,13 +4,16 @@
  */
 
 import type { Random } from "../../base/random.js";
+import type { InputPart } from "../checks/input-parts.js";
 import { isIdKey } from "./earlier-calls.js";
 import { type FlatSchema, flatten, type JsonSchema, merge } from "./json-schema.js";
-import { drawMatch, matches } from "./patterns.js";
+import { drawMatch, matches, usualMatch } from "./patterns.js";
 
 export interface DrawContext {
   readonly random: Random;
   now(): number;
+  /** Notes that the value has a part of its schema, and returns that part. */
+  readonly enter: (parent: Pick<InputPart, "children"> | undefined, step: string) => Part;
   /**
    * Call it once for each text and number, so that each keeps its link when another is shrunk.
    * @returns a value of an earlier call with the type of `fresh`; or else `fresh`
@@ -18,6 +21,11 @@ export interface DrawContext {
   reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value;
 }
 
+/** Undefined where parts are not tracked. */
+type Part = InputPart | undefined;
+
+/** A recursive schema has parts without end. */
+const MAX_TRACKED_DEPTH = 4;
 /** After so many values or levels, a value gets only the parts that its schema requires. */
 const MAX_VALUES = 128;
 const MAX_FREE_DEPTH = 6;
@@ -68,23 +76,29 @@ const FORMATS: Readonly<Record<string, (n: number, time: () => number) => string
 };
 
 /** @throws if the schema has no finite value, or cannot be read */
-export function drawValue(root: JsonSchema, context: DrawContext): unknown {
-  const { random } = context;
+export function drawValue(root: JsonSchema, context: DrawContext, whole: Part): unknown {
+  const { enter, random } = context;
   let count = 0;
 
   /** @param key the name of the nearest property */
-  function draw(given: JsonSchema | boolean, key: string, depth: number): unknown {
+  function draw(given: JsonSchema | boolean, key: string, depth: number, outer?: Part): unknown {
     if (depth > MAX_DEPTH) throw new RangeError("the schema is nested too deeply");
     const isFull = ++count > MAX_VALUES || depth > MAX_FREE_DEPTH;
-    const schema = chooseOptions(flatten(given, root), isFull);
-    if (schema.enum !== undefined) return random.pick(schema.enum);
-    if ("const" in schema) return schema.const;
+    const [schema, part] = chooseOptions(flatten(given, root), isFull, outer);
+    if (schema.enum !== undefined) {
+      const value = random.pick(schema.enum);
+      return constant(value, schema.enum.length > 1 ? enter(part, ` = ${String(value)}`) : part);
+    }
+    if ("const" in schema) return constant(schema.const, part);
     if (schema.examples?.length && random.oneIn(2)) return random.pick(schema.examples);
     const { type = schema.required?.length ? "object" : ANY_TYPES } = schema;
-    const items = () => drawItems(schema, key, depth + 1, isFull);
-    switch (typeof type === "string" ? type : random.pick(type)) {
+    const chosen = typeof type === "string" ? type : random.pick(type);
+    const typed = typeof type === "string" ? part : enter(type === ANY_TYPES ? undefined : part, ` (${chosen})`);
+    const parent = depth < MAX_TRACKED_DEPTH ? typed : undefined;
+    const items = () => drawItems(schema, key, depth + 1, isFull, parent);
+    switch (chosen) {
       case "null":
-        return null;
+        return constant(null, typed);
       case "boolean":
         return random.below(2) === 1;
       case "integer":
@@ -98,7 +112,9 @@ export function drawValue(root: JsonSchema, context: DrawContext): unknown {
       case "string":
         return drawText(schema, key, context);
       case "bytes":
-        return Uint8Array.from({ length: sizeOf(schema.minLength, schema.maxLength, isFull) }, () => random.below(256));
+        return Uint8Array.from({ length: sizeOf(random, schema.minLength, schema.maxLength, isFull) }, () =>
+          random.below(256),
+        );
       case "array":
         return schema.uniqueItems === true ? [...new Set(items())] : items();
       case "set":
@@ -106,38 +122,38 @@ export function drawValue(root: JsonSchema, context: DrawContext): unknown {
       case "map":
         return new Map(items() as [unknown, unknown][]);
       case "object":
-        return drawObject(schema, depth + 1, isFull);
+        return drawObject(schema, depth + 1, isFull, parent);
       default:
-        return undefined;
+        return constant(undefined, typed);
     }
   }
 
-  function chooseOptions(schema: FlatSchema, isFull: boolean): FlatSchema {
+  function chooseOptions(schema: FlatSchema, isFull: boolean, part: Part): [FlatSchema, Part] {
     const [union, ...unions] = schema.unions;
-    if (union === undefined) return schema;
+    if (union === undefined) return [schema, part];
     const finite = isFull ? union.filter((option) => !hasReference(option)) : [];
-    const option = flatten(random.pick(finite.length > 0 ? finite : union), root);
-    return chooseOptions(merge({ ...schema, unions }, option), isFull);
+    const picked = random.pick(finite.length > 0 ? finite : union);
+    const option = flatten(picked, root);
+    // An option that allows anything is only a hint for drawing.
+    const isTracked = part !== undefined && Object.keys(picked).length > 0;
+    const inner = isTracked ? enter(part, ` (${labelOf(option, union.indexOf(picked))})`) : undefined;
+    return chooseOptions(merge({ ...schema, unions }, option), isFull, inner);
   }
 
-  function sizeOf(min = 0, max = Number.POSITIVE_INFINITY, isFull = false): number {
-    const extra = isFull ? 0 : random.pick(EXTRA_ITEMS);
-    if (extra === "bound") return max <= MAX_VALUES ? max : min + random.below(12);
-    return Math.min(min + extra, max);
-  }
-
-  function drawItems(schema: FlatSchema, key: string, depth: number, isFull: boolean): unknown[] {
+  function drawItems(schema: FlatSchema, key: string, depth: number, isFull: boolean, part: Part): unknown[] {
     const { prefixItems = [], items = prefixItems.length === 0, minItems, maxItems } = schema;
-    const length = sizeOf(minItems, items === false ? prefixItems.length : maxItems, isFull);
-    return Array.from({ length }, (_, at) => draw(prefixItems[at] ?? items, key, depth));
+    const length = sizeOf(random, minItems, items === false ? prefixItems.length : maxItems, isFull);
+    return Array.from({ length }, (_, at) =>
+      draw(prefixItems[at] ?? items, key, depth, enter(part, prefixItems[at] ? `[${at}]` : "[]")),
+    );
   }
 
-  function drawObject(schema: FlatSchema, depth: number, isFull: boolean): object {
+  function drawObject(schema: FlatSchema, depth: number, isFull: boolean, part: Part): object {
     const { additionalProperties = false, properties = {}, propertyNames = true, required = [] } = schema;
     const fields: Record<string, unknown> = {};
     for (const key in properties)
       if (required.includes(key) || (!isFull && random.below(2) === 1))
-        fields[key] = draw(properties[key] as JsonSchema, key, depth);
+        fields[key] = draw(properties[key] as JsonSchema, key, depth, enter(part, `.${key}`));
     for (const key of required) if (!Object.hasOwn(fields, key)) fields[key] = draw(additionalProperties, key, depth);
     const [pattern] = schema.patternProperties ? Object.keys(schema.patternProperties) : [];
     const values = pattern === undefined ? additionalProperties : (schema.patternProperties?.[pattern] ?? true);
@@ -146,12 +162,32 @@ export function drawValue(root: JsonSchema, context: DrawContext): unknown {
     // An object that merely tolerates further keys is no record.
     if (known > 0 && Object.keys(values).length === 0) return fields;
     const names = { type: "string", ...(pattern === undefined ? Object(propertyNames) : { pattern }) };
-    const length = Math.max(0, sizeOf(schema.minProperties, schema.maxProperties, isFull) - known);
-    const entries = Array.from({ length }, () => [draw(names, "", depth), draw(values, "value", depth)]);
+    const length = Math.max(0, sizeOf(random, schema.minProperties, schema.maxProperties, isFull) - known);
+    const entries = Array.from({ length }, () => [
+      draw(names, "", depth),
+      draw(values, "value", depth, enter(part, "[]")),
+    ]);
     return { ...Object.fromEntries(entries), ...fields };
   }
 
-  return draw(root, "", 0);
+  return draw(root, "", 0, whole);
+}
+
+function sizeOf(random: Random, min = 0, max = Number.POSITIVE_INFINITY, isFull = false): number {
+  const extra = isFull ? 0 : random.pick(EXTRA_ITEMS);
+  if (extra === "bound") return max <= MAX_VALUES ? max : min + random.below(12);
+  return Math.min(min + extra, max);
+}
+
+function constant(value: unknown, part: Part): unknown {
+  if (part !== undefined) part.isConstant = true;
+  return value;
+}
+
+/** Such as "alternative 2, kind = daily". */
+function labelOf({ properties = {} }: FlatSchema, position: number): string {
+  const [key, tag] = Object.entries(properties).find(([, field]) => field.const ?? field.enum?.length === 1) ?? [];
+  return `alternative ${position + 1}${tag ? `, ${key} = ${String(tag.const ?? tag.enum)}` : ""}`;
 }
 
 function hasReference(part: unknown): boolean {
@@ -229,7 +265,10 @@ function drawText(schema: FlatSchema, key: string, context: DrawContext): string
   const texts = formatted?.map((text) => (kind === "similar" ? text.toUpperCase() : text)) ?? [fitted];
   // Of several patterns, each may describe a part of the text, or the whole.
   const matching = () => {
-    const parts = patterns.map((pattern) => drawMatch(pattern, random, kind === "long" ? 64 : 4 + minLength));
+    const repeats = kind === "long" ? 64 : 4 + minLength;
+    const parts = patterns.map((each) =>
+      kind === "usual" ? usualMatch(each, n, repeats) : drawMatch(each, random, repeats),
+    );
     const filled = parts.map((part, at) => (patterns[at]?.endsWith("$") ? part : part + word));
     return [...filled, filled.join(""), ...parts].find(fits) ?? parts.join("");
   };

@@ -6,7 +6,7 @@ import { handlerOf, type Machine } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import type { GivenOptions, SimulateOptions } from "../api.js";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.js";
-import { keepingDefault, takesInput } from "./parameters.js";
+import { keepingDefault, mayTakeInput, takesInput } from "./parameters.js";
 
 type AnyGenerator = NonNullable<SimulateOptions["caller"]>;
 
@@ -19,12 +19,16 @@ export interface Source {
   readonly schema?: JsonSchema;
 }
 
+const NO_INPUT: Source = { generator: () => undefined };
+
 export interface Sources {
   /** By the name of a command or query. */
   readonly calls: ReadonlyMap<string, Source>;
   readonly caller: Source | undefined;
   /** The calls that cannot be made, each with the reason. */
   readonly leftOut: ReadonlyMap<string, string>;
+  /** A warning for each call that is made without the input that it may take. */
+  readonly withoutValue: readonly string[];
 }
 
 /** @throws {TypeError} that names the call that needs a generator */
@@ -36,11 +40,16 @@ export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
     throw new TypeError(`fromSchemas is ${kindOf(fromSchemas)}: give true or false`);
   const calls = checkGenerators(machine, { ...(fromSchemas && machine.generate) }, generate ?? {});
   const leftOut = new Map<string, string>();
+  const withoutValue: string[] = [];
   const isTimer = (name: string) => machine.due?.[name] !== undefined;
   const commands = Object.keys(machine.commands).filter((name) => !isTimer(name));
   const canRun = examples.length > 0 || commands.length === 0;
   for (const [name, handler] of fromSchemas ? Object.entries({ ...machine.queries, ...machine.commands }) : []) {
     const source = isTimer(name) ? undefined : sourceOf(machine.inputs && handlerOf(machine.inputs, name), handler);
+    if (source === NO_INPUT && !calls.has(name) && mayTakeInput(handler)) {
+      const advice = `${adviceFor(name)}, or add a schema to inputs`;
+      withoutValue.push(`the input parameter of "${name}" never got a value, because it has no schema.\n  ${advice}`);
+    }
     if (typeof source === "object") calls.set(name, { ...source, ...calls.get(name) });
     else if (source !== undefined && !calls.has(name)) leftOut.set(name, `${source}. ${adviceFor(name)}`);
   }
@@ -48,7 +57,7 @@ export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
     throw new TypeError([...leftOut].map(([name, reason]) => `"${name}" needs a generator: ${reason}`).join("\n"));
   if (!canRun && program === undefined && !Object.keys(machine.commands).some((name) => calls.has(name)))
     throw new TypeError(`generate names no command: give the inputs of ${commands.join(" or ")}`);
-  return { calls, leftOut, caller: callerOf(machine, options) };
+  return { calls, leftOut, withoutValue, caller: callerOf(machine, options) };
 }
 
 export function adviceFor(name: string): string {
@@ -59,9 +68,7 @@ export function adviceFor(name: string): string {
 /** @returns the reason if there is none */
 function sourceOf(schema: InputSchema | undefined, handler?: CallableFunction): Source | string {
   if (schema === undefined)
-    return handler && takesInput(handler)
-      ? "it takes an input, and has no schema in inputs"
-      : { generator: () => undefined };
+    return handler && takesInput(handler) ? "it takes an input, and has no schema in inputs" : NO_INPUT;
   try {
     return { schema: jsonSchemaOf(schema) };
   } catch (error) {

@@ -15,7 +15,7 @@ import {
   type ReadListener,
 } from "../environment/environment.js";
 import { invoke, invokeSetup } from "../environment/invoke.js";
-import { dumpTables, isConnection } from "../environment/sqlite.js";
+import { type Connection, dumpTables, isConnection } from "../environment/sqlite.js";
 import { LoneStore } from "../lone-store.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
@@ -145,13 +145,19 @@ export class SoloMember {
     const { view } = this.simulation;
     if (!isDurable) return state;
     if (view !== undefined) return view(state);
-    return isConnection(state) ? dumpTables(state) : undefined;
+    return isConnection(state) ? this.#tables(state) : undefined;
   }
 
   /** All that a durable store holds, whatever the view shows. */
   async contents(): Promise<unknown> {
     const { state } = this.store;
-    return isConnection(state) ? dumpTables(state) : Buffer.concat(await this.store.snapshot()).toString("latin1");
+    return isConnection(state) ? this.#tables(state) : Buffer.concat(await this.store.snapshot()).toString("latin1");
+  }
+
+  /** Without the tables that a strict machine allows to differ. */
+  #tables(db: Connection): object {
+    const except = (this.code.strict ?? this.simulation.machine.strict)?.except ?? [];
+    return Object.fromEntries(Object.entries(dumpTables(db)).filter(([name]) => !except.includes(name.toLowerCase())));
   }
 
   #keep(call: SoloCall, outcome: Outcome, effect: Effect): void {

@@ -19,12 +19,13 @@ import { checkBuiltIns, checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
 import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, within } from "../environment/environment.js";
-import { framesOf } from "../environment/frames.js";
+import { framesOf, withTraceDepth } from "../environment/frames.js";
 import { handlersOf } from "../environment/invoke.js";
 import { GeneratorError, Inputs } from "../inputs/inputs.js";
 import { CALLER } from "../inputs/sources.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
+import { LiveQueries } from "./live-queries.js";
 import {
   type Effect,
   RANDOM_CLOCK_MEMBER,
@@ -96,6 +97,7 @@ class SoloRun {
   readonly #inputs: Inputs;
   readonly #taken: Taken[] = [];
   readonly #before: StateBefore;
+  readonly #liveQueries: LiveQueries;
   readonly #liveStates: unknown[] = [];
   /** By member, all that its durable store holds at the end. */
   readonly #contents = new Map<number, unknown>();
@@ -118,6 +120,7 @@ class SoloRun {
     this.#first = new SoloMember(simulation, 1, source.hasUpgrade ? previous : machine, mode !== "fast", onRead);
     this.#inputs = new Inputs(simulation);
     this.#before = new StateBefore(simulation, this.#taken);
+    this.#liveQueries = new LiveQueries(simulation.coverage, this.#first, source.skipsTags === true);
   }
 
   async execute(): Promise<SoloResult> {
@@ -154,7 +157,7 @@ class SoloRun {
       this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
     } finally {
       const { start, step } = store.isDurable ? COSTS.durable : COSTS.inMemory;
-      this.#cost += start + step * this.#taken.length;
+      this.#cost += start + step * (this.#taken.length + (member === this.#first ? this.#liveQueries.reruns : 0));
       if (!store.isDurable) this.#liveStates.push(store.state);
       await store.discard();
     }
@@ -167,7 +170,7 @@ class SoloRun {
     if (this.#comparesMembers && !member.store.isDurable) this.#finding = checkInitial(member.code);
     await this.#record(undefined, NO_ARGUMENTS, started);
     const take = (step: SoloStep | undefined) => this.#take(step);
-    while (this.#finding === undefined && !this.source.isOver(member)) {
+    while (this.#finding === undefined && !this.source.isOver(member, this.#inputs)) {
       const taking = andThen(this.source.next(member, this.#inputs), take);
       if (isPromise(taking)) await taking;
     }
@@ -222,6 +225,7 @@ class SoloRun {
         }
         if (coverage.unmet.has(name)) coverage.unmet.set(name, reasonOf(validation.error));
         checkOutcome(coverage, call, validation);
+        this.#inputs.refused(call, name === CALLER ? "caller" : "input", validation.error);
         return this.#skip();
       },
     );
@@ -237,8 +241,10 @@ class SoloRun {
     if (call.kind === "command") this.#lastCommandTime = call.now;
     const last = this.#taken.at(-1) as Taken;
     const captured = this.#isSampled(call) && last.state === undefined ? this.#capture(last) : undefined;
+    // A stack trace costs more than most commands. The audit of a failing run takes it.
+    const depth = this.mode === "fast" ? 0 : Error.stackTraceLimit;
     return andThen(
-      andThen(captured, () => this.#first.call(call, given)),
+      andThen(captured, () => withTraceDepth(depth, () => this.#first.call(call, given))),
       (effect) => {
         // Only a schema brings up the texts that reach built-in objects unasked.
         if (this.#inputs.hasSchemas) this.#finding ??= checkBuiltIns(() => subjectOf(call));
@@ -246,9 +252,18 @@ class SoloRun {
         // The errors of the machine before an upgrade are history.
         this.#finding ??=
           effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
-        return this.#record(call, given, effect);
+        const recorded = this.#record(call, given, effect);
+        return machine.tags === undefined ? recorded : andThen(recorded, () => this.#checkTags(call, given, effect));
       },
     );
+  }
+
+  #checkTags(call: SoloCall, given: Arguments, { outcome }: Effect): unknown {
+    if (this.#finding !== undefined || this.mode === "compared" || this.#first.code !== this.simulation.machine)
+      return undefined;
+    return andThen(this.#liveQueries.check(call, given, outcome), (finding) => {
+      this.#finding = finding;
+    });
   }
 
   #isSampled(step: SoloStep | undefined): boolean {

@@ -2,20 +2,27 @@
 
 import { Random } from "../../base/random.js";
 import { showOutcome } from "../checks/agreement.js";
+import { noteRead } from "../checks/unchecked-reads.js";
 import { startStopwatch } from "../environment/real-time.js";
+import { isConnection } from "../environment/sqlite.js";
 import type { Simulation } from "../options.js";
 import type { FailedRun } from "../report.js";
+import { countOutcome, type SimulationSummary } from "../summary.js";
 import { IsolatedMembers } from "./isolated/members.js";
+import { SoloMember } from "./member.js";
 import { describeSolo } from "./report.js";
 import { type Mode, runSolo, type SoloResult } from "./run.js";
 import { audit, explainSolo, reportSolo } from "./shrink.js";
-import { DrawnSteps, ListedSteps } from "./sources.js";
+import { DrawnSteps, ListedSteps, type StepSource } from "./sources.js";
 import type { SoloStep } from "./steps.js";
 
-/** The first runs are all compared, up to this cost. Later, a variable of the module may have stopped changing. */
-const EARLY_COST = 20_000;
+/** The first runs are all compared, within this budget. Later, a variable of the module may have stopped changing. */
+const EARLY = { cost: 20_000, ms: 600 };
 /** After that, comparisons take at most this part of the cost. */
 const COMPARED_SHARE = 0.4;
+/** Every call of SQLite may depend on the order of rows, and a comparison costs five fast runs. So it covers only the start of some runs. */
+const ROW_ORDER = { share: 0.1, steps: 64 };
+const RUNS_PER_TAG_CHECK = 3;
 /** The first run may exceed the time limit by this factor, so that the seed of a failure repeats it on a slower computer. */
 const FIRST_RUN_GRACE = 5;
 
@@ -24,13 +31,9 @@ const WATCHED_ERRORS = 4;
 /** With more kinds, the messages probably differ only in their inputs. */
 const MAX_ERROR_KINDS = 16;
 
-export interface SoloTotals {
-  soloRuns: number;
-  soloCommands: number;
-  isSoloCutShort: boolean;
-}
-
 export class SoloSearch {
+  /** Known after {@link prepare}. */
+  isSqlite = false;
   /** Each caller, with each source that it has read. */
   readonly #knownReads = new Set<string>();
   /** How often each kind of error was thrown. */
@@ -38,11 +41,33 @@ export class SoloSearch {
   /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #isolated: IsolatedMembers | undefined;
+  #isEarly = true;
+  #runs = 0;
   #cost = 0;
   #comparedCost = 0;
 
   constructor(private readonly simulation: Simulation) {
     this.#isolated = simulation.machineFile && new IsolatedMembers(simulation, simulation.machineFile);
+  }
+
+  /** Reads the initial state of each version, for the inputs of all runs. */
+  async prepare(): Promise<void> {
+    const { simulation } = this;
+    const { initialValues, machine, previous } = simulation;
+    for (const code of (machine.inputs ?? machine.caller ?? machine.isDurable)
+      ? new Set([previous ?? machine, machine])
+      : []) {
+      const member = new SoloMember(simulation, 1, code, false, (read) => noteRead(simulation, read));
+      try {
+        await member.start();
+        this.isSqlite = member.store.isSqlite;
+        initialValues.add(await (isConnection(member.store.state) ? member.contents() : member.view()));
+      } catch {
+        // The first run meets the same error, and explains it.
+      } finally {
+        await member.store.discard();
+      }
+    }
   }
 
   async runExample(steps: readonly SoloStep[], seed: number): Promise<FailedRun | undefined> {
@@ -58,18 +83,19 @@ export class SoloSearch {
   async search(
     seed: number,
     budget: { readonly cost: number; readonly ms: number },
-    totals: SoloTotals,
+    totals: SimulationSummary,
   ): Promise<{ readonly seed: number; readonly run: FailedRun } | undefined> {
     const { generated, machine } = this.simulation;
     const hasCalls = generated.length > 0 || machine.due !== undefined;
     const [seeds, exceeds, end] = [new Random(seed), startStopwatch(), this.#cost + budget.cost];
     for (let next = seed; ; next = seeds.next()) {
+      this.#isEarly &&= this.#cost < EARLY.cost && !this.isSqlite && !exceeds(EARLY.ms);
       const limit = budget.ms * (next === seed ? FIRST_RUN_GRACE : 1);
       const run = await this.#try(next, () => exceeds(limit), totals);
       if (run !== undefined) return { seed: next, run };
       if (!hasCalls || this.#cost >= end) break;
       if (!exceeds(budget.ms)) continue;
-      totals.isSoloCutShort = true;
+      totals.isSoloCutShort ||= Number.isFinite(budget.cost);
       break;
     }
     const found = await this.#isolated?.check();
@@ -79,29 +105,51 @@ export class SoloSearch {
     return { seed: found.seed, run: { ...description, finding, isCutShort: calls.length > 2 } };
   }
 
-  async #try(seed: number, isLate: () => boolean, totals: SoloTotals): Promise<FailedRun | undefined> {
-    let mode: Mode = this.#needsAudits ? "audit" : this.#cost < EARLY_COST ? "compared" : "fast";
-    let result = await runSolo(this.simulation, new DrawnSteps(this.simulation, seed, isLate), mode);
-    this.#charge(result, mode);
+  async #try(seed: number, isLate: () => boolean, totals: SimulationSummary): Promise<FailedRun | undefined> {
+    const { isSqlite, simulation } = this;
+    if (isSqlite && this.#runs === 0) {
+      // The first comparison must come before a fast run has filled the module's variables.
+      const start = await this.#run(new DrawnSteps(simulation, seed, (steps) => steps >= ROW_ORDER.steps), "compared");
+      if (start.finding !== undefined) return explainSolo(simulation, start, "compared");
+    }
+    let mode: Mode = this.#needsAudits ? "audit" : this.#isEarly ? "compared" : "fast";
+    let result = await this.#run(
+      new DrawnSteps(simulation, seed, isLate, this.#runs++ % RUNS_PER_TAG_CHECK !== 0),
+      mode,
+    );
     this.#isolated?.add(seed, result);
     totals.soloRuns++;
-    for (const { kind } of result.steps) if (kind === "command") totals.soloCommands++;
-    const watched = mode === "fast" ? this.#errorsToWatch(result) : undefined;
-    const isRepeated = mode === "compared" || (mode === "fast" && (this.#isWorthComparing(result) || watched?.size));
-    if (result.finding === undefined && isRepeated) {
-      mode = mode === "fast" ? "compared" : "fast";
-      result = await runSolo(this.simulation, new ListedSteps(result.steps), mode, watched);
-      this.#charge(result, mode);
+    for (const { effect, step } of result.taken) {
+      if (step?.kind !== "command") continue;
+      totals.soloCommands++;
+      countOutcome(totals, step, effect.outcome);
+    }
+    const replay = result.finding === undefined ? this.#replayOf(result, mode) : undefined;
+    if (replay !== undefined) {
+      mode = replay.mode;
+      result = await this.#run(new ListedSteps(result.steps.slice(0, replay.length)), mode, replay.watched);
     }
     if (result.finding === undefined) return undefined;
-    const failed = await explainSolo(this.simulation, result, mode);
+    const failed = await explainSolo(simulation, result, mode);
     this.#needsAudits = true;
     return failed;
   }
 
-  #charge({ cost }: SoloResult, mode: Mode): void {
-    this.#cost += cost;
-    if (mode === "compared") this.#comparedCost += cost;
+  async #run(source: StepSource, mode: Mode, watched?: ReadonlySet<number>): Promise<SoloResult> {
+    const result = await runSolo(this.simulation, source, mode, watched);
+    this.#cost += result.cost;
+    if (mode === "compared" || watched !== undefined) this.#comparedCost += result.cost;
+    return result;
+  }
+
+  /** Whether and how a run that has passed is repeated, for the checks that its mode lacks. */
+  #replayOf(result: SoloResult, mode: Mode): { mode: Mode; length?: number; watched?: Set<number> } | undefined {
+    if (mode !== "fast") return mode === "compared" ? { mode: "fast" } : undefined;
+    const watched = this.simulation.machine.isAtomic === true ? new Set<number>() : this.#errorsToWatch(result);
+    const compared = this.#stepsToCompare(result);
+    if (compared === 0 && watched.size === 0) return undefined;
+    const last = result.steps.findLastIndex((step) => step.kind === "upgrade" || watched.has(step.id));
+    return { mode: compared > 0 ? "compared" : "fast", length: Math.max(compared, last + 1), watched };
   }
 
   /** A fast run does not know the state before a command that throws, so its replay looks at some of them. */
@@ -120,13 +168,18 @@ export class SoloSearch {
   }
 
   /** Members can differ after a read or an upgrade. A read on a rare path is always worth it. */
-  #isWorthComparing({ taken }: SoloResult): boolean {
-    const known = this.#knownReads.size;
+  #stepsToCompare({ taken }: SoloResult): number {
+    let lastNewRead = -1;
     let mayDiffer = false;
-    for (const { effect, step } of taken) {
-      mayDiffer ||= effect.reads.length > 0 || step?.kind === "upgrade";
+    for (const [at, { effect, step }] of taken.entries()) {
+      const known = this.#knownReads.size;
+      mayDiffer ||=
+        step?.kind === "upgrade" || effect.reads.some(({ aspect }) => aspect !== "rowOrder" || !this.isSqlite);
       for (const { caller, source } of effect.reads) this.#knownReads.add(`${caller} ${source} ${effect.reads.length}`);
+      if (this.#knownReads.size > known) lastNewRead = at;
     }
-    return this.#knownReads.size > known || (mayDiffer && this.#comparedCost < COMPARED_SHARE * this.#cost);
+    const share = mayDiffer ? COMPARED_SHARE : this.isSqlite ? ROW_ORDER.share : 0;
+    if (lastNewRead < 0 && this.#comparedCost >= share * this.#cost) return 0;
+    return mayDiffer ? taken.length : Math.max(lastNewRead, ROW_ORDER.steps);
   }
 }

@@ -17,7 +17,9 @@ import { SETUP_INDEX, type SoloCall, type SoloStep } from "./steps.js";
 
 export interface StepSource {
   readonly hasUpgrade: boolean;
-  isOver(member: SoloMember): boolean;
+  /** Checking tags makes a run several times slower. */
+  readonly skipsTags?: boolean;
+  isOver(member: SoloMember, inputs: Inputs): boolean;
   /** @returns undefined for a step that cannot run now */
   next(member: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined>;
 }
@@ -86,6 +88,8 @@ function timerStep({ name }: DueCommand, id: number, seed: number, now: number, 
 /** The choices of a run, each as likely as it is frequent here. A run has up to twice its length. */
 const LENGTHS = [30, 30, 30, 30, 30, 30, 30, 30, 60, 60, 60, 60, 120, 120, 120, 300, 300, 300, 800, 2500];
 const WEIGHTS = [0, 1, 1, 1, 3, 10];
+/** A run ends after so many refusals in a row, as when all is sold out. But some bugs need many refusals, or a long wait. */
+const MAX_REFUSALS = [40, 40, 40, 40, 40, 120, 120, Number.POSITIVE_INFINITY];
 /** Parts with a mix of their own, so that a run may fill the state and then drain it. */
 const PHASES = [1, 1, 2, 4];
 /** Calls of a durable store are slow, and the budget should hold many runs. */
@@ -104,6 +108,7 @@ export class DrawnSteps implements StepSource {
   /** For the generators. */
   readonly #skewed: SkewedRandom | undefined;
   readonly #length: number;
+  readonly #maxRefusals: number;
   readonly #phaseLength: number;
   readonly #upgradeAt: number;
   readonly #pace: Pace;
@@ -123,11 +128,13 @@ export class DrawnSteps implements StepSource {
   constructor(
     private readonly simulation: Simulation,
     seed: number,
-    private readonly isOutOfTime: () => boolean,
+    private readonly isCutShort: (steps: number) => boolean,
+    readonly skipsTags = false,
   ) {
     const random = new Random(seed).fork().fork().fork();
     this.#random = random;
     this.#length = Math.floor(random.pick(LENGTHS) * (1 + random.float()));
+    this.#maxRefusals = new Random(seed).pick(MAX_REFUSALS);
     this.#phaseLength = Math.ceil(this.#length / random.pick(PHASES));
     this.hasUpgrade = simulation.previous !== undefined && !random.oneIn(5);
     this.#upgradeAt = this.hasUpgrade ? random.below(Math.min(this.#length, MAX_DURABLE_LENGTH)) : -1;
@@ -137,11 +144,12 @@ export class DrawnSteps implements StepSource {
     this.#skewed = random.oneIn(3) ? new SkewedRandom(random.next()) : undefined;
   }
 
-  isOver({ store }: SoloMember): boolean {
+  isOver({ store }: SoloMember, { refusalsInARow }: Inputs): boolean {
     const count = this.#count;
     if (this.#isStuck || this.#stays > 0) return this.#isStuck;
+    if (refusalsInARow > this.#maxRefusals && count > this.#upgradeAt) return true;
     if (count >= this.#length || (store.isDurable && count >= MAX_DURABLE_LENGTH)) return true;
-    return count > 0 && count % STEPS_PER_LOOK === 0 && this.isOutOfTime();
+    return count > 0 && count % STEPS_PER_LOOK === 0 && this.isCutShort(count);
   }
 
   next(member: SoloMember, inputs: Inputs): MaybePromise<SoloStep | undefined> {

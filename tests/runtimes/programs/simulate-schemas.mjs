@@ -39,4 +39,12 @@ const { warnings } = await simulate(defineMachine({ name: "all", initial: () => 
   ),
 });
 assert.deepEqual(warnings, []);
+
+// A check that rejects must not end the process.
+const known = z.string().refine(async (name) => name === "a" || Promise.reject(new Error("no such user")));
+await simulate(defineMachine({ name: "users", initial: () => ({}), inputs: { add: known }, commands: { add() {} } }), {
+  runs: 1,
+  members: 1,
+  faults: "none",
+});
 console.log("passed");

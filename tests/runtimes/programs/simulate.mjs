@@ -92,6 +92,18 @@ for (const atomic of [false, true]) {
   const summary = await simulate(notes(halfway, { atomic }), { ...options, members: 1, invariants: { growsByOne } });
   assert.equal(/changes the state, and then throws/.test(summary.warnings), !atomic);
 }
+const tagged = (tag) =>
+  notes((db, name) => db.prepare("DELETE FROM rooms WHERE name = ?").run(name).changes > 0, {
+    caller: z.string(),
+    initial: (db) => db.exec("CREATE TABLE rooms (name); INSERT INTO rooms VALUES ('attic')"),
+    inputs: { note: z.string() },
+    queries: { rooms: (db) => db.prepare("SELECT name FROM rooms").all() },
+    tags: { rooms: () => ["rooms"], note: () => [tag] },
+  });
+await assert.rejects(simulate(tagged("room")), /"note" changes the result of query "rooms".*1 command, 1 query/s);
+await simulate(tagged("rooms"), { runs: 1, members: 1, faults: "none" });
+const visiting = notes((db) => void db.exec("INSERT INTO visits DEFAULT VALUES"), { strict: { except: ["visits"] } });
+await simulate(visiting, { ...options, faults: "none" });
 const timed = await simulate(
   notes(() => void DateTime.now()),
   options,

@@ -48,9 +48,20 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   expect(shares[0]).not.toBe(shares[1]);
   expect(run([...SIM, "--sum", "-"], shares.join(""))).toMatchObject({
     status: 0,
-    stdout: expect.stringMatching(/no rule is broken in 2 runs\n$/),
+    stdout: expect.stringMatching(
+      /succeeded +refused\n {2}transfer +[1-9]\d+ +[1-9]\d+\nno rule is broken in 2 runs\n$/,
+    ),
   });
-  expect(run(["--test", "bank.test.mjs"]).status).toBe(0);
+
+  const unreached = bank.replace(before, `${after}\nif (amount < 0) {\nreturn false;\n}`);
+  const line = unreached.split("\n").indexOf("return false;") + 1;
+  const counting = blocks("js").find((block) => block.includes("outcomes"));
+  writeFileSync(join(cwd, "bank.mjs"), unreached);
+  writeFileSync(join(cwd, "bank.test.mjs"), `import assert from "node:assert";\n${counting}${test}`);
+  expect(run(/^\$ node (.*coverage.*)/m.exec(GUIDE)?.[1]?.split(" ") ?? [])).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(new RegExp(`bank\\.mjs .*\\| ${line}\\b`)),
+  });
   expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
 
   writeFileSync(join(cwd, "typo.mjs"), bank.replace("const invariants", "const invariant"));

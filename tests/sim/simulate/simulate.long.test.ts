@@ -5,12 +5,13 @@ import { describe, expect, it } from "vitest";
 import type { Machine } from "../../../host/index.js";
 import { type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
+import { byExtent } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import type { Subject } from "./machines.js";
 import { reports } from "./programs.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
-const RUNS = Number(process.env["METALRAFT_RUNS"] ?? 15);
+const RUNS = Number(process.env["METALRAFT_RUNS"] ?? byExtent({ quick: 4, all: 15 }));
 const NAMES = ["treasury", "ada", "bob"];
 
 /** A machine of docs/examples/. It imports the built package. */

@@ -298,7 +298,6 @@ describe("an upgrade", () => {
       ...options,
       members: 3,
       faults: "snapshot:10,kill,slow:10,drop:10",
-      runs: 20,
     });
   });
 });

@@ -1,0 +1,143 @@
+/** What the search reaches without generators, and what a passing simulation says about the rest. */
+
+import * as v from "valibot";
+import { describe, expect, it } from "vitest";
+import { defineMachine } from "../../../host/index.js";
+import type { InputSchema } from "../../../host/machine/schema.js";
+import { simulate } from "../../../sim/index.js";
+import { BRIEF, failureOf, none, warningsOf } from "./support.js";
+
+const taking = <Input>(schema: InputSchema<unknown, Input>, take: (input: Input) => unknown = none, state = {}) =>
+  defineMachine({
+    name: "taker",
+    initial: () => structuredClone(state),
+    inputs: { take: schema as InputSchema<unknown, unknown> },
+    commands: { take: (_, input) => take(input as Input) },
+  });
+
+describe("warnings", () => {
+  it.each([false, { ok: false }, { success: false }, { error: "no" }])("%o is a refusal", async (result) => {
+    const { commands, outcomes, soloCommands, warnings } = await simulate(
+      taking(v.null(), () => result),
+      BRIEF,
+    );
+    expect(outcomes).toEqual({ take: { succeeded: 0, refused: soloCommands + commands } });
+    expect(warnings).toEqual([expect.stringMatching(/^"take" never succeeded.* returns .*generate: \{ take/s)]);
+  });
+
+  it("name a command that hardly ever succeeds, unless it can succeed only once", async () => {
+    const lottery = taking(v.number(), (ticket) => ticket === 0);
+    const rare = await warningsOf(
+      simulate(lottery, { ...BRIEF, generate: { take: () => 1 }, examples: [[{ name: "take", input: 0 }]] }),
+    );
+    expect(rare).toEqual([expect.stringMatching(/^"take" succeeded in only 0 of \d+ calls/)]);
+    const once = defineMachine({
+      name: "once",
+      initial: () => ({ calls: 0 }),
+      commands: { open: (state) => ++state.calls === 1 },
+    });
+    expect(await warningsOf(simulate(once, BRIEF))).toEqual([]);
+  });
+
+  const zone = v.pipe(
+    v.string(),
+    v.check((text) => text === "Europe/Berlin", "unknown zone"),
+  );
+  const daily = v.object({ kind: v.literal("daily"), zone });
+  it.each<[string, InputSchema<unknown, unknown>]>([
+    ["input", v.optional(zone)],
+    ["input.zone", v.object({ zone: v.optional(zone), note: v.optional(v.string()) })],
+    ["input.zones[]", v.object({ zones: v.array(zone) })],
+    ["input.later", v.objectAsync({ later: v.optional(zone) })],
+    ["input (alternative 2, kind = daily)", v.variant("kind", [v.object({ kind: v.literal("once") }), daily])],
+    ["input = b", v.pipe(v.picklist(["a", "b"]), v.notValue("b", "unknown zone"))],
+  ])("name %s, which the schema never accepts", async (path, schema) => {
+    const [warning = ""] = await warningsOf(simulate(taking(schema), BRIEF));
+    expect(warning.match(/(?<=\n {2})input[^:]*/g)).toEqual([path]);
+    expect(warning).toContain("unknown zone");
+  });
+
+  it("name a field that the command always refuses, but no constant, until a generator is added", async () => {
+    const schema = v.object({ coupon: v.optional(v.string()), status: v.picklist(["new", "paid"]) });
+    const machine = taking(schema, ({ coupon = "SPRING", status }) => coupon === "SPRING" && status === "paid");
+    expect(await warningsOf(simulate(machine, BRIEF))).toEqual([
+      expect.stringContaining("input:\n  input.coupon: the call returns false\n  Add the options"),
+    ]);
+    const generate = { take: () => ({ coupon: "SPRING", status: "paid" }) };
+    expect(await warningsOf(simulate(machine, { ...BRIEF, generate, fromSchemas: true }))).toEqual([]);
+  });
+
+  it("name each parameter that never got a value", async () => {
+    const commands = {
+      add: (_: object, amount = 1) => amount,
+      list: (_: object, { limit = 5 }: { limit?: number } = {}) => limit,
+      wrapped: (...args: unknown[]) => args.length,
+      plain: (state: object) => Math.max(1, Object.keys(state).length),
+    };
+    const warnings = await warningsOf(simulate(defineMachine({ name: "bare", initial: () => ({}), commands }), BRIEF));
+    expect(warnings.map((text) => /parameter of "(\w+)" never/.exec(text)?.[1])).toEqual(["add", "list", "wrapped"]);
+  });
+
+  it("say that a search was far too short", async () => {
+    const warnings = await warningsOf(simulate(taking(v.null()), { members: 1, faults: "none", seconds: 0.001 }));
+    expect(warnings).toEqual([expect.stringMatching(/too short.*runs or seconds/)]);
+  });
+});
+
+describe("the search", () => {
+  it.each([
+    { accounts: new Map([["treasury", 1000]]) },
+    { accounts: { treasury: { balance: 1000 } }, next: 1 },
+    { rows: [{ id: 1, name: "treasury" }] },
+    { admins: new Set(["treasury"]) },
+  ])("draws names from the initial state %o", async (state) => {
+    const schema = v.object({ from: v.string(), to: v.string() });
+    const machine = taking(schema, ({ from, to }) => from === "treasury" && to === from, state);
+    const { message } = await failureOf(simulate(machine, { invariants: { never: (_, step) => !step?.result } }));
+    expect(message).toContain('examples: [{ name: "take", input: { from: "treasury", to: "treasury" } }]');
+  });
+
+  it("repeats a few texts of a pattern, also if no call succeeds with them", async () => {
+    const code = v.pipe(v.string(), v.regex(/^[A-Z]{3}-\d{6}$/));
+    const machine = taking(v.tuple([code, code]), ([one, other]) => one === other);
+    const { message } = await failureOf(simulate(machine, { invariants: { differ: (_, step) => !step?.result } }));
+    expect(message).toContain('input: ["AAA-000000", "AAA-000000"]');
+  });
+
+  it("mostly lets the creator of an id use it, and sometimes a stranger", async () => {
+    const machine = defineMachine({
+      name: "notes",
+      caller: v.object({ team: v.string(), user: v.string() }),
+      initial: () => ({ owners: new Map<string, string>() }),
+      inputs: { edit: v.object({ id: v.string() }) },
+      commands: {
+        create: ({ owners }, _, { caller, index }) =>
+          owners.set(`note ${index}`, JSON.stringify(caller)) && `note ${index}`,
+        edit: ({ owners }, { id }, { caller }) =>
+          owners.has(id) && { isOwn: owners.get(id) === JSON.stringify(caller) },
+      },
+    });
+    const edits: boolean[] = [];
+    await simulate(machine, {
+      ...BRIEF,
+      invariants: { counts: (_, step) => void (step?.name === "edit" && step.result && edits.push(step.result.isOwn)) },
+    });
+    const share = edits.filter(Boolean).length / edits.length;
+    expect(share).toBeGreaterThan(0.5);
+    expect(share).toBeLessThan(0.95);
+  });
+
+  it("is longer with more runs", async () => {
+    const machine = defineMachine({ name: "idle", initial: () => ({}), commands: { idle: none } });
+    let checks = 0;
+    const beforeClusters: number[] = [];
+    await simulate(machine, {
+      ...BRIEF,
+      runs: 3,
+      invariants: { counts: () => ++checks },
+      outside: () => beforeClusters.push(checks),
+    });
+    const [, second = 0, third = 0] = beforeClusters;
+    expect(third - second).toBeGreaterThan(2000);
+  });
+});
