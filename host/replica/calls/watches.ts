@@ -41,7 +41,8 @@ export interface WatchesOptions extends Pick<QueriesOptions, "handlers" | "inter
 export class Watches implements ChangeListener {
   readonly #subscriptions = new Map<string, Subscription>();
   readonly #freshByTag = new TagIndex<Subscription>();
-  readonly #staleByCaller = new TagIndex<Subscription>();
+  /** It has every stale subscription with a caller. Fresh ones stay until they are found, which saves work in each round. */
+  readonly #byCaller = new TagIndex<Subscription>();
   readonly #refreshes: RefreshQueue<Subscription>;
   readonly #lag: LagMonitor;
   #size = 0;
@@ -101,8 +102,9 @@ export class Watches implements ChangeListener {
 
   applied({ body, caller, name }: Entry, response: Uint8Array): void {
     if (!this.#freshByTag.isEmpty) this.#invalidate(this.#tagsOf({ name, input: body, caller }, response));
-    if (caller === undefined || this.#staleByCaller.isEmpty) return;
-    for (const subscription of this.#staleByCaller.take([callerKeyOf(caller)])) {
+    if (caller === undefined || this.#byCaller.isEmpty) return;
+    for (const subscription of this.#byCaller.take([callerKeyOf(caller)])) {
+      if (subscription.state !== "stale") continue;
       subscription.state = "urgent";
       this.#enqueue(subscription);
     }
@@ -137,6 +139,7 @@ export class Watches implements ChangeListener {
     const subscription =
       this.#subscriptions.get(id) ?? new Subscription(id, query, query.caller && callerKeyOf(query.caller));
     this.#subscriptions.set(id, subscription);
+    if (subscription.watchers.size === 0) this.#markStale(subscription);
     this.#size++;
     subscription.add(watcher);
     return subscription;
@@ -153,7 +156,7 @@ export class Watches implements ChangeListener {
     subscription.state = "ended";
     this.#subscriptions.delete(id);
     this.#freshByTag.delete(subscription);
-    this.#staleByCaller.delete(subscription);
+    this.#byCaller.delete(subscription);
     reservation?.release();
   }
 
@@ -173,7 +176,7 @@ export class Watches implements ChangeListener {
 
   #markStale(subscription: Subscription): void {
     subscription.state = "stale";
-    if (subscription.callerKey !== undefined) this.#staleByCaller.add(subscription, [subscription.callerKey]);
+    if (subscription.callerKey !== undefined) this.#byCaller.add(subscription, [subscription.callerKey]);
     this.#enqueue(subscription);
   }
 
@@ -188,7 +191,6 @@ export class Watches implements ChangeListener {
     invariant(subscription.state === "stale" || subscription.state === "urgent", "only stale live queries are queued");
     if (lag !== undefined && subscription.hasResult) this.#lag.waited(lag);
     subscription.state = "running";
-    this.#staleByCaller.delete(subscription);
     return this.options.queries.refresh(
       subscription.query,
       (result) => this.#succeed(subscription, result),

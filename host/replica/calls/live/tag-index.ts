@@ -12,8 +12,9 @@ export class TagIndex<Item> {
     return this.#tagsOf.size === 0;
   }
 
-  /** The item must not be in the index. */
+  /** An item that is in the index already keeps its tags. */
   add(item: Item, tags: CallTags): void {
+    if (this.#tagsOf.has(item)) return;
     this.#tagsOf.set(item, tags);
     if (tags === "everything") this.#untagged.add(item);
     else for (const tag of tags) this.#byTag.set(tag, (this.#byTag.get(tag) ?? new Set<Item>()).add(item));
