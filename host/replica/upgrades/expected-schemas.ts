@@ -1,4 +1,4 @@
-/** The tables and columns that each version of a SQLite machine expects: those that its `initial` creates. Replicas and `inspect` judge by them. */
+/** The tables and columns that each version of a SQLite machine expects: those that its `initial` creates. */
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
