@@ -161,13 +161,11 @@ export type { TcpStats } from "./transport/tcp/context.js";
 export { TcpTransport, type TcpTransportOptions } from "./transport/tcp/tcp.js";
 export {
   type CredentialFiles,
-  type CredentialInputs,
   type CredentialSource,
   Credentials,
   type CredentialsOptions,
   type LoadedCredentials,
 } from "./transport/tls/credentials.js";
-export type { PemInput } from "./transport/tls/pem-input.js";
 export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transport/udp/aead/keys.js";
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";

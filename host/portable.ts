@@ -2,6 +2,7 @@
 
 import type { Machine } from "./machine/machine.js";
 import { type ReplicaOptions, startOn } from "./replica/start/start.js";
+import type { PemInput } from "./transport/tls/pem-input.js";
 
 export * as abi from "./core/abi.js";
 export { decodeConfiguration, encodeConfiguration } from "./core/configuration.js";
@@ -64,7 +65,7 @@ export { PeerRequestError, PeerRequests, RequestKind } from "./transport/request
 
 const BUNDLING = "For Node, bundle with --platform=node";
 
-export function startReplica(machine: Machine, options: ReplicaOptions = {}) {
+export function startReplica(machine: Machine, options: ReplicaOptions<PemInput> = {}) {
   const refuse = (message: string) => () => Promise.reject(new TypeError(`${message}. ${BUNDLING}`));
   const platform = {
     openData: refuse("this build of metalraft has no files: leave out data"),

@@ -41,6 +41,7 @@ export type {
 export type { ReplicaOptions } from "./replica/start/start.js";
 export { startReplica } from "./replica/start/start-replica.js";
 export type { KeySettings } from "./replica/state/deduplication.js";
+export type { PemInput } from "./transport/tls/pem-input.js";
 export { MachineFileError } from "./wasm-machine/layout.js";
 export { MachineTrapError, type WasmProgram } from "./wasm-machine/program.js";
 export {

@@ -47,7 +47,8 @@ export interface ServerMember {
   readonly priority?: number;
 }
 
-export interface ServerOptions extends Partial<ServerTuning> {
+/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+export interface ServerOptions<Pem extends PemInput = string> extends Partial<ServerTuning> {
   /** The address to listen on. By default, this member's address in `members`, or else 127.0.0.1. */
   readonly host?: string;
   /** The port of the API. By default, this member's port in `members`, or else any free one. */
@@ -66,9 +67,9 @@ export interface ServerOptions extends Partial<ServerTuning> {
   readonly join?: readonly string[];
   /** PEM files, or their contents, for TLS between members and to clients. Clients need a certificate unless `anonymousClients` is set. */
   readonly tls?: {
-    readonly ca: PemInput;
-    readonly cert: PemInput;
-    readonly key: PemInput;
+    readonly ca: Pem;
+    readonly cert: Pem;
+    readonly key: Pem;
     readonly anonymousClients?: boolean;
   };
   /** Further names in the Host header that a server without TLS and users answers to, as `--allowed-hosts` has them. */
@@ -141,7 +142,7 @@ export type MemoryServer = RunningServer;
  * const server = await startServer({ cluster: "demo", id: 1, data: "data/1", members });
  * await server.ready();
  */
-export async function startServer(options: ServerOptions = {}): Promise<RunningServer> {
+export async function startServer(options: ServerOptions<PemInput> = {}): Promise<RunningServer> {
   const config = configOf(options);
   const server = new Server(config);
   const ended = new AbortController();
@@ -185,7 +186,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningS
   };
 }
 
-function configOf(options: ServerOptions): ServerConfig {
+function configOf(options: ServerOptions<PemInput>): ServerConfig {
   expectObject("the options object of a server", options);
   warnOfUnknownOptions("startServer", options, [...OPTIONS, ...Object.keys(DEFAULT_TUNING)]);
   const { cluster = "0x1", data, host, id = 1, members, onError = console.error, onLog, port, tls } = options;
@@ -237,7 +238,11 @@ function configOf(options: ServerOptions): ServerConfig {
 }
 
 /** The settings of a member of a cluster. */
-function clusterOf({ data, host, join, port }: ServerOptions, id: number, given: Record<number, ServerMember>) {
+function clusterOf(
+  { data, host, join, port }: ServerOptions<PemInput>,
+  id: number,
+  given: Record<number, ServerMember>,
+) {
   if (data === undefined) {
     throw new TypeError(
       "members needs data: a member that forgets its log and its vote could lose acknowledged writes",

@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { TransportError } from "../traits/transport.js";
 
-/** PEM, base64 or hexadecimal digits. The shortest key has 64 characters. */
-const KEY_LIKE = /-----BEGIN |^["']?[A-Za-z0-9+/=\s]{64,}["']?$/;
+/** PEM in any encoding, base64 or hexadecimal digits. The shortest key has 64 characters. */
+const KEY_LIKE = /-----BEGIN |\0|^["']?[A-Za-z0-9+/=\s]{64,}["']?$/;
 
 /** @throws {TransportError} that does not quote the text, if it looks like a key and names no file */
 export function expectPath(option: string, text: string, hint: string): void {

@@ -9,6 +9,7 @@ import { DirectoryInUseError } from "../../storage/fs/lock/directory-lock.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
@@ -31,7 +32,7 @@ const RETRY_MS = 100;
  */
 export function startReplica<State, C, Q, Caller = unknown>(
   machine: Machine<State, C, Q, Caller>,
-  options: ReplicaOptions = {},
+  options: ReplicaOptions<PemInput> = {},
 ): Promise<Replica<Machine<State, C, Q, Caller>>> {
   const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore, startIn };
   return startOn(platform, machine as Machine, options) as Promise<never>;
@@ -41,7 +42,7 @@ async function openData(
   directory: string,
   machine: Machine,
   id: NodeId,
-  options: ReplicaOptions,
+  options: ReplicaOptions<PemInput>,
 ): Promise<ReplicaData> {
   const { lockTimeout = 0, signal } = options;
   for (const deadline = PROCESS_RUNTIME.now() + lockTimeout; ; signal?.throwIfAborted()) {
@@ -56,7 +57,10 @@ async function openData(
   }
 }
 
-function lockHint({ isOwnProcess }: DirectoryInUseError, { development, lockTimeout = 0 }: ReplicaOptions): string {
+function lockHint(
+  { isOwnProcess }: DirectoryInUseError,
+  { development, lockTimeout = 0 }: ReplicaOptions<PemInput>,
+): string {
   const waited = lockTimeout > 0 ? `It has not ended within the lockTimeout of ${lockTimeout} ms.` : "";
   if (!isOwnProcess)
     return (

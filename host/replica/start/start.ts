@@ -11,7 +11,8 @@ import { MemorySnapshotStore } from "../../storage/snapshot/memory.js";
 import { RealTimers } from "../../timer/real.js";
 import type { NodeId, Transport } from "../../traits/transport.js";
 import { MemoryNetwork, MemoryTransport } from "../../transport/memory.js";
-import type { CredentialInputs, CredentialSource } from "../../transport/tls/credentials.js";
+import type { CredentialFiles, CredentialSource } from "../../transport/tls/credentials.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
@@ -29,7 +30,8 @@ import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
 
-export interface ReplicaOptions extends ReplicaSettings {
+/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
   readonly id?: NodeId | undefined;
   /** The directory for the log and the snapshots; created if necessary. Without it, the replica lives in memory. */
@@ -46,7 +48,7 @@ export interface ReplicaOptions extends ReplicaSettings {
   /** The address to listen on, such as "0.0.0.0:7001". Default: this member's address. */
   readonly listen?: string | undefined;
   /** TLS between the members: a directory that `metalraft certs` wrote, or `{ ca, cert, key }` as file names or PEM. */
-  readonly tls?: string | CredentialInputs | CredentialSource | undefined;
+  readonly tls?: string | CredentialFiles<Pem> | CredentialSource | undefined;
   /** Connects replicas within one process, in place of TCP. Their addresses are then any distinct texts. */
   readonly network?: MemoryNetwork | undefined;
   /** Makes another transport, in place of TCP. */
@@ -67,14 +69,14 @@ export interface ConnectionRequest {
   readonly machine: Machine;
   readonly id: NodeId;
   readonly members: readonly Member[];
-  readonly options: ReplicaOptions;
+  readonly options: ReplicaOptions<PemInput>;
   readonly record: ReplicaRecord;
   readonly events: Events;
 }
 
 /** The parts that only some JavaScript runtimes have. */
 export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
-  openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions): Promise<ReplicaData>;
+  openData(directory: string, machine: Machine, id: NodeId, options: ReplicaOptions<PemInput>): Promise<ReplicaData>;
   /** See open-directories.ts. */
   startIn?(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica>;
   /** Checks a backup that the directory will need, before anything is written. */
@@ -108,7 +110,11 @@ const OPTIONS = Object.keys({
   onNotice: 0,
 } satisfies Record<keyof ReplicaOptions, 0>);
 
-export async function startOn(platform: Platform, machine: Machine, options: ReplicaOptions): Promise<Replica> {
+export async function startOn(
+  platform: Platform,
+  machine: Machine,
+  options: ReplicaOptions<PemInput>,
+): Promise<Replica> {
   expectMachine("the first argument of startReplica", machine);
   checkOptions(options);
   const { data, development = false, id = 1, join } = options;
@@ -124,7 +130,7 @@ async function assemble(
   platform: Platform,
   machine: Machine,
   members: Member[],
-  options: ReplicaOptions,
+  options: ReplicaOptions<PemInput>,
 ): Promise<Replica> {
   const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
   const events = new Events();
@@ -165,7 +171,7 @@ async function assemble(
 function restoreOf(
   { prepareRestore }: Platform,
   machine: Machine,
-  { data, join, restore }: ReplicaOptions,
+  { data, join, restore }: ReplicaOptions<PemInput>,
 ): ReplicaParts["restore"] {
   if (restore === undefined) return undefined;
   if (join !== undefined) throw new TypeError("restore founds a cluster, and join enters one: give only one of them");
@@ -198,7 +204,7 @@ function connectInProcess({ id, machine, members, options }: ConnectionRequest):
   return { transport, members, join: { address: address ?? "", contact: async () => join } };
 }
 
-function checkOptions(options: ReplicaOptions): void {
+function checkOptions(options: ReplicaOptions<PemInput>): void {
   expectObject("the options object of a replica", options);
   expectKnownFields("the options object of a replica", options, OPTIONS);
   const { id, join, maxPending, members } = options;
@@ -246,7 +252,7 @@ export function checkKeySettings(keys: KeySettings = {}): void {
 }
 
 /** The members that the cluster starts with. */
-function membersOf(id: NodeId, { address, members }: ReplicaOptions): Member[] {
+function membersOf(id: NodeId, { address, members }: ReplicaOptions<PemInput>): Member[] {
   if (members === undefined) return [{ id, address: address ?? "" }];
   if (Object.prototype.toString.call(members) !== "[object Object]") {
     throw new TypeError(

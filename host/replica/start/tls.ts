@@ -6,8 +6,8 @@ import { expectObject } from "../../base/checks.js";
 import { type NodeId, TransportError } from "../../traits/transport.js";
 import { expectPath } from "../../transport/secrets.js";
 import { CertificateExpiryMonitor } from "../../transport/tls/certificate-expiry.js";
-import { type CredentialInputs, type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
-import { pemOrPath } from "../../transport/tls/pem-input.js";
+import { type CredentialFiles, type CredentialSource, Credentials } from "../../transport/tls/credentials.js";
+import { type PemInput, pemOrPath } from "../../transport/tls/pem-input.js";
 import type { Events } from "../events.js";
 
 export interface PortTls {
@@ -17,7 +17,7 @@ export interface PortTls {
 }
 
 export function portTlsOf(
-  tls: string | CredentialInputs | CredentialSource | undefined,
+  tls: string | CredentialFiles<PemInput> | CredentialSource | undefined,
   id: NodeId,
   port: "Raft" | "HTTP",
   events: Pick<Events, "notice">,
@@ -51,11 +51,11 @@ export function portTlsOf(
 }
 
 /** Only a client may do without a certificate and a key. */
-function withOwnCertificate(inputs: CredentialInputs): CredentialInputs {
+function withOwnCertificate(inputs: CredentialFiles<PemInput>): CredentialFiles<PemInput> {
   return { ...inputs, cert: pemOrPath("tls.cert", inputs.cert), key: pemOrPath("tls.key", inputs.key) };
 }
 
-function filesIn(directory: string, id: NodeId): CredentialInputs {
+function filesIn(directory: string, id: NodeId): CredentialFiles {
   expectPath("tls", directory, "give a directory, or { ca, cert, key }");
   const holder = [`node-${id}`, "nodes"].map((name) => join(directory, name)).find((stem) => existsSync(`${stem}.pem`));
   if (holder === undefined)

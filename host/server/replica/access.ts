@@ -3,6 +3,7 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import { HttpError, notLoggedIn } from "../../http/http-error.js";
 import type { HttpRequest } from "../../http/message.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import { foreignHostOf, isLoopbackHost } from "../auth/host-check.js";
 import type { Caller } from "../net/caller.js";
 import { listenAddress, type ServeReplicaOptions, tokensOf } from "./options.js";
@@ -23,7 +24,7 @@ export class AccessPolicy {
   readonly #adminTokens: readonly Buffer[];
   readonly #callTokens: readonly Buffer[];
 
-  constructor(private readonly options: ServeReplicaOptions) {
+  constructor(private readonly options: ServeReplicaOptions<PemInput>) {
     this.#host = listenAddress(options.listen).host;
     this.#isLoopback = isLoopbackHost(this.#host);
     this.#adminTokens = options.adminToken === undefined ? [] : [digestOf(options.adminToken)];

@@ -6,13 +6,15 @@ import { type Authorize, checkHandlerOptions } from "../../handler/options.js";
 import { expectKnownFields } from "../../machine/machine.js";
 import type { ReplicaOptions } from "../../replica/start/start.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
 
-export interface ServeReplicaOptions {
+/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+export interface ServeReplicaOptions<Pem extends PemInput = string> {
   /** The address for HTTP, such as "127.0.0.1:8201". Port 0 is any free port. */
   readonly listen: string;
   /** A directory that `metalraft certs` wrote, or the three files. Only the certificates of nodes and of the client "root" administer. */
-  readonly tls?: ReplicaOptions["tls"];
+  readonly tls?: ReplicaOptions<Pem>["tls"];
   /** With false, the port has no routes for administration. It still has the probes and metrics. */
   readonly admin?: boolean | undefined;
   /** The bearer token of administrators. Beyond loopback, administration needs this or a certificate. */
@@ -48,7 +50,7 @@ const OPTIONS = Object.keys({
 } satisfies Record<keyof ServeReplicaOptions, 0>);
 
 /** @throws {TypeError | RangeError} */
-export function checkOptions(options: ServeReplicaOptions): void {
+export function checkOptions(options: ServeReplicaOptions<PemInput>): void {
   expectObject("the options object of serveReplica", options);
   expectKnownFields("the options object of serveReplica", options, OPTIONS);
   const { admin = true, adminToken, allowedHosts = [], clientRate = 0, listen } = options;
@@ -69,7 +71,7 @@ export function checkOptions(options: ServeReplicaOptions): void {
  * @param known the names of the machine's commands and queries
  * @throws {TypeError}
  */
-export function checkCallSettings(options: ServeReplicaOptions, known: readonly string[]): void {
+export function checkCallSettings(options: ServeReplicaOptions<PemInput>, known: readonly string[]): void {
   const { adminToken, authorize, calls = false, listen, tls, token } = options;
   const tokens = tokensOf(options);
   for (const each of tokens) checkToken("token", each ?? null);
@@ -85,7 +87,7 @@ export function checkCallSettings(options: ServeReplicaOptions, known: readonly 
   }
 }
 
-export function tokensOf({ token = [] }: ServeReplicaOptions): readonly string[] {
+export function tokensOf({ token = [] }: ServeReplicaOptions<PemInput>): readonly string[] {
   return [token].flat();
 }
 

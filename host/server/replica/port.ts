@@ -12,6 +12,7 @@ import type { AsyncDispose } from "../../replica/api.js";
 import { portTlsOf } from "../../replica/start/tls.js";
 import { formatAddress } from "../../transport/address.js";
 import type { CredentialSource } from "../../transport/tls/credentials.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import { CLOSE_GRACE_MS, DEFAULT_REQUEST_TIMEOUT_MS, Dispatcher } from "../api/v1/dispatcher.js";
 import { probeRoutes } from "../api/v1/node-routes.js";
 import { SYSTEM_RUNTIME } from "../environment/runtime.js";
@@ -55,7 +56,7 @@ export type ServedReplica = {
 /** The parts that the handlers of a port share. */
 interface Port {
   readonly target: PortTarget;
-  readonly options: ServeReplicaOptions;
+  readonly options: ServeReplicaOptions<PemInput>;
   readonly policy: AccessPolicy;
   readonly metrics: Metrics;
   readonly limiter: ConnectionLimiter;
@@ -64,7 +65,7 @@ interface Port {
   readonly onError: (error: unknown) => void;
 }
 
-export async function servePort(target: PortTarget, options: ServeReplicaOptions): Promise<ServedReplica> {
+export async function servePort(target: PortTarget, options: ServeReplicaOptions<PemInput>): Promise<ServedReplica> {
   const { calls, id } = target;
   checkOptions(options);
   checkCallSettings(options, [...calls.commandNames, ...calls.queryNames]);

@@ -4,6 +4,7 @@ import { BoardMember } from "../../boards/board-member.js";
 import type { KnownCalls } from "../../handler/options.js";
 import { expectReplica, replicaTarget } from "../../handler/replica-target.js";
 import type { Replica } from "../../replica/api.js";
+import type { PemInput } from "../../transport/tls/pem-input.js";
 import { replicaAdminRoutes } from "./admin.js";
 import { boardTarget } from "./board-target.js";
 import { observeReplica } from "./metrics.js";
@@ -29,7 +30,7 @@ export async function serveReplica<C = AnyNames, Q = AnyNames, Name extends stri
     readonly commands?: C;
     readonly queries?: Q;
   },
-  options: ServeReplicaOptions & KnownCalls<Name, C, Q>,
+  options: ServeReplicaOptions<PemInput> & KnownCalls<Name, C, Q>,
 ): Promise<ServedReplica> {
   if (replica instanceof BoardMember) return servePort(boardTarget(replica), options);
   expectReplica("serveReplica", replica);

@@ -15,23 +15,20 @@ import { certificatesIn, keyIn, trustAnchors } from "./pem.js";
 import { isPem, type PemInput, pemOrPath } from "./pem-input.js";
 import { testHandshake } from "./self-test.js";
 
-export interface CredentialFiles {
+/**
+ * Each field is the name of a file or its contents. Only files are reloaded.
+ * @typeParam Pem give {@link PemInput} to allow buffers
+ */
+export interface CredentialFiles<Pem extends PemInput = string> {
   /** The certificates of the authorities that are trusted, as PEM. */
-  readonly ca: string;
+  readonly ca: Pem;
   /** The own certificate, followed by those between it and the authority. A client may have none. */
-  readonly cert?: string | undefined;
+  readonly cert?: Pem | undefined;
   /** The key of that certificate. */
-  readonly key?: string | undefined;
+  readonly key?: Pem | undefined;
 }
 
-/** Like {@link CredentialFiles}, but each field may also be the contents of its file, as in `node:tls`. Only files are reloaded. */
-export interface CredentialInputs {
-  readonly ca: PemInput;
-  readonly cert?: PemInput | undefined;
-  readonly key?: PemInput | undefined;
-}
-
-export interface CredentialsOptions extends CredentialFiles {
+export interface CredentialsOptions<Pem extends PemInput = string> extends CredentialFiles<Pem> {
   /** The files have changed, and are used from now on, or refused. */
   readonly onNotice?: ((message: string, isRefused: boolean) => void) | undefined;
 }
@@ -77,7 +74,7 @@ export class Credentials implements CredentialSource {
   #isSelfTested = false;
 
   /** @throws {TransportError} that names the file and what is wrong with it */
-  constructor(options: CredentialInputs & Pick<CredentialsOptions, "onNotice">) {
+  constructor(options: CredentialsOptions<PemInput>) {
     warnOfUnknownOptions("Credentials", options, ["ca", "cert", "key", "onNotice"]);
     const { ca, cert, key, onNotice } = options;
     this.#options = {

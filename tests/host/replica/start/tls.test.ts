@@ -4,15 +4,28 @@ import { readFileSync } from "node:fs";
 import { get } from "node:https";
 import { text } from "node:stream/consumers";
 import { inspect } from "node:util";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { defineMachine, KeyFile, type ReplicaOptions, startReplica } from "../../../../host/index.js";
-import { serveReplica, startServer } from "../../../../host/server/index.js";
+import { expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
+import {
+  type CredentialFiles,
+  type CredentialSource,
+  defineMachine,
+  KeyFile,
+  type PemInput,
+  type ReplicaOptions,
+  startReplica,
+} from "../../../../host/index.js";
+import {
+  type ServeReplicaOptions,
+  type ServerOptions,
+  serveReplica,
+  startServer,
+} from "../../../../host/server/index.js";
 import { freePort } from "../../../support/processes/ports.js";
 import { TestAuthority } from "../../transport/certificates.js";
 
 const machine = defineMachine({ name: "m", initial: () => ({}), commands: { run() {} } });
 
-async function start(tls: ReplicaOptions["tls"]) {
+async function start(tls: ReplicaOptions<PemInput>["tls"]) {
   const kinds: string[] = [];
   const address = `127.0.0.1:${await freePort()}`;
   const replica = await startReplica(machine, { address, tls, onNotice: ({ kind }) => kinds.push(kind) });
@@ -54,12 +67,20 @@ it("takes PEM as text, as bytes and as a list, also beside the name of a file", 
   for (const tls of [
     { ca, cert, key: key.replaceAll("\n", "\r\n") },
     { ca: [contentsOf(new TestAuthority()).ca, Buffer.from(ca)], cert: authority.files(1).cert, key: Buffer.from(key) },
+    { ca: Buffer.from(ca, "utf16le"), cert: cert.replaceAll("\n", "\n    "), key: key.replaceAll("\n", "\\n") },
     authority.unchecked(1),
   ]) {
     const { count, url } = await start(tls);
     expect(await daysLeft(url, ca)).toEqual({ raft: 90, http: 90 });
     expect(count("certificates-end")).toBe(0);
   }
+});
+
+it("a program reads strings back from the types of the options", () => {
+  type Tls = (ReplicaOptions | ServeReplicaOptions | ServerOptions)["tls"] | CredentialFiles;
+  expectTypeOf<Exclude<Tls, string | CredentialSource | undefined>["ca" | "cert" | "key"]>().toEqualTypeOf<
+    string | undefined
+  >();
 });
 
 it("a server does not copy a key into its record", async () => {
@@ -78,7 +99,7 @@ it("no error shows a key that was given in the wrong place or form", async () =>
     btoa(key),
     body,
     key.slice(0, 100),
-    key.replaceAll("\n", "\\n"),
+    Buffer.from(key, "utf16le").toString(),
     contentsOf(new TestAuthority()).key,
   ];
   for (const tls of [key, { ...pem, ca: key }, { ...pem, cert: key }, ...wrongKeys.map((key) => ({ ...pem, key }))]) {
