@@ -33,14 +33,14 @@ export function findMissing(expected: Columns, real: Columns): Missing[] {
   });
 }
 
-/** Whether an error says that one of these tables or columns does not exist. */
-export function isCausedBy(error: unknown, missing: readonly Missing[], depth = 0): boolean {
-  const name = NO_SUCH.exec(reasonOf(error))?.[1]?.replaceAll('"', "").split(".").at(-1)?.toLowerCase();
-  if (missing.some(({ column, table }) => (column ?? table).toLowerCase() === name)) return true;
+/** The table or column that does not exist according to an error, in lower case. */
+export function missingNameIn(error: unknown, depth = 0): string | undefined {
+  if (error === undefined || depth > MAX_CAUSES) return undefined;
   try {
-    return depth < MAX_CAUSES && isCausedBy(Object(error).cause, missing, depth + 1);
+    const name = NO_SUCH.exec(reasonOf(error))?.[1]?.replaceAll('"', "").split(".").at(-1)?.toLowerCase();
+    return missingNameIn(Object(error).cause, depth + 1) ?? name;
   } catch {
     // A handler may throw any value, even one whose getters throw.
-    return false;
+    return undefined;
   }
 }

@@ -28,6 +28,8 @@ export class ExpectedSchemas {
    */
   static async read(newest: Machine, directory: () => Promise<string | undefined>): Promise<ExpectedSchemas> {
     const schemas = new ExpectedSchemas(newest);
+    // Such a program may keep the first connection that `initial` gets, so `initial` must not run in a scratch database.
+    if (newest.strict === undefined && newest.previous === undefined) return schemas;
     for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
       const { strict = newest.strict, version } = each;
       try {

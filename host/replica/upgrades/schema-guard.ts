@@ -5,15 +5,19 @@
  *   after a rehearsed migration    the rehearsal fails       a notice
  *   while the version runs         the member is not ready   a notice. Under `previous`, not ready once a call has failed for that reason
  *
+ * Without `strict` and `previous`, the expected schema is unknown, and the notice follows the first call that misses a table or column.
  * A gap says nothing against the member's rows. So the member goes on applying the log, and is ready again when the gap has closed.
  */
 
 import type { Undo } from "../../machine/machine.js";
-import { type Columns, columnsOf, isCausedBy } from "../../machine/sqlite/columns.js";
+import { type Columns, columnsOf, missingNameIn } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
 import { ExpectedSchemas, type SchemaGap } from "./expected-schemas.js";
+
+/** The name in an error may come from a user's full-text search. */
+const MAX_NAME_LENGTH = 64;
 
 /** The result of a look at the database, with the version of the code and `Interpreter.resumedAt` at that time. */
 interface Finding {
@@ -57,9 +61,16 @@ export class SchemaGuard {
 
   /** A command or a query has thrown. */
   callFailed(error: unknown): void {
-    const gap = this.#gap;
-    const runsPrevious = this.#version < this.context.machine.version;
-    if (gap !== undefined && runsPrevious && isCausedBy(error, gap.missing)) this.#failedVersion = this.#version;
+    const { machine, store } = this.context;
+    const name = store.durability?.isolation && missingNameIn(error);
+    if (name === undefined) return;
+    const isInGap = this.#gap?.missing.some(({ column, table }) => (column ?? table).toLowerCase() === name);
+    if (isInGap && this.#version < machine.version) this.#failedVersion = this.#version;
+    if (this.expected.has(this.#version) || this.#reported.size > 0) return;
+    this.#report(
+      `a call needs the table or column ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}, which the database lacks. If you have added it to initial(), ` +
+        "which runs only for a new cluster, change the schema with a higher version and migrate",
+    );
   }
 
   /**

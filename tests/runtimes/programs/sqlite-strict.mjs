@@ -194,7 +194,7 @@ test("an edited initial gives a notice, and a strict member is not ready until t
   const lenient = await restart(define(WIDE), data);
   await assert.rejects(lenient.queries.exec("SELECT reserve FROM lots"));
   await until(() => lenient.isReady);
-  assert.match(told(), /schema-differs: .*version 1 makes the column lots.reserve/);
+  assert.match(told(), /schema-differs: .*"reserve", which the database lacks/);
   const strict = await restart(define(WIDE, { strict: true }), data);
   await until(() => assert.equal(strict.isReady, false) ?? strict.unreadyReason.includes("lots.reserve"));
   await strict.commands.exec(WIDEN);
@@ -202,6 +202,22 @@ test("an edited initial gives a notice, and a strict member is not ready until t
   assert.ok(!readdirSync(`${data}/machine`).includes("scratch"));
   await restart(define("typo", { strict: true }), data);
   assert.match(told(), /strict cannot check the schema of version 1.*typo/);
+});
+
+test("without strict and previous, initial runs once, and may keep its connection", async () => {
+  const data = mkdtempSync("data-");
+  let runs = 0;
+  for (const rowid of [1, 2]) {
+    let kept;
+    const first = (db) => (kept ??= db);
+    const initial = (db) => {
+      runs++;
+      first(db).exec(NARROW);
+    };
+    const add = (db) => first(db).prepare("INSERT INTO lots VALUES ('vase')").run().lastInsertRowid;
+    const { commands } = await restart(define(NARROW, { initial, commands: { add } }), data);
+    assert.deepEqual([await commands.add(), runs], [rowid, 1]);
+  }
 });
 
 test("without strict, previous stops being ready when a call misses a column of its initial", async () => {
