@@ -25,7 +25,9 @@ const SHARES_PER_RUN = 5;
 /** If only time limits a simulation, solo runs get so many times the time of cluster runs. */
 const SOLO_TIME_RATIO = { few: 3, many: 0.5 };
 /** About a twentieth of a usual search. */
-const MIN_SOLO_COMMANDS = { inMemory: 10_000, durable: 1000 };
+const MIN_SOLO_COMMANDS = { inMemory: 10_000, sqlite: 1000, durable: 200 };
+/** With an upgrade, most of the time goes to comparisons, so a usual search has so many times fewer commands. */
+const UPGRADE_SLOWDOWN = 4;
 
 /** The limits that the user has given. */
 export interface Limits {
@@ -73,14 +75,13 @@ export class Search {
   }
 
   async runEarlySolos(seed: number, summary: SimulationSummary): Promise<Failure | undefined> {
-    const { coverage, generated, machine } = this.simulation;
+    const { coverage, generated } = this.simulation;
     // A single run is meant to repeat a failure.
     const isRepeat = this.limits.runs === 1;
     const budget = { ...this.#shares(EARLY_SHARES), ...(isRepeat && { cost: SHARE.cost }) };
     const failure = await this.#runSolos(seed, budget, summary);
     if ((!isRepeat || summary.isSoloCutShort) && generated.some(({ kind }) => kind === "command"))
-      coverage.minSoloCommands =
-        MIN_SOLO_COMMANDS[machine.isDurable === true ? "durable" : "inMemory"] / (isRepeat ? EARLY_SHARES : 1);
+      coverage.minSoloCommands = this.#minSoloCommands() / (isRepeat ? EARLY_SHARES : 1);
     return failure;
   }
 
@@ -102,6 +103,12 @@ export class Search {
     if (!Number.isFinite(deadline)) return run > DEFAULT_RUNS.many ? SHARE : undefined;
     const ratio = SOLO_TIME_RATIO[this.defaultRuns === DEFAULT_RUNS.many ? "many" : "few"];
     return run > 1 ? { cost: Number.POSITIVE_INFINITY, ms: ratio * this.#lastClusterMs } : undefined;
+  }
+
+  #minSoloCommands(): number {
+    const { machine, previous } = this.simulation;
+    const kind = this.#solo.isSqlite ? "sqlite" : machine.isDurable === true ? "durable" : "inMemory";
+    return MIN_SOLO_COMMANDS[kind] / (previous === undefined ? 1 : UPGRADE_SLOWDOWN);
   }
 
   #shares(count: number): typeof SHARE {
