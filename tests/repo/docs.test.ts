@@ -70,6 +70,17 @@ describe("documents", () => {
     expect(pages.filter((page) => !index.includes(`(${page.slice("docs/".length)})`))).toEqual([]);
   });
 
+  it.each(["transport/notice", "node/options", "member/notices", "replica/events"])(
+    "the troubleshooting guide has every notice of host/%s.ts",
+    (file) => {
+      const [union = ""] = /(NoticeKind =|readonly kind:).*?";$/ms.exec(readFileSync(`host/${file}.ts`, "utf8")) ?? [];
+      const kinds = [...union.matchAll(/\| "(.+?)"/g)].map(([, kind]) => `\`${kind}\``);
+      const guide = proseOf("docs/guide/troubleshooting.md");
+      expect(kinds).not.toEqual([]);
+      expect(kinds.filter((kind) => !guide.includes(kind))).toEqual([]);
+    },
+  );
+
   it("the README installs the present version", () => {
     const { version } = JSON.parse(readFileSync("package.json", "utf8"));
     expect(readFileSync("README.md", "utf8")).toContain(`npm install ./metalraft-${version}.tgz`);
