@@ -36,7 +36,7 @@ jobs:
           - { parts: firmware vitest --shard=2/3, weekly: spec }
           - { parts: firmware vitest --shard=3/3, weekly: spec }
           - { parts: firmware firmware-c fuzz-targets guide upgrade }
-          - { parts: campaign, weekly: etcd kubernetes windows }
+          - { parts: campaign, weekly: etcd kubernetes windows frameworks }
           - { parts: runtimes package reference explorer }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
