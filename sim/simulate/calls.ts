@@ -37,6 +37,9 @@ export interface Call extends Arguments {
   readonly isTimer?: boolean;
 }
 
+/** Stands for the name of a call where callers are meant. */
+export const CALLER = "the caller";
+
 /** A deeper value goes through the codec, which also refuses a cycle. */
 const MAX_QUICK_DEPTH = 12;
 const NOT_QUICK = Symbol("needs the codec");
@@ -44,6 +47,12 @@ const NOT_QUICK = Symbol("needs the codec");
 /** Such as `command "push"`. */
 export function subjectOf({ kind, name }: Pick<Call, "kind" | "name">): string {
   return `${kind} "${name}"`;
+}
+
+/** How to give a call a generator. */
+export function adviceFor(name: string): string {
+  if (name === CALLER) return "Add the option { caller: (random) => … }";
+  return `Add the options { generate: { ${name}: (random) => … }, fromSchemas: true }`;
 }
 
 /** `context.random` of a call. Most commands draw nothing. */

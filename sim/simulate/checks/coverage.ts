@@ -1,7 +1,8 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
 import type { Machine } from "../../../host/machine/machine.js";
-import { adviceFor, CALLER, type Sources } from "../inputs/sources.js";
+import { adviceFor, CALLER } from "../calls.js";
+import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
 import { type InputPart, mergeParts } from "./input-parts.js";
 import type { UncheckedReads } from "./unchecked-reads.js";
@@ -32,7 +33,11 @@ export interface Warning {
   readonly text: string;
 }
 
-export function openGoals(sometimes: string[], sources: Sources, { due = {}, tags = {} }: Machine): Coverage {
+export function openGoals(
+  sometimes: string[],
+  sources: Simulation["sources"],
+  { due = {}, tags = {} }: Machine,
+): Coverage {
   const { caller, calls, leftOut, withoutValue } = sources;
   const entries = (names: Iterable<string>, obstacle: string) => [...names].map((name) => [name, obstacle] as const);
   const drawn = [...calls, [CALLER, caller] as const].filter(([, source]) => source?.schema && !source.generator);

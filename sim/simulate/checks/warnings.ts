@@ -1,6 +1,6 @@
 /** The warnings of a simulation that has passed: what it has not tested, and what to add. */
 
-import { adviceFor, CALLER } from "../inputs/sources.js";
+import { adviceFor, CALLER } from "../calls.js";
 import type { SimulationSummary } from "../summary.js";
 import type { Coverage, Warning } from "./coverage.js";
 import { listRefusedParts } from "./input-parts.js";

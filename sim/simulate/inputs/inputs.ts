@@ -7,7 +7,7 @@ import type { InputSchema } from "../../../host/machine/schema.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { Random } from "../../base/random.js";
 import type { Past } from "../api.js";
-import { type Call, copyValue, isRefusal, type Recipe } from "../calls.js";
+import { CALLER, type Call, copyValue, isRefusal, type Recipe } from "../calls.js";
 import { type InputPart, noteRefusal, partOf } from "../checks/input-parts.js";
 import { showRefusal } from "../checks/outcomes.js";
 import { CallEnvironment, isSetting, within } from "../environment/environment.js";
@@ -17,7 +17,7 @@ import { EarlierCalls, isIdKey, type Series } from "./earlier-calls.js";
 import type { JsonSchema } from "./json-schema.js";
 import { RecordedRandom } from "./recorded-random.js";
 import { type DrawContext, drawValue } from "./schema-values.js";
-import { CALLER, type Source } from "./sources.js";
+import type { Source } from "./sources.js";
 
 /** Ends a generator that asks for a call that has not happened, and a draw for a schema that has no value. */
 const NOTHING_YET = Symbol("nothing yet");

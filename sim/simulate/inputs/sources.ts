@@ -5,13 +5,11 @@ import { reasonOf } from "../../../host/base/fs-errors.js";
 import { handlerOf, type Machine } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import type { GivenOptions, SimulateOptions } from "../api.js";
+import { adviceFor, CALLER } from "../calls.js";
 import { type JsonSchema, jsonSchemaOf } from "./json-schema.js";
 import { keepingDefault, mayTakeInput, takesInput } from "./parameters.js";
 
 type AnyGenerator = NonNullable<SimulateOptions["caller"]>;
-
-/** Stands for the name of a call where callers are meant. */
-export const CALLER = "the caller";
 
 /** It has at least one of the two. */
 export interface Source {
@@ -58,11 +56,6 @@ export function sourcesOf(machine: Machine, options: GivenOptions): Sources {
   if (!canRun && program === undefined && !Object.keys(machine.commands).some((name) => calls.has(name)))
     throw new TypeError(`generate names no command: give the inputs of ${commands.join(" or ")}`);
   return { calls, leftOut, withoutValue, caller: callerOf(machine, options) };
-}
-
-export function adviceFor(name: string): string {
-  if (name === CALLER) return "Add the option { caller: (random) => … }";
-  return `Add the options { generate: { ${name}: (random) => … }, fromSchemas: true }`;
 }
 
 /** @returns the reason if there is none */

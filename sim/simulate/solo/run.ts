@@ -7,7 +7,7 @@ import { reasonOf } from "../../../host/base/fs-errors.js";
 import { hashOf } from "../../../host/machine/equality.js";
 import { validateCaller, validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
-import { type Arguments, copyValue, subjectOf } from "../calls.js";
+import { type Arguments, CALLER, copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
 import { checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, Step } from "../checks/conditions.js";
@@ -22,7 +22,6 @@ import { CallEnvironment, EPOCH, PROFILE_COUNT, type Read, within } from "../env
 import { framesOf, withTraceDepth } from "../environment/frames.js";
 import { handlersOf } from "../environment/invoke.js";
 import { GeneratorError, Inputs } from "../inputs/inputs.js";
-import { CALLER } from "../inputs/sources.js";
 import { andThen, settle } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import { LiveQueries } from "./live-queries.js";
