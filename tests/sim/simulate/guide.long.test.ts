@@ -14,8 +14,8 @@ const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];
 
 it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   const cwd = temporaryDirectory();
-  const run = (args: readonly string[], input = "") =>
-    spawnSync(process.execPath, args, { cwd, input, encoding: "utf8" });
+  const run = (args: readonly string[], input = "", env = process.env) =>
+    spawnSync(process.execPath, args, { cwd, env, input, encoding: "utf8" });
   const [bank = "", test = ""] = blocks("js");
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
@@ -58,7 +58,9 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
   const counting = blocks("js").find((block) => block.includes("outcomes"));
   writeFileSync(join(cwd, "bank.mjs"), unreached);
   writeFileSync(join(cwd, "bank.test.mjs"), `import assert from "node:assert";\n${counting}${test}`);
-  expect(run(/^\$ node (.*coverage.*)/m.exec(GUIDE)?.[1]?.split(" ") ?? [])).toMatchObject({
+  // Node leaves a package out of the report only if its path is in node_modules.
+  const asInstalled = { ...process.env, NODE_OPTIONS: "--preserve-symlinks --preserve-symlinks-main" };
+  expect(run(/^\$ node (.*coverage.*)/m.exec(GUIDE)?.[1]?.split(" ") ?? [], "", asInstalled)).toMatchObject({
     status: 0,
     stdout: expect.stringMatching(new RegExp(`bank\\.mjs .*\\| ${line}\\b`)),
   });
