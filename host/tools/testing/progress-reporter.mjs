@@ -1,4 +1,4 @@
-/** A reporter whose output fits a screen: a line of progress now and then, and vitest's own report of any failures. */
+/** A reporter whose output fits a screen: a line of progress now and then, the reasons of skipped tests, and vitest's own report of any failures. */
 
 import { DefaultReporter } from "vitest/reporters";
 import { progress } from "../process.mjs";
@@ -33,6 +33,10 @@ export default class ProgressReporter extends DefaultReporter {
   onTestModuleEnd(file) {
     this.#done++;
     if (!file.ok()) super.onTestModuleEnd(file);
+    for (const test of file.children.allTests()) {
+      const result = test.result();
+      if (result.state === "skipped" && result.note) progress(`skipped: ${test.fullName}: ${result.note}`);
+    }
     if (performance.now() - this.#reportedAt < PROGRESS_INTERVAL_MS) return;
     this.#reportedAt = performance.now();
     progress(`${this.#done} of ${this.#total} test files`);

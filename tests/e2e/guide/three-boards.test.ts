@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { buildOnFakes, FakeBoard } from "../../firmware/esp-idf/fake-board.js";
 import { ROOT } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
-import { hasNamespaces, type LanHost, openLan } from "../../support/processes/lan.js";
+import { type LanHost, openLan } from "../../support/processes/lan.js";
 import { Reader } from "./reader.js";
 import { commands, shapeOf, snippet } from "./snippets.js";
 
@@ -60,75 +60,71 @@ async function typeBlock(board: FakeBoard, phrase: string): Promise<void> {
     expect(shapeOf(await board.type(line)), line).toBe(shapeOf(shown));
 }
 
-test.skipIf(!hasNamespaces())(
-  "three ESP32s form a cluster, and each edit is one command",
-  { timeout: 600_000 },
-  async () => {
-    const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
-    const at = (path: string) => join(reader.directory, path);
-    const lan = await openLan();
-    const hosts = [await lan.addHost(), await lan.addHost(), await lan.addHost()];
-    const [laptop, phone] = [await lan.addHost(), await lan.addHost()];
-    const inProject = (phrase: string) => openTerminal(reader, laptop, "door", lineWith(phrase));
+test("three ESP32s form a cluster, and each edit is one command", { timeout: 600_000 }, async ({ skip }) => {
+  const lan = await openLan(skip);
+  const reader = new Reader({ assemblyscript: join(ROOT, "node_modules/assemblyscript") });
+  const at = (path: string) => join(reader.directory, path);
+  const hosts = [await lan.addHost(), await lan.addHost(), await lan.addHost()];
+  const [laptop, phone] = [await lan.addHost(), await lan.addHost()];
+  const inProject = (phrase: string) => openTerminal(reader, laptop, "door", lineWith(phrase));
 
-    await reader.type(lineWith("cp node_modules"));
-    const creating = openTerminal(reader, laptop, ".", lineWith("project door.ts"));
-    await creating.shows(/Wi-Fi network/);
-    creating.press(`${WIFI}\r`);
-    await creating.shows(/Wi-Fi password/);
-    creating.press(`${PASSWORD}\r`);
-    expect(await creating.ends()).toContain(snippet("firmware", "project door.ts").split("password:\n")[1]);
-    const tooEarly = inProject("machine serve");
-    const image = buildImage(at("door"));
-    expect(readFileSync(image).includes(`${PASSWORD}\0`)).toBe(true);
-    expect(await tooEarly.ends(1)).toMatch(/found no board.*same network.*--join/);
+  await reader.type(lineWith("cp node_modules"));
+  const creating = openTerminal(reader, laptop, ".", lineWith("project door.ts"));
+  await creating.shows(/Wi-Fi network/);
+  creating.press(`${WIFI}\r`);
+  await creating.shows(/Wi-Fi password/);
+  creating.press(`${PASSWORD}\r`);
+  expect(await creating.ends()).toContain(snippet("firmware", "project door.ts").split("password:\n")[1]);
+  const tooEarly = inProject("machine serve");
+  const image = buildImage(at("door"));
+  expect(readFileSync(image).includes(`${PASSWORD}\0`)).toBe(true);
+  expect(await tooEarly.ends(1)).toMatch(/found no board.*same network.*--join/);
 
-    const boards: FakeBoard[] = [];
-    for (const host of hosts) {
-      const board = new FakeBoard({ FAKE_FLASH: at(`${host.ip}.flash`) }, image, host);
-      expect(await board.type("!wifi")).toContain(`config:${WIFI}:`);
-      await typeBlock(board, boards.length === 0 ? "metalraft>create" : "metalraft>join");
-      boards.push(board);
-      await board.until("members", new RegExp(`^(\\d+ voter \\S+ ?){${boards.length}}$`));
-    }
-    const [first, second] = boards as [FakeBoard, FakeBoard];
-    await typeBlock(second, "metalraft>enrol");
+  const boards: FakeBoard[] = [];
+  for (const host of hosts) {
+    const board = new FakeBoard({ FAKE_FLASH: at(`${host.ip}.flash`) }, image, host);
+    expect(await board.type("!wifi")).toContain(`config:${WIFI}:`);
+    await typeBlock(board, boards.length === 0 ? "metalraft>create" : "metalraft>join");
+    boards.push(board);
+    await board.until("members", new RegExp(`^(\\d+ voter \\S+ ?){${boards.length}}$`));
+  }
+  const [first, second] = boards as [FakeBoard, FakeBoard];
+  await typeBlock(second, "metalraft>enrol");
 
-    expect(await inProject("machine deploy").ends(1)).toContain("keep metalraft machine serve");
-    const serving = inProject("machine serve");
-    const [, id, , url = ""] = (await serving.shows(/member \d+ serves \S+ until/)).split(" ");
-    const [page, token] = url.split("#token=");
-    expect(page).toBe(`http://${laptop.ip}:8201/`);
-    const browse = (path: string, secret = token) =>
-      openTerminal(reader, phone, ".", `curl -sS -H "Authorization: Bearer ${secret}" ${page}${path}`).ends();
-    expect(await browse("v1/overview", "wrong")).toContain("calls need the token");
-    expect(await browse("v1/machine")).toContain("administration needs");
+  expect(await inProject("machine deploy").ends(1)).toContain("keep metalraft machine serve");
+  const serving = inProject("machine serve");
+  const [, id, , url = ""] = (await serving.shows(/member \d+ serves \S+ until/)).split(" ");
+  const [page, token] = url.split("#token=");
+  expect(page).toBe(`http://${laptop.ip}:8201/`);
+  const browse = (path: string, secret = token) =>
+    openTerminal(reader, phone, ".", `curl -sS -H "Authorization: Bearer ${secret}" ${page}${path}`).ends();
+  expect(await browse("v1/overview", "wrong")).toContain("calls need the token");
+  expect(await browse("v1/machine")).toContain("administration needs");
 
-    const counter = (name: string) => `/** @query */\nexport function ${name}(): u32 { return swipeCount; }\n`;
-    const edits = { display: snippet("firmware", "let celsius"), visits: counter("visits"), uses: counter("uses") };
-    for (const [index, [query, text]] of Object.entries(edits).entries()) {
-      appendFileSync(at("door.ts"), text);
-      const output = await inProject("machine deploy").ends();
-      expect(output).toContain(`the cluster runs version ${index + 2}`);
-      expect(output).not.toContain("warning");
-      for (const board of boards) expect(await board.until(query, /^value/)).toMatch(/\b1\b/);
-    }
-    expect(await browse("v1/overview")).toContain("20.0 C, 1 swipes");
+  const counter = (name: string) => `/** @query */\nexport function ${name}(): u32 { return swipeCount; }\n`;
+  const edits = { display: snippet("firmware", "let celsius"), visits: counter("visits"), uses: counter("uses") };
+  for (const [index, [query, text]] of Object.entries(edits).entries()) {
+    appendFileSync(at("door.ts"), text);
+    const output = await inProject("machine deploy").ends();
+    expect(output).toContain(`the cluster runs version ${index + 2}`);
+    expect(output).not.toContain("warning");
+    for (const board of boards) expect(await board.until(query, /^value/)).toMatch(/\b1\b/);
+  }
+  expect(await browse("v1/overview")).toContain("20.0 C, 1 swipes");
 
-    // The next image has the deployed version, and the computer returns although it was removed meanwhile.
-    serving.press("\u0003");
-    await serving.ends();
-    await eventually("the removal", async () => {
-      for (const board of boards) await board.type(`remove ${id}`);
-      return !(await second.type("members")).includes("learner") || undefined;
-    });
-    await inProject("project ../door.ts").ends();
-    expect(readFileSync(at("door/components/metalraft/modules/machine/door.wasm"))).toEqual(
-      readFileSync(at("door/running.wasm")),
-    );
-    await inProject("machine serve").shows(/removed from its cluster, and joins again.*leads/s);
-    await first.powerOff();
-    await second.until("measured 21.5", /^ok/);
-    await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 1 swipes") || undefined);
-  },
-);
+  // The next image has the deployed version, and the computer returns although it was removed meanwhile.
+  serving.press("\u0003");
+  await serving.ends();
+  await eventually("the removal", async () => {
+    for (const board of boards) await board.type(`remove ${id}`);
+    return !(await second.type("members")).includes("learner") || undefined;
+  });
+  await inProject("project ../door.ts").ends();
+  expect(readFileSync(at("door/components/metalraft/modules/machine/door.wasm"))).toEqual(
+    readFileSync(at("door/running.wasm")),
+  );
+  await inProject("machine serve").shows(/removed from its cluster, and joins again.*leads/s);
+  await first.powerOff();
+  await second.until("measured 21.5", /^ok/);
+  await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 1 swipes") || undefined);
+});

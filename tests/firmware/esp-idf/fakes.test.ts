@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vites
 import { startBoardMember } from "../../../host/boards/board-member.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
-import { hasNamespaces, openLan } from "../../support/processes/lan.js";
+import { openLan } from "../../support/processes/lan.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { poolBytesOf, symbolsTaken } from "./compile.js";
 import { buildOnFakes, FakeBoard, type Hardware, RESTARTED, STORED } from "./fake-board.js";
@@ -151,8 +151,8 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     }
   });
 
-  it.skipIf(!hasNamespaces())("boards form a cluster by create and join", { timeout: 120_000 }, async () => {
-    const lan = await openLan();
+  it("boards form a cluster by create and join", { timeout: 120_000 }, async ({ skip }) => {
+    const lan = await openLan(skip);
     const plugIn = async () => new FakeBoard(newHardware(), join(dir, "build/example"), await lan.addHost());
     const [first, second, third] = [await plugIn(), await plugIn(), await plugIn()];
     const neighbour = await (await plugIn()).setUp({ key: "07".repeat(32) });

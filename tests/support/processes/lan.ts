@@ -4,7 +4,7 @@
  */
 
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { onTestFinished } from "vitest";
+import { onTestFinished, type TestContext } from "vitest";
 
 export interface LanHost {
   readonly ip: string;
@@ -14,10 +14,6 @@ export interface LanHost {
 
 const ISOLATE = ["--user", "--map-root-user", "--net"];
 const ADD_BRIDGE = "link add name lan up type bridge";
-
-export function hasNamespaces(): boolean {
-  return spawnSync("unshare", [...ISOLATE, "ip", ...ADD_BRIDGE.split(" ")]).status === 0;
-}
 
 /** Runs a command that makes a namespace, and keeps a process in it. */
 async function holdNamespace([command, ...args]: LanHost["enter"]) {
@@ -36,8 +32,11 @@ async function holdNamespace([command, ...args]: LanHost["enter"]) {
   };
 }
 
-/** The hosts get the addresses 192.168.1.21, 192.168.1.22, and so on. */
-export async function openLan(): Promise<{ addHost(): Promise<LanHost> }> {
+/** The hosts get the addresses 192.168.1.21, 192.168.1.22, and so on. Skips the test on a system that forbids namespaces. */
+export async function openLan(skip: TestContext["skip"]): Promise<{ addHost(): Promise<LanHost> }> {
+  const { error, status, stderr } = spawnSync("unshare", [...ISOLATE, "ip", ...ADD_BRIDGE.split(" ")]);
+  if (status !== 0)
+    skip(`it needs iproute2 and the right to create network namespaces (${`${error ?? stderr}`.trim()})`);
   const hub = await holdNamespace(["unshare", ...ISOLATE]);
   hub.configure(ADD_BRIDGE);
   let next = 21;
