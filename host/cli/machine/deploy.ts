@@ -116,7 +116,7 @@ async function send(client: AdminClient, request: AdminRequest): Promise<unknown
   if (reply.kind === "done") return reply.body;
   if (reply.kind === "silent" && reply.isNobodyThere) {
     const hint =
-      "keep metalraft machine serve or metalraft boards running in another terminal, or give its address with --node";
+      "keep metalraft machine serve or metalraft boards running in another terminal and run this in the same directory, or give its address with --node";
     throw new UsageError(`${reply.problems.join("; ")}: ${hint}`, "no answer");
   }
   if (reply.kind === "refused" && reply.status === 404 && (request.method === "PUT" || request.path === MACHINE_PATH))

@@ -75,6 +75,16 @@ export class Project {
     );
   }
 
+  /** @returns a warning for each preset that has another value in `sdkconfig` */
+  checkPresets(): string[] {
+    const built = readSettings(this.path(ProjectFile.SDKCONFIG));
+    return [ProjectFile.CLUSTER, ProjectFile.SECRETS].flatMap((file) =>
+      [...readSettings(this.path(file))]
+        .filter(([name, value]) => (built.get(name) ?? value) !== value)
+        .map(([name]) => `sdkconfig overrides CONFIG_METALRAFT_${name} of ${file}: give it the same value in both`),
+    );
+  }
+
   /** Changes presets, and also the `sdkconfig` that would override them. */
   configure(file: "CLUSTER" | "SECRETS", settings: Settings): void {
     writeSettings(this.path(ProjectFile[file]), settings, file === "SECRETS" ? OWNER_ONLY : undefined);

@@ -2,26 +2,44 @@
 
 import { existsSync, writeFileSync } from "node:fs";
 import { readTextFile } from "../../base/text-file.js";
+import { UsageError } from "../process/output.js";
 
 export type Settings = Readonly<Record<string, string | number>>;
 
 const PREFIX = "CONFIG_METALRAFT_";
-const SETTING = new RegExp(String.raw`^[ \t]*${PREFIX}(\w+)=(?:"((?:[^"\\\n]|\\.)*)"|(\S*))`, "gm");
+/** Kconfig's numbers have at most ten digits, so a key without quotes is not one. */
+const SETTING = new RegExp(String.raw`^${PREFIX}(\w+)=(?:"((?:[^"\\]|\\.)*)"|(-?\d{0,10}|[yn])$)`);
 /**
  * ESP-IDF copies each text into a CMake file and a C header, and escapes only quotes and backslashes. A control character, a malformed
  * reference to a CMake variable, or a C trigraph would stop its build.
  */
 const BREAKS_THE_BUILD = /[\p{Cc}\p{Zl}\p{Zp}]|\$\{(?![\w/.+-]*\})|\$[\w/.+-]+\{|\?\?[=/'()!<>-]/u;
 
+/** Also, ESP-IDF ignores a file's first line if an editor saves it with a byte order mark. */
+const HEADING = "# Once the file sdkconfig exists, it overrides these settings: make each change there too.";
+
 export const textIfThere = (file: string) => (existsSync(file) ? readTextFile(file) : "");
 
 /** @returns the part of a text that ESP-IDF cannot build into an image, if there is one */
 export const unsupportedPartOf = (text: string) => BREAKS_THE_BUILD.exec(text)?.[0];
 
-/** Later files override earlier ones. A missing file counts as empty. */
+/**
+ * Later files override earlier ones. A missing file counts as empty.
+ * @throws {UsageError} for a malformed setting, which ESP-IDF would replace with its default
+ */
 export function readSettings(...files: readonly string[]): Map<string, string> {
-  const matches = files.flatMap((file) => [...textIfThere(file).matchAll(SETTING)]);
-  return new Map(matches.map(([, name = "", quoted, plain = ""]) => [name, quoted?.replace(/\\(.)/g, "$1") ?? plain]));
+  const settings = new Map<string, string>();
+  for (const file of files) {
+    for (const [index, line] of textIfThere(file).split("\n").entries()) {
+      const [, name, quoted, plain = ""] = SETTING.exec(line.trim()) ?? [];
+      if (name !== undefined) settings.set(name, quoted?.replace(/\\(.)/g, "$1") ?? plain);
+      else if (line.trim().startsWith(PREFIX))
+        throw new UsageError(
+          `${file}:${index + 1}: write NAME="text" or NAME=123, without a comment or spaces around the =`,
+        );
+    }
+  }
+  return settings;
 }
 
 /**
@@ -30,12 +48,12 @@ export function readSettings(...files: readonly string[]): Map<string, string> {
  */
 export function writeSettings(file: string, settings: Settings, mode?: number): void {
   if (Object.keys(settings).length === 0) return;
-  let text = textIfThere(file);
+  let text = textIfThere(file) || HEADING;
   for (const [name, value] of Object.entries(settings)) {
     const line = `${PREFIX}${name}=${typeof value === "number" ? value : `"${value.replace(/["\\]/g, "\\$&")}"`}`;
     // ESP-IDF 6 puts this comment above a value that the user has not chosen.
     const earlier = new RegExp(String.raw`^(# default:\n)?[ \t]*${PREFIX}${name}=.*`, "gm");
-    text = earlier.test(text) ? text.replace(earlier, () => line) : `${text.trimEnd()}\n${line}\n`.trimStart();
+    text = earlier.test(text) ? text.replace(earlier, () => line) : `${text.trimEnd()}\n${line}\n`;
   }
   writeFileSync(file, text, { mode, flush: true });
 }

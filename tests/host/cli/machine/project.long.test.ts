@@ -44,7 +44,8 @@ test("running it again keeps the key, the user's files and the lineage of the ma
 
   appendFileSync(at("count.ts"), "export function reset(): void { count = 0; }");
   project.configure("CLUSTER", { POOL_KIB: 20 });
-  expect(await run("project", at("p"))).toContain("version 2 takes over");
+  appendFileSync(at("p/sdkconfig.secrets"), 'CONFIG_METALRAFT_WIFI_SSID="edited"\n');
+  expect(await run("project", at("p"))).toMatch(/version 2 takes over.*overrides CONFIG_METALRAFT_WIFI_SSID/s);
   expect([settings(), machine().previous?.sha256]).toEqual([before, first]);
   expect(readFileSync(at("p/main/main.c"), "utf8")).toBe("mine");
 
@@ -65,6 +66,14 @@ test.each([
   const { at, run } = desk();
   await expect(run("project", at("p"), ...flags)).rejects.toThrow(hint);
   expect(existsSync(at("p"))).toBe(false);
+});
+
+test.each([' = "ab"', "=ab", "='ab'", '="ab'])("a setting with %s, which ESP-IDF ignores, is refused", (rest) => {
+  const { at } = desk();
+  const project = new Project(at("."));
+  project.configure("SECRETS", { WIFI_SSID: "home" });
+  appendFileSync(at("sdkconfig.secrets"), `CONFIG_METALRAFT_DATAGRAM_KEY${rest}\r\n`);
+  expect(() => project.token("page")).toThrow('sdkconfig.secrets:3: write NAME="text"');
 });
 
 test("another ESP-IDF project is not overwritten", async () => {
