@@ -17,7 +17,7 @@ import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
 import { naming } from "./naming.js";
 import { projectCommand } from "./project.js";
 import { Project } from "./project-directory.js";
-import { describeRam, ramOf } from "./ram.js";
+import { chipsTooSmall, describeRam, ramOf } from "./ram.js";
 import { checkRoom, describeRoom, likelyPools, roomOf } from "./room.js";
 import { serveCommand } from "./serve.js";
 
@@ -133,9 +133,11 @@ function describe(file: string, bytes: Uint8Array, { component, flashed, json, .
   const { calls, enums, previous, sha256, version } = content;
   const isUpgrade = previous !== undefined && previous.format > 1;
   const known = Project.here()?.pool;
-  const pools = known ? ([known] as const) : likelyPools(flashed ?? (isUpgrade ? previous : content));
+  const image = flashed ?? (isUpgrade ? previous : content);
+  const pools = known ? ([known] as const) : likelyPools(image);
+  const fitsInterpreter = known !== undefined || chipsTooSmall(image, "hybrid").length === 0;
   // A compiled machine is always flashed, and gets a pool of its own size.
-  const isDeployable = component?.engine !== "wasm2c";
+  const isDeployable = component ? component.engine !== "wasm2c" : fitsInterpreter;
   const warnings = [...(report.warnings ?? []), ...(isDeployable ? checkRoom(content, ...pools) : [])];
   if (json) {
     sayJson({

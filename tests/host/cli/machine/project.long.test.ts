@@ -82,6 +82,13 @@ test("another ESP-IDF project is not overwritten", async () => {
   await expect(run("project", at("."))).rejects.toThrow("machine build --component");
 });
 
+test("a machine that is too large to interpret is promised no room", patient, async () => {
+  const { at, run } = desk();
+  const steps = Array.from({ length: 1200 }, (_, step) => `if (count % ${step + 3} == by) count += ${step};`);
+  appendFileSync(at("count.ts"), `export function mix(by: i32): void { ${steps.join("\n")} }`);
+  expect(await run("build", "-o", at("1.wasm"))).toMatch(/hybrid does not fit(?!.*room to grow)/s);
+});
+
 test("a build warns when the machine outgrows the boards of its predecessor", patient, async () => {
   const { at, run } = desk();
   copyFileSync("firmware/examples/door.ts", at("count.ts"));
