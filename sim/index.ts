@@ -1,4 +1,7 @@
-/** The simulator: worlds in which a test decides everything, random runs, and the checkers for both. */
+/**
+ * The simulator: worlds in which a test decides everything, random runs, and the checkers for both.
+ * @module metalraft/sim
+ */
 
 export { Digest } from "./base/digest.js";
 export { FaultListError, type FaultMix } from "./base/fault-list.js";

@@ -1,4 +1,7 @@
-/** `metalraft/client`: calls to replicas over HTTP. It loads neither the core nor a module of Node. */
+/**
+ * Calls to replicas over HTTP. It loads neither the core nor a module of Node.
+ * @module metalraft/client
+ */
 
 export { InputError, type InputIssue } from "../../machine/inputs.js";
 export { DataError } from "../../machine/plain-data.js";

@@ -4,7 +4,7 @@ import { Comment, CommentTag, Converter, ReflectionKind } from "typedoc";
 
 /** The sources of what an application imports. */
 const APPLICATION_SOURCES =
-  /\/(host\/(boards|client|handler|machine|replica|server\/replica|wasm-machine)|sim\/simulate)\/|host\/node\/errors/;
+  /\/(host\/(boards|client|handler|machine|replica|server|wasm-machine)|sim\/simulate)\/|host\/(node\/errors|member\/roster|transport\/tls\/pem-input)/;
 /** Old names that are plain re-exports, whose comments TypeDoc does not read. */
 const OLD_ALIASES = /timefull/i;
 
