@@ -20,7 +20,7 @@ const COLUMN = 18;
 export interface Played {
   /** The row of the nodes after each beat, up to the one that has broken a rule. */
   readonly rows: readonly (readonly string[])[];
-  /** The rule that ended the run, or else a report of the situation's first warning. */
+  /** The rule that ended the run, or else a report of the situation's first warning, or of a read that still waits. */
   readonly broken: { readonly rule: string; readonly detail: string } | undefined;
 }
 
@@ -41,7 +41,9 @@ export function playSituation({ beats, nodes, warnings }: Situation, core: CoreU
       director.play(beat);
       rows.push(branch.world.nodes.map((node) => (node.id > nodes && node.disk.term === 0 ? "" : cellOf(node))));
     }
-    return { rows, broken: branch.history.violation ?? reports.at(-1) };
+    const stuck = branch.world.nodes.find((node) => node.pendingReads.count > 0);
+    const hang = stuck && { rule: "liveness", detail: `node ${stuck.id} neither answers nor refuses a read` };
+    return { rows, broken: branch.history.violation ?? reports.at(-1) ?? hang };
   } finally {
     branch.close();
   }

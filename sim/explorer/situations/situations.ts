@@ -204,6 +204,8 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
       [
         "The process of node 1 stands still. Node 2 is elected, and commits a write.",
         (d) => {
+          // With its last heartbeat acknowledged, a core that sends no new one for a read goes wrong too.
+          d.until(() => d.branch.world.network.count === 0);
           d.act({ do: "cut off", node: 1 });
           d.branch.pause(1, true);
           d.elect(2);

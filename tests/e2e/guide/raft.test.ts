@@ -4,9 +4,12 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { SITUATIONS } from "../../../sim/explorer/situations/situations.js";
+import { moduleOf } from "../../../sim/cli/core.js";
+import { V8Core } from "../../../sim/engines/v8-core.js";
+import { playSituation } from "../../../sim/explorer/situations/diagram.js";
+import { SITUATIONS, situationNamed } from "../../../sim/explorer/situations/situations.js";
 import { rootOfSources } from "../../../sim/mutants/root.js";
-import { inWorkshop } from "../../../sim/mutants/workshop.js";
+import { compileQuickly, inWorkshop } from "../../../sim/mutants/workshop.js";
 import { runCli } from "../../support/processes/harness.js";
 import { commands } from "./snippets.js";
 
@@ -32,4 +35,16 @@ test("a situation runs on the reader's edit of its rule", () =>
     };
     expect(runWith("")).toMatch(/^You have edited the core.*\nBroken: leader completeness/s);
     expect(runWith(" || n.termIndex > index")).toMatch(/^You have edited the core.*\nNo check fails/s);
+  }));
+
+test("the situation on reads catches a leader that sends no new heartbeat", () =>
+  inWorkshop(async (directory) => {
+    const edit = {
+      file: "assembly/raft/reads.ts",
+      text: "requestRound(n);\n    n.readTicket",
+      instead: "n.readTicket",
+    };
+    const file = await compileQuickly(directory, rootOfSources(), { name: "edit", rule: "ReadIndex", ...edit });
+    const { broken } = playSituation(situationNamed("reads"), new V8Core(moduleOf(file)));
+    expect(broken?.rule).toBe("linearizable reads");
   }));

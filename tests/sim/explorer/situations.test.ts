@@ -6,6 +6,7 @@ import { shippedCore } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { Api } from "../../../sim/explorer/api.js";
 import { playSituation } from "../../../sim/explorer/situations/diagram.js";
+import type { Beat } from "../../../sim/explorer/situations/director.js";
 import { SITUATIONS, situationNamed } from "../../../sim/explorer/situations/situations.js";
 
 const SECTIONS = readFileSync("docs/guide/raft.md", "utf8").split(/^## /m);
@@ -34,6 +35,13 @@ test.each([
   const api = new Api(shippedCore());
   api.situation(name);
   expect(api.news(0, 0, 1000).map(({ text }) => text)).toContainEqual(expect.stringMatching(effect));
+});
+
+test("a read that still waits at the end is a failure", () => {
+  const reads = situationNamed("reads");
+  const unanswered: Beat = ["Node 1 gets a read.", (d) => d.act({ do: "read", node: 1 })];
+  const { broken } = playSituation({ ...reads, beats: [...reads.beats.slice(0, 1), unanswered] }, new V8Core());
+  expect(broken?.detail).toBe("node 1 neither answers nor refuses a read");
 });
 
 test("an unknown name gets the list of situations", () => {
