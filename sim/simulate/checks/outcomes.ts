@@ -1,11 +1,12 @@
 /** The rules for the outcome of one call. */
 
 import type { Outcome } from "../../../host/replica/state/outcome.js";
-import { type Call, isRefusal, subjectOf } from "../calls.js";
+import { adviceFor, type Call, isRefusal, subjectOf } from "../calls.js";
 import { isEngineError } from "../environment/engine-errors.js";
 import { framesOf } from "../environment/frames.js";
 import { showOutcome } from "./agreement.js";
 import type { Coverage } from "./coverage.js";
+import { findStateDifference } from "./difference.js";
 import type { Finding } from "./finding.js";
 import { dataProblemOf } from "./states.js";
 
@@ -16,12 +17,26 @@ export function showRefusal(outcome: Outcome): string {
   return `${"result" in outcome ? "returns " : ""}${showOutcome(outcome)}`;
 }
 
+/** Null often means "not found", and 0 "no row has changed". Only the state can tell: see {@link noteEffect}. */
+function mayBeRefusal({ isTimer, kind }: Call, outcome: Outcome): boolean {
+  if (kind !== "command" || isTimer === true || "error" in outcome) return false;
+  return outcome.result === null || outcome.result === 0;
+}
+
+/** A command with an ambiguous result has succeeded if it has changed the state. */
+export function noteEffect({ calls }: Coverage, call: Call, outcome: Outcome, before: unknown, after: unknown): void {
+  const isOpen = before !== undefined && calls.has(call.name) && mayBeRefusal(call, outcome);
+  if (isOpen && findStateDifference(before, after) !== undefined) calls.delete(call.name);
+}
+
 /**
  * Notes whether a call has succeeded, and refuses an error of the engine.
  * @param outcome with the error itself, not a copy
  */
 export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome: Outcome): Finding | undefined {
-  if (!isRefusal(call, outcome)) calls.delete(call.name);
+  if (calls.has(call.name) && mayBeRefusal(call, outcome))
+    calls.set(call.name, `it returns only null or 0, and was not seen to change the state.\n  ${adviceFor(call.name)}`);
+  else if (!isRefusal(call, outcome)) calls.delete(call.name);
   else if (!refusals.has(call.name) || call.seed % REFUSALS_PER_SAMPLE === 0)
     refusals.set(call.name, showRefusal(outcome));
   if ("result" in outcome) return undefined;

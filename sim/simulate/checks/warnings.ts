@@ -10,13 +10,16 @@ import { warningOfReads } from "./unchecked-reads.js";
 const RARE = { perCall: 0.01, perRun: 0.25, successes: 200 };
 /** A part of an input counts as untested if its calls should have succeeded so often. */
 const MIN_EXPECTED_SUCCESSES = 25;
+const CALLER_ADVICE =
+  "\n  If it matters who calls, pick from one short list of users in the option caller and in every input that names a user";
 
 export function warningsOf(coverage: Coverage, summary: SimulationSummary): Warning[] {
   const { calls, parts, reads, refusals, tags, warnings } = coverage;
   const list: Warning[] = [];
   const add = (code: string, text: string) => list.push({ code, text });
+  const callerAdvice = parts.has(CALLER) ? CALLER_ADVICE : "";
   const explainRefusals = (name: string) =>
-    `one of its calls ${refusals.get(name)}.\n  Give it inputs that it accepts. ${adviceFor(name)}`;
+    `one of its calls ${refusals.get(name)}.\n  Give it inputs that it accepts. ${adviceFor(name)}${callerAdvice}`;
   for (const [name, obstacle] of calls) {
     const reason = refusals.has(name) ? explainRefusals(name) : obstacle;
     add("never-succeeded", `"${name}" never succeeded, so it is hardly tested: ${reason}`);

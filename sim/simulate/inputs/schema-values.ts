@@ -110,7 +110,7 @@ export function drawValue(root: JsonSchema, context: DrawContext, whole: Part): 
       case "date":
         return drawDate(schema, context);
       case "string":
-        return drawText(schema, key, context);
+        return drawText(schema, key, context, typed);
       case "bytes":
         return Uint8Array.from({ length: sizeOf(random, schema.minLength, schema.maxLength, isFull) }, () =>
           random.below(256),
@@ -249,7 +249,7 @@ function drawNumber(schema: FlatSchema, key: string, isWhole: boolean, context: 
   return context.reuse(isTime ? drawTime(context) : inUnits(units), key, isReused ? fits : undefined);
 }
 
-function drawText(schema: FlatSchema, key: string, context: DrawContext): string {
+function drawText(schema: FlatSchema, key: string, context: DrawContext, part: Part): string {
   const { random } = context;
   const { format = "", minLength = 0, maxLength = Number.POSITIVE_INFINITY, patterns } = schema;
   const fits = (text: string) =>
@@ -269,10 +269,17 @@ function drawText(schema: FlatSchema, key: string, context: DrawContext): string
     const parts = patterns.map((each) =>
       kind === "usual" ? usualMatch(each, n, repeats) : drawMatch(each, random, repeats),
     );
-    const filled = parts.map((part, at) => (patterns[at]?.endsWith("$") ? part : part + word));
+    const filled = parts.map((each, at) => (patterns[at]?.endsWith("$") ? each : each + word));
     return [...filled, filled.join(""), ...parts].find(fits) ?? parts.join("");
   };
   const fresh = texts.find(fits) ?? (patterns.length > 0 ? matching() : fitted);
   const isReused = random.below(4) > (isIdKey(key) || key === "" ? 0 : 1);
-  return context.reuse(fresh, key, isReused ? (text) => text.length <= MAX_TEXT.reused && fits(text) : undefined);
+  const drawn = context.reuse(
+    fresh,
+    key,
+    isReused ? (text) => text.length <= MAX_TEXT.reused && fits(text) : undefined,
+  );
+  // Handlers often treat a blank text as a missing one, so its success says nothing about the field.
+  if (drawn.trim() !== "") context.enter(part, " (not blank)");
+  return drawn;
 }

@@ -14,7 +14,7 @@ import { brokenInvariant, checkConditions, Step } from "../checks/conditions.js"
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
-import { checkOutcome } from "../checks/outcomes.js";
+import { checkOutcome, noteEffect } from "../checks/outcomes.js";
 import { checkBuiltIns, checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
@@ -309,8 +309,10 @@ class SoloRun {
       this.#finding ??= sharedObject && checkSharing(view, sharedObject, whereOf(taken));
       if (taken.step?.kind === "query" && before !== undefined)
         this.#finding ??= checkUnchanged(taken.step, before, view);
-      if (taken.step?.kind === "command" && taken.code === machine)
+      if (taken.step?.kind === "command" && taken.code === machine) {
         noteChangeBeforeThrow(coverage, taken.step, taken.effect.outcome, before, view);
+        noteEffect(coverage, taken.step, taken.effect.outcome, before, view);
+      }
       taken.state = copyState(view);
       const { words } = hashOf(taken.state);
       this.#credit -= words;

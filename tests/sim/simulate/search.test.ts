@@ -67,6 +67,20 @@ describe("warnings", () => {
     expect(await warningsOf(simulate(machine, { ...BRIEF, generate, fromSchemas: true }))).toEqual([]);
   });
 
+  it("name a field that is accepted only when it is blank", async () => {
+    const machine = taking(v.object({ coupon: v.optional(v.string()) }), ({ coupon }) => !coupon?.trim());
+    expect(await warningsOf(simulate(machine, BRIEF))).toEqual([expect.stringContaining("input.coupon (not blank)")]);
+  });
+
+  it.each([null, 0])("name a command that only returns %o, unless it changes the state", async (result) => {
+    const machine = defineMachine({
+      name: "quiet",
+      initial: () => ({ count: 0 }),
+      commands: { miss: () => result, add: (state) => ++state.count && result },
+    });
+    expect(await warningsOf(simulate(machine, BRIEF))).toEqual([expect.stringMatching(/^"miss" never.*null or 0/)]);
+  });
+
   it("name each parameter that never got a value", async () => {
     const commands = {
       add: (_: object, amount = 1) => amount,
