@@ -2,7 +2,6 @@
 
 import type { Machine } from "../../../host/machine/machine.js";
 import { adviceFor, CALLER } from "../calls.js";
-import type { Simulation } from "../options.js";
 import type { Finding } from "./finding.js";
 import { type InputPart, mergeParts } from "./input-parts.js";
 import type { UncheckedReads } from "./unchecked-reads.js";
@@ -33,11 +32,17 @@ export interface Warning {
   readonly text: string;
 }
 
-export function openGoals(
-  sometimes: string[],
-  sources: Simulation["sources"],
-  { due = {}, tags = {} }: Machine,
-): Coverage {
+type Source = Partial<Record<"generator" | "schema", unknown>>;
+
+/** As in inputs/sources.ts, which the checks do not import. */
+interface Sources {
+  readonly calls: ReadonlyMap<string, Source>;
+  readonly caller: Source | undefined;
+  readonly leftOut: ReadonlyMap<string, string>;
+  readonly withoutValue: readonly string[];
+}
+
+export function openGoals(sometimes: string[], sources: Sources, { due = {}, tags = {} }: Machine): Coverage {
   const { caller, calls, leftOut, withoutValue } = sources;
   const entries = (names: Iterable<string>, obstacle: string) => [...names].map((name) => [name, obstacle] as const);
   const drawn = [...calls, [CALLER, caller] as const].filter(([, source]) => source?.schema && !source.generator);
