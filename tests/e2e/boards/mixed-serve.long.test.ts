@@ -263,7 +263,9 @@ describe.skipIf(!boardIsBuilt)("three servers that a board leads", () => {
     "find the one whose state differs",
     async () => {
       const cluster = await ServeCluster.mixed("server", "server", "server", "board");
-      await Promise.all(cluster.ids.map((id) => cluster.start(id, { first: cluster.ids })));
+      // The board must stay the leader, also on a busy computer.
+      const flags = ["--election-timeout", "2500"];
+      await Promise.all(cluster.ids.map((id) => cluster.start(id, { first: cluster.ids, flags })));
       await new Kept(cluster).write("key", "right-value");
       await cluster.done("transfer", "4");
       await cluster.settled();
