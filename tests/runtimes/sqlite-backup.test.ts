@@ -4,14 +4,15 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { byExtent } from "../support/extent.js";
 import { compiled, makeProject } from "../support/processes/example.js";
 import { MAIN } from "../support/processes/harness.js";
 import { projectWithPrograms, run } from "./programs.js";
 
 const DRIVER = { "better-sqlite3": join(RUNTIMES_DIRECTORY, "node_modules/better-sqlite3") };
-const MIB = 1024;
+const MIB = byExtent({ quick: 384, all: 1024 });
 
-it("a store of 1 GiB is backed up and restored as a stream, while commands go on", { timeout: 900_000 }, async () => {
+it("a large store is backed up and restored as a stream, while commands go on", { timeout: 900_000 }, async () => {
   const directory = projectWithPrograms(DRIVER);
   for (const step of ["fill", "backup", "download", "restore"]) {
     if (step === "download") rmSync(join(directory, "blobs.backup"));

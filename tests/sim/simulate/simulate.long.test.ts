@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { Machine } from "../../../host/index.js";
 import { type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
-import { byExtent } from "../../support/extent.js";
+import { byExtent, exhaustiveTest, TAKES_COUNTERPARTS } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import type { Subject } from "./machines.js";
 import { reports } from "./programs.js";
@@ -32,12 +32,13 @@ const EXAMPLES = {
 };
 
 describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
-  it.each(BUGGY)("every seed finds that %s", async (_, subject) => {
+  // simulate.test.ts runs the whole catalog with one seed.
+  exhaustiveTest.each(BUGGY)("every seed finds that %s", async (_, subject) => {
     for (const seed of SEEDS)
       await expect(subject()({ seed }), `seed ${seed}`).rejects.toMatchObject({ name: "MachineFailure" });
   });
 
-  it("every seed meets every kind of fault with a program", async () => {
+  exhaustiveTest("every seed meets every kind of fault with a program", async () => {
     for (const seed of SEEDS) {
       const { counts } = await EXAMPLES["the example cron"]()({ seed, program: () => undefined } as never);
       expect(Object.keys(counts), `seed ${seed}`).toEqual(expect.arrayContaining([...MACHINE_FAULTS]));
@@ -45,11 +46,13 @@ describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
   });
 
   // Each machine has runs of its own.
-  const correct = Object.entries({ ...EXAMPLES, ...CORRECT }).map(([name, subject], at) => ({
-    name,
-    subject,
-    seed: 1000 + at,
-  }));
+  const correct = Object.entries({ ...EXAMPLES, ...(TAKES_COUNTERPARTS ? CORRECT : {}) }).map(
+    ([name, subject], at) => ({
+      name,
+      subject,
+      seed: 1000 + at,
+    }),
+  );
   it.each(correct)("no run accuses $name", async ({ seed, subject }) => {
     const { counts, runs } = await subject()({ seed, runs: RUNS });
     expect(runs).toBe(RUNS);
