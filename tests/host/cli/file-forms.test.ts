@@ -106,6 +106,8 @@ test("no command reads a file in another way", () => {
       "host/cli/machine/earlier.ts",
       "host/cli/machine/machine.ts",
       "host/cli/machine/overview.ts",
+      "host/cli/machine/project-directory.ts",
+      "host/cli/machine/project.ts",
       "host/cli/pod/kubernetes.ts",
       "host/cli/process/output.ts",
       "sim/host-world/replicas/machine-directory.ts",

@@ -120,6 +120,8 @@ for (const z of [z4, z3]) {
   const [slow, failing] = [() => setImmediate(true), () => Promise.reject(DOWN)];
   const inputs = { add: z4.object({ name }), look: z4.string().refine(slow).refine(failing) };
   const functions = () => [inputs.add._zod.run, name._zod.run, name._zod.def.checks[0]._zod.def.fn];
+  // zod replaces some of its own functions at the first parse.
+  inputs.add.parse({ name: "ada" });
   const before = functions();
   const machine = defineMachine({ name: "m", initial: () => ({}), inputs, commands: { add() {}, look() {} } });
   const replica = await startReplica(machine, { onNotice() {} });

@@ -99,7 +99,7 @@ it("a schema that fails by itself invites a retry, and only the notice has its t
 it("a bug in a schema refuses the input, and gives one notice with its stack", async () => {
   const { errorOf, notices, replica } = await start();
   for (const _ of [1, 2]) expect(await errorOf(replica.commands.misspelt("ada"))).toBeInstanceOf(InputError);
-  const message = expect.stringMatching(/"misspelt" has a bug: .*trimm is not a function\n +at /);
+  const message = expect.stringMatching(/"misspelt" has a bug: .*trimm is not a function.*\n +at /);
   expect(notices).toEqual([{ kind: "schema-failed", message }]);
 });
 
