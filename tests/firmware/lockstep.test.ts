@@ -10,7 +10,7 @@ import { type Numbering, Recorder } from "../../sim/engines/lockstep/recorder.js
 import { compare, type Player } from "../../sim/engines/lockstep/replay.js";
 import { RemoteCore } from "../../sim/engines/remote-core.js";
 import { TESTED_ENGINES } from "../contract/support/cores.js";
-import { byExtent, TAKES_ALL } from "../support/extent.js";
+import { byExtent, INCLUDES_LONG_TIER } from "../support/extent.js";
 import { Chaos } from "./chaos.js";
 
 /** Inputs of all tapes together, at least. */
@@ -27,7 +27,7 @@ interface Source {
 
 /** Most with tiny windows, which an emulated board is quicker to hash after every flush. */
 const CAPACITIES = [
-  { size: "tiny", capacity: TINY_CAPACITY, seeds: TAKES_ALL ? [1, 2, 3] : [1], inputs: 24_000 },
+  { size: "tiny", capacity: TINY_CAPACITY, seeds: INCLUDES_LONG_TIER ? [1, 2, 3] : [1], inputs: 24_000 },
   { size: "roomy", capacity: ROOMY_CAPACITY, seeds: [4], inputs: 4_000 },
 ];
 const SOURCES: readonly Source[] = CAPACITIES.flatMap(({ size, capacity, seeds, inputs }) =>

@@ -11,7 +11,7 @@ import type { CoreUnderTest } from "../../../sim/engines/core-under-test.js";
 import { ENGINES, type EngineName, engineIsBuilt, openCore } from "../../../sim/engines/engines.js";
 import { RemoteCore } from "../../../sim/engines/remote-core.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { TAKES_COUNTERPARTS } from "../../support/extent.js";
+import { INCLUDES_ALL_TIER } from "../../support/extent.js";
 
 export interface Engine {
   readonly name: string;
@@ -45,7 +45,7 @@ function engineFor(path: string): Engine {
 }
 
 /** The engines of this run. */
-export const TESTED_ENGINES: readonly EngineName[] = TAKES_COUNTERPARTS ? ENGINES : ["v8", "wamr"];
+export const TESTED_ENGINES: readonly EngineName[] = INCLUDES_ALL_TIER ? ENGINES : ["v8", "wamr"];
 
 export const cores: readonly Engine[] =
   OTHER_MODULE === undefined

@@ -7,7 +7,7 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import type { CoreModule } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { TAKES_ALL } from "../../support/extent.js";
+import { INCLUDES_LONG_TIER } from "../../support/extent.js";
 import { compileNamed } from "../model-check/check-mutants.js";
 import { findInMix } from "./mix-runs.js";
 
@@ -28,7 +28,7 @@ const FOUND = [
 ] as const;
 
 // Each core has to be compiled: a quick run takes two.
-describe.each(TAKES_ALL ? FOUND : FOUND.slice(0, 2))("%s", (name, mix, rule) => {
+describe.each(INCLUDES_LONG_TIER ? FOUND : FOUND.slice(0, 2))("%s", (name, mix, rule) => {
   const seeds = MORE_SEEDS[mix] ?? MAX_SEEDS;
   let module: CoreModule;
   beforeAll(async () => {

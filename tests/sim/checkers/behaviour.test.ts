@@ -21,7 +21,7 @@ import {
 } from "../../../sim/checkers/behaviour.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { TAKES_ALL } from "../../support/extent.js";
+import { INCLUDES_LONG_TIER } from "../../support/extent.js";
 import { findInMix } from "../campaign/mix-runs.js";
 import { FalsifiedCore, type Falsify, kindAt } from "../core-world/falsified-core.js";
 import { compileNamed } from "../model-check/check-mutants.js";
@@ -212,7 +212,7 @@ describe("in whole runs they catch a core", () => {
 /** Bound on compiling a core, in ms: against hanging. */
 const COMPILING = 120_000;
 
-if (TAKES_ALL)
+if (INCLUDES_LONG_TIER)
   describe.each([
     ["no-pre-vote", "stale reads", /^pre-vote: /],
     ["loyal-takes-the-term-over", "stale reads", /^loyalty: .* takes over term/],

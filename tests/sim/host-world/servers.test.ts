@@ -18,7 +18,7 @@ import { Observations } from "../../../sim/host-world/servers/observations.js";
 import { ServerWorld } from "../../../sim/host-world/servers/server-world.js";
 import { REQUEST_TIMEOUT_MS, type ServerScenario } from "../../../sim/host-world/servers/settings.js";
 import { SERVER_WORLD_CAPACITY } from "../../../sim/host-world/servers/swarm.js";
-import { longTest, TAKES_ALL } from "../../support/extent.js";
+import { INCLUDES_LONG_TIER, longTest } from "../../support/extent.js";
 import { quietWorld, settingsOf, until } from "./quiet-world.js";
 
 const MAX_SEEDS = 12;
@@ -76,7 +76,7 @@ longTest("a node that joins while a backup is requested does not give it to a ca
   expect((await runHostWorld(drawServerSwarm(315))).detail).toBeNull();
 });
 
-it.each<ServerScenario["deployment"]>(TAKES_ALL ? ["serve", "pods"] : ["pods"])(
+it.each<ServerScenario["deployment"]>(INCLUDES_LONG_TIER ? ["serve", "pods"] : ["pods"])(
   "a run of %s is the same when its trace is replayed",
   async (deployment) => {
     const servers = { deployment, neighbours: 1, users: true, lessees: 2, lockers: 2 };

@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import type { Machine } from "../../../host/index.js";
 import { type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
-import { byExtent, exhaustiveTest, TAKES_COUNTERPARTS } from "../../support/extent.js";
+import { byExtent, exhaustiveTest, INCLUDES_ALL_TIER } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import type { Subject } from "./machines.js";
 import { reports } from "./programs.js";
@@ -46,13 +46,11 @@ describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
   });
 
   // Each machine has runs of its own.
-  const correct = Object.entries({ ...EXAMPLES, ...(TAKES_COUNTERPARTS ? CORRECT : {}) }).map(
-    ([name, subject], at) => ({
-      name,
-      subject,
-      seed: 1000 + at,
-    }),
-  );
+  const correct = Object.entries({ ...EXAMPLES, ...(INCLUDES_ALL_TIER ? CORRECT : {}) }).map(([name, subject], at) => ({
+    name,
+    subject,
+    seed: 1000 + at,
+  }));
   it.each(correct)("no run accuses $name", async ({ seed, subject }) => {
     const { counts, runs } = await subject()({ seed, runs: RUNS });
     expect(runs).toBe(RUNS);

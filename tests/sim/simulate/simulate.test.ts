@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { defineMachine } from "../../../host/index.js";
 import { type Generator, Random, type SimulateOptions, simulate } from "../../../sim/index.js";
 import { MACHINE_FAULTS } from "../../../sim/simulate/options.js";
-import { longTest, TAKES_ALL } from "../../support/extent.js";
+import { INCLUDES_LONG_TIER, longTest } from "../../support/extent.js";
 import { BUGGY, CORRECT } from "./catalog.js";
 import { bank, queue } from "./machines.js";
 import { BRIEF, exampleOf, failureOf, none } from "./support.js";
@@ -28,10 +28,10 @@ const counter = defineMachine({
 });
 
 describe("a bug", () => {
-  it.each(BUGGY.filter(([name]) => TAKES_ALL || !SLOW.test(name)))(
+  it.each(BUGGY.filter(([name]) => INCLUDES_LONG_TIER || !SLOW.test(name)))(
     "is found and explained: %s",
     async (name, subject, message) => {
-      const failure = await failureOf(subject()(!TAKES_ALL && IN_MODEL.test(name) ? BRIEF : {}));
+      const failure = await failureOf(subject()(!INCLUDES_LONG_TIER && IN_MODEL.test(name) ? BRIEF : {}));
       expect(failure.message).toMatch(message);
       const example = exampleOf(failure);
       if (Array.isArray(example)) return;
@@ -134,7 +134,7 @@ describe("a bug", () => {
 });
 
 describe("a correct machine", () => {
-  it.each(Object.entries(CORRECT).filter(([name]) => TAKES_ALL || QUICK_CORRECT.includes(name)))(
+  it.each(Object.entries(CORRECT).filter(([name]) => INCLUDES_LONG_TIER || QUICK_CORRECT.includes(name)))(
     "raises no alarm: %s",
     async (_, subject) => {
       expect((await subject()({ runs: 2 })).commands).toBeGreaterThan(15);
@@ -158,7 +158,7 @@ describe("a correct machine", () => {
     expect(await simulate(counter, { ...options, seconds: 0.001 })).toMatchObject({ runs: 1, isSoloCutShort: true });
   });
 
-  it.each(TAKES_ALL ? (["bank", "ledger", "retries"] as const) : (["bank"] as const))(
+  it.each(INCLUDES_LONG_TIER ? (["bank", "ledger", "retries"] as const) : (["bank"] as const))(
     "has the same run for the same seed: %s",
     async (name) => {
       const run = (seed: number) => CORRECT[name]()({ seed, runs: 1, members: 3 });

@@ -13,13 +13,13 @@ import type { SimulationOptions } from "../../../sim/index.js";
 import { recordSpecTrace } from "../../../sim/spec/record.js";
 import { formatSpecTrace, type SpecLine, type SpecTrace } from "../../../sim/spec/trace.js";
 import { recordRun } from "../../../sim/trace/index.js";
-import { exhaustiveTest, TAKES_COUNTERPARTS } from "../../support/extent.js";
+import { exhaustiveTest, INCLUDES_ALL_TIER } from "../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../support/processes/harness.js";
 
 /** For one run of TLC, in ms: a bound on hanging, not on speed. */
 const TIMEOUT = 300_000;
 
-const runsTlc = TAKES_COUNTERPARTS && (await canRun());
+const runsTlc = INCLUDES_ALL_TIER && (await canRun());
 
 function specTraceOf(options: SimulationOptions): SpecTrace {
   const { trace } = recordRun(options);
