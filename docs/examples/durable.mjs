@@ -1,6 +1,7 @@
 /** One node on disk: it is stopped, started again, and goes on where it was. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DiskSnapshotStore, RaftError, RaftNode, RealTimers, TcpTransport, WalStorage } from "metalraft";
@@ -49,4 +50,4 @@ const second = await start(bank);
 await upToDate(second);
 console.log(bank.accounts.get("ada")); // 100
 await second.stop();
-rmSync(directory, { recursive: true });
+await rm(directory, { recursive: true });

@@ -3,9 +3,10 @@
  * taken at the start of a mutation run. So the run does not change the checkout, and later edits do not affect the run.
  */
 
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
+import { copyTree } from "../../host/base/file-tree.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
@@ -47,7 +48,7 @@ export async function inWorkshop<T>(work: (directory: string) => Promise<T>): Pr
 function copy(from: string, to: string, names: readonly string[]): void {
   for (const name of names) {
     const filter = (path: string) => !name.startsWith("dist") || !FOR_DEVELOPMENT.test(path);
-    cpSync(join(from, name), join(to, name), { recursive: true, filter });
+    copyTree(join(from, name), join(to, name), filter);
   }
 }
 

@@ -4,15 +4,14 @@ import {
   accessSync,
   appendFileSync,
   constants,
-  cpSync,
   existsSync,
   readdirSync,
   realpathSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { copyTree, removeTree } from "../../base/file-tree.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import type { StoppedState } from "../../node/stopped-node.js";
 import { isIoError, readSectors } from "../../storage/fs/bad-sectors.js";
@@ -32,14 +31,13 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
   if (existsSync(target))
     throw new UsageError(`${target} already exists from an earlier time: move it away, or give another with --copy-to`);
   try {
-    const mode = constants.COPYFILE_FICLONE;
     // A link would be copied as a link, to the very directory that is about to change.
     const real = realpathSync(directory);
     const names = readdirSync(real).filter((name) => !NOT_COPIED.test(name));
     makeDirectories(target);
     for (const name of names) {
       try {
-        cpSync(join(real, name), join(target, name), { recursive: true, mode, preserveTimestamps: true });
+        copyTree(join(real, name), join(target, name));
       } catch (error) {
         if (!isIoError(error)) throw error;
         copyReadable(join(real, name), join(target, name));
@@ -48,7 +46,7 @@ export function copyDirectory(directory: string, { lastIndex, term }: StoppedSta
     syncTree(target);
     syncPath(dirname(target));
   } catch (error) {
-    if (existsSync(target)) rmSync(target, { recursive: true, force: true });
+    if (existsSync(target)) removeTree(target);
     const reason = reasonOf(error);
     throw new UsageError(
       `cannot copy ${directory} to ${target} (${reason}): nothing was changed. Make room for it there, or give another place with --copy-to`,

@@ -1,8 +1,9 @@
 /** `metalraft restore`: a new cluster with the state of a backup. */
 
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
+import { removeTree } from "../../base/file-tree.js";
 import { isStoreImage } from "../../kv/restored-image.js";
 import { openBackup } from "../../member/backup-file.js";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
@@ -151,7 +152,7 @@ async function write(backup: SnapshotFile, target: RestoreTarget, own: MemberFla
     return await restoreDirectory(backup, target, own, { fileSystem: new NodeFileSystem(), runtime: SYSTEM_RUNTIME });
   } catch (error) {
     for (const name of readdirSync(directory)) {
-      if (!FROM_THE_SYSTEM.includes(name)) rmSync(join(directory, name), { recursive: true, force: true });
+      if (!FROM_THE_SYSTEM.includes(name)) removeTree(join(directory, name));
     }
     throw error;
   }

@@ -10,9 +10,10 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "#included/valibot";
+import { removeTree } from "../../base/file-tree.js";
 import { reasonOf } from "../../base/fs-errors.js";
 import { deployedFile } from "../../boards/deployment/machine-files.js";
 import { replaceFile } from "../../storage/fs/replace-file.js";
@@ -112,7 +113,7 @@ function makeKey(directory: string): string {
 
 function settleMachine(directory: string, machine: Uint8Array | undefined, isNew: boolean): void {
   const file = join(directory, MACHINE_FILE);
-  if (isNew && machine === undefined) rmSync(file, { force: true });
+  if (isNew && machine === undefined) removeTree(file);
   if (machine === undefined) return;
   if (!isNew && !(existsSync(file) && shareMachine(directory, readFileSync(file), machine))) {
     throw new UsageError(

@@ -9,8 +9,9 @@
  */
 
 import { randomBytes, type X509Certificate } from "node:crypto";
-import { chmodSync, chownSync, existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, readdirSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { removeTree } from "../../base/file-tree.js";
 import { describeFileError } from "../../base/fs-errors.js";
 import { readTextFile } from "../../base/text-file.js";
 import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
@@ -185,7 +186,7 @@ function writeWhole(file: string, text: string): void {
   const next = `${file}.new`;
   const before = statSync(file, { throwIfNoEntry: false });
   try {
-    rmSync(next, { force: true });
+    removeTree(next);
     writeFileSync(next, text, { mode: SECRET });
     if (before !== undefined) {
       chownSync(next, before.uid, before.gid);
@@ -193,7 +194,7 @@ function writeWhole(file: string, text: string): void {
     }
     renameSync(next, file);
   } catch (error) {
-    rmSync(next, { force: true });
+    removeTree(next);
     throw new UsageError(describeFileError("write", file, error, "try again"));
   }
 }

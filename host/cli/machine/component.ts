@@ -8,9 +8,10 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { removeTree } from "../../base/file-tree.js";
 import { readMachineFile } from "../../wasm-machine/file.js";
 import { keepEarlier } from "./earlier.js";
 import {
@@ -112,9 +113,9 @@ function removeEarlier(directory: string, bytes: Uint8Array): string[] {
   const warnings: string[] = [];
   for (const file of machinesIn(directory)) {
     warnings.push(...keepEarlier(file, join(directory, "earlier"), readMachineFile(bytes)));
-    rmSync(join(directory, "include", `${basename(file)}.h`), { force: true });
+    removeTree(join(directory, "include", `${basename(file)}.h`));
   }
-  for (const part of ["firmware", "modules"]) rmSync(join(directory, part), { recursive: true, force: true });
+  for (const part of ["firmware", "modules"]) removeTree(join(directory, part));
   return warnings;
 }
 

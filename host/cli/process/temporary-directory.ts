@@ -2,14 +2,16 @@
  * Files and directories that a command needs only while it runs. They are removed with it, also when a signal ends it.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { removeTree } from "../../base/file-tree.js";
 import { statusOf } from "./child.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** Processes that still end may write into a directory while it is removed. */
 const RETRIES = 5;
+const RETRY_DELAY_MS = 100;
 
 const paths = new Set<string>();
 
@@ -32,11 +34,23 @@ export function removeAtEnd(path: string): void {
 
 /** Removes a file, or a directory with its contents, if it is still there. */
 export function removeTemporary(path: string): void {
-  rmSync(path, { recursive: true, force: true, maxRetries: RETRIES });
+  removeWithRetries(path);
   paths.delete(path);
   if (paths.size > 0) return;
   process.off("exit", removeAll);
   for (const signal of SIGNALS) process.off(signal, leave);
+}
+
+function removeWithRetries(path: string): void {
+  for (let retry = 1; retry <= RETRIES; retry++) {
+    try {
+      removeTree(path);
+      return;
+    } catch {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retry * RETRY_DELAY_MS);
+    }
+  }
+  removeTree(path);
 }
 
 function removeAll(): void {

@@ -11,7 +11,7 @@
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmdirSync, unlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -39,7 +39,8 @@ function runWasm2c(bytes, name) {
       source: readFileSync(join(directory, "module.c"), "utf8").replace('#include "module.h"', ""),
     };
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    for (const made of readdirSync(directory)) unlinkSync(join(directory, made));
+    rmdirSync(directory);
   }
 }
 

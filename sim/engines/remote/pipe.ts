@@ -6,9 +6,10 @@
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { removeTree } from "../../../host/base/file-tree.js";
 import type { Region } from "../core-under-test.js";
 import { region } from "./region.js";
 
@@ -59,7 +60,7 @@ export class RemotePipe {
     const from = makePipe(join(directory, "from"));
     this.#complaint = openSync(join(directory, "stderr"), "w+");
     // All is open, and needs no name. So nothing is left when a signal ends this process.
-    rmSync(directory, { recursive: true });
+    removeTree(directory);
     this.#to = to.write;
     this.#from = from.read;
     this.#child = spawn(command.program, command.args, { stdio: [to.read, from.write, this.#complaint] });

@@ -4,9 +4,10 @@
  * all transactions since the start or the last restoration, because a machine need not sync them.
  */
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { removeTree } from "../../../host/base/file-tree.js";
 
 /** The contents of a directory by relative path, parents first; null for a directory. */
 type Image = ReadonlyMap<string, Buffer | null>;
@@ -37,7 +38,7 @@ export class MachineDirectory {
   }
 
   remove(): void {
-    if (this.#path !== undefined) rmSync(this.#path, { recursive: true, force: true });
+    if (this.#path !== undefined) removeTree(this.#path);
   }
 }
 
@@ -48,7 +49,7 @@ function read(directory: string): Image {
 }
 
 function write(directory: string, image: Image): void {
-  for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
+  for (const name of readdirSync(directory)) removeTree(join(directory, name));
   for (const [name, content] of image) {
     if (content === null) mkdirSync(join(directory, name));
     else writeFileSync(join(directory, name), content);

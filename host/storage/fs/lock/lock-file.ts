@@ -7,6 +7,7 @@
  */
 
 import * as fs from "node:fs";
+import { removeTree } from "../../../base/file-tree.js";
 import { type ProcessIdentity, UNKNOWN } from "./process.js";
 
 /** The last part is the thread. Earlier versions take it for a part of the boot id, so that they, too, watch the file. */
@@ -76,7 +77,7 @@ export function findLocks(directory: string): FoundLock[] {
 }
 
 export function removeLock(file: string): void {
-  fs.rmSync(file, { force: true });
+  removeTree(file);
 }
 
 /** Opens the file to look at it, because that makes a network file system ask its server and not its cache. */
