@@ -9,6 +9,7 @@ import { StateRecovery } from "./history/state-recovery.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
+import { MissingNames } from "./upgrades/missing-names.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
 import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous-guard.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
@@ -22,6 +23,7 @@ export interface GuardsOptions
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   readonly schemas: ExpectedSchemas | undefined;
+  onMigrationFailed(message: string): void;
 }
 
 export class ProgramGuards {
@@ -33,6 +35,7 @@ export class ProgramGuards {
   readonly previous: PreviousGuard;
   readonly stateChecks: StateChecks;
   readonly schema: SchemaGuard;
+  readonly missingNames: MissingNames;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -50,7 +53,8 @@ export class ProgramGuards {
       return !seesDifference();
     };
     this.schema = new SchemaGuard(context, options.schemas);
-    const rehearsals = new Rehearsals(context, agrees, this.schema);
+    this.missingNames = new MissingNames(context);
+    const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
     const release = versionOf(machine);
     const ownStatus = () => ({
       release,
@@ -77,6 +81,11 @@ export class ProgramGuards {
     this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
     // It comes last: a wrong state needs no other step before the first entry.
     this.previous = new PreviousGuard(context, { ...options, monitor, recovery: this.recovery });
+  }
+
+  /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
+  get misfit(): string | undefined {
+    return this.schema.fault ?? this.missingNames.fault;
   }
 
   start(): void {

@@ -107,10 +107,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#shutdown = new Shutdown(this.#events, (isGraceful) => this.#close(isGraceful));
     this.stopped = this.#shutdown.stopped;
     const { fail, signal } = this.#shutdown;
-    const notice: ProgramContext["notice"] = (each) => {
-      this.#lone.noticed(each);
-      this.#events.notice(each);
-    };
+    const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
     parts.disk?.noticeListeners.add(notice);
 
     const interpreter = this.#createInterpreter(machine, store, storedIndex);
@@ -141,7 +138,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       snapshots,
       version: () => this.version,
       fault: () => this.#guards.previous.fault,
-      schemaFault: () => this.#guards.schema.fault,
+      schemaFault: () => this.#guards.misfit,
       onCaughtUp: () => this.#guards.caughtUp(),
     });
     this.calls = new Calls({
@@ -157,7 +154,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       maxPending,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
-      onThrow: (error) => this.#guards.schema.callFailed(error),
+      onThrow: (error) => this.#guards.missingNames.callFailed(error),
       monitor: this.operations.calls,
       keys: parts.keys,
       notice,
@@ -180,7 +177,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const guards = this.#createGuards(propose);
     this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
-    this.#leadership = new Leadership(context, guards.upgrades, () => guards.previous.fault === undefined);
+    this.#leadership = new Leadership(context, guards.upgrades, {
+      isFit: () => guards.previous.fault === undefined,
+      onStuck: (message) => this.#lone.upgradeFailed(message),
+    });
     this.#identity = monitorIdentity(context, propose);
     parts.outcomes?.start();
     if (Symbol.asyncDispose !== undefined)
@@ -335,6 +335,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       joins: this.#parts.join !== undefined,
       propose,
       versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),
+      onMigrationFailed: (message) => this.#lone.upgradeFailed(message),
       onWrong: (reason) => {
         this.calls.close(reason);
         this.#leadership.changed();

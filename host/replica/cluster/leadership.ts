@@ -18,6 +18,13 @@ interface LeaderDuties {
   pursue(signal: AbortSignal): Promise<void>;
 }
 
+interface LeadershipOptions {
+  /** False while this replica's state is wrong. It then does none of a leader's work. */
+  isFit(): boolean;
+  /** The leader's duties have failed unexpectedly. It tries again. */
+  onStuck(message: string): void;
+}
+
 interface LeaderTerm {
   readonly term: number;
   readonly controller: AbortController;
@@ -32,11 +39,10 @@ export class Leadership {
   /** Called when a term is ready, and when the replica stops. */
   readonly #waiting = new Set<() => void>();
 
-  /** @param isFit false while this replica's state is wrong. It then does none of a leader's work */
   constructor(
     context: ProgramContext,
     upgrades: LeaderDuties,
-    private readonly isFit: () => boolean,
+    private readonly options: LeadershipOptions,
   ) {
     this.#context = context;
     this.#upgrades = upgrades;
@@ -49,7 +55,7 @@ export class Leadership {
   /** Call this when the leader changes, or whether this replica is fit. */
   changed(): void {
     const { node, signal } = this.#context;
-    const term = node.isLeader && !signal.aborted && this.isFit() ? node.term : undefined;
+    const term = node.isLeader && !signal.aborted && this.options.isFit() ? node.term : undefined;
     const before = this.#leaderTerm;
     if (term === before?.term) return;
     this.#leaderTerm = term === undefined ? undefined : { term, controller: new AbortController(), isReady: false };
@@ -124,6 +130,7 @@ export class Leadership {
           reported = reasonOf(error);
           const message = `member ${id} leads, but cannot found the cluster or activate a version, and tries again: ${reported}`;
           notice({ kind: "leader-stuck", message });
+          this.options.onStuck(message);
         }
       }
       await sleep(runtime, ms, signal);

@@ -8,7 +8,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { Machine } from "../../machine/machine.js";
-import { columnsOf } from "../../machine/sqlite/columns.js";
+import { type Columns, columnsOf } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
@@ -86,8 +86,7 @@ export async function rehearse(
     const oldest = stored.bases.length === 0 ? "no intact snapshot" : `no state before index ${stored.bases[0]}`;
     throw new UsageError(`${stored.directory} has ${oldest}: try another member's directory, or restore a backup`);
   }
-  const schemas = await ExpectedSchemas.read(machine, directory);
-  const found: Rehearsal = { replayed: 0, compared: 0, skipped: [], warnings: [...schemas.failures] };
+  const found: Rehearsal = { replayed: 0, compared: 0, skipped: [], warnings: [] };
   const byIndex = new Map(listed.map((command) => [command.index, command]));
   let isStateChanged = false;
   const onCommand: ReplayOptions["onCommand"] = ({ context, index, input, name, outcome }, isSame) => {
@@ -111,15 +110,25 @@ export async function rehearse(
     });
   }
   let span: VersionSpan | undefined;
+  let migrated: Columns | undefined;
   await Replay.run(replaying, base, until, async (replay) => {
     span = { version: replay.version, first: Math.max(base, replay.activatedAt), last: until };
     markSkipped(base, until);
     if (isStateChanged && options.backup !== undefined)
       throw new Error("this is not the state that the member had, so no backup was written: give the machine that ran");
-    await conclude(replay, stored.term, options, schemas, found);
+    await conclude(replay, stored.term, options, found, (columns) => {
+      migrated = columns;
+    });
   }).catch((error: unknown) => {
     found.failure = reasonOf(error);
   });
+  // This comes after the replays, because a program may keep the first connection that `initial` gets.
+  const schemas = await ExpectedSchemas.read(machine, directory, "all");
+  found.warnings.push(...schemas.failures);
+  const omitted = migrated && schemas.checkMigrated(machine.version, migrated);
+  if (omitted?.isForbidden === true)
+    Object.assign(found, { failure: omitted.message, upgrade: undefined, tables: undefined, queries: undefined });
+  else if (omitted !== undefined) found.warnings.push(omitted.message);
   if (span === undefined || !schemas.has(span.version)) return found;
   // The inspection of a member whose database is damaged must go on working.
   const real = await readStoredColumns(replaying, span).catch(() => undefined);
@@ -130,13 +139,16 @@ export async function rehearse(
   return found;
 }
 
-/** @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew */
+/**
+ * @param term the member's latest one, so that a restored cluster's fencing tokens are above all that it knew
+ * @param onMigrated gets the schema of a SQLite database after its migration
+ */
 async function conclude(
   replay: Replay,
   term: number,
   { backup, machine, query, until }: RehearsalOptions,
-  schemas: ExpectedSchemas,
   found: Rehearsal,
+  onMigrated: (columns: Columns) => void,
 ): Promise<void> {
   const from = replay.version;
   if (from === 0) throw new Error(`the cluster had no state yet at index ${until}`);
@@ -147,10 +159,7 @@ async function conclude(
   if (machine.version > from) {
     const begun = performance.now();
     await replay.upgrade();
-    const real = schemas.has(machine.version) ? columnsOf(replay.store.state as SqliteDatabase) : undefined;
-    const gap = real && schemas.checkMigrated(machine.version, real);
-    if (gap?.isForbidden === true) throw new Error(gap.message);
-    if (gap !== undefined) found.warnings.push(gap.message);
+    if (replay.store.durability?.isolation !== undefined) onMigrated(columnsOf(replay.store.state as SqliteDatabase));
     found.upgrade = { from, to: machine.version, ms: Math.round(performance.now() - begun) };
   }
   const view =

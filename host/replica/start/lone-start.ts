@@ -6,7 +6,6 @@
 
 import { sleep } from "../../base/runtime.js";
 import { nameCommands, type ProgramContext } from "../context.js";
-import type { KnownNotice } from "../events.js";
 
 export function notAloneError(): TypeError {
   return new TypeError("development is only for a replica that is alone, and this one has other members: leave it out");
@@ -45,8 +44,9 @@ export class LoneStart {
     this.context.interpreter.versions.expectCode();
   }
 
-  noticed({ kind, message }: KnownNotice): void {
-    if (kind === "migration-failed" || kind === "leader-stuck") this.#migrationFailure = message;
+  /** The migration or its activation has failed. */
+  upgradeFailed(message: string): void {
+    this.#migrationFailure = message;
   }
 
   /** Call this when the replica leads. Without the old version's code it can serve nothing, so a failed migration fails the start. */

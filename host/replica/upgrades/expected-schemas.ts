@@ -8,7 +8,6 @@ import { type Columns, findMissing, type Missing } from "../../machine/sqlite/co
 const MAX_NAMED = 5;
 
 export interface SchemaGap {
-  readonly missing: readonly Missing[];
   /** Names the missing tables and columns, and the remedy. */
   readonly message: string;
   /** Whether `strict` forbids the gap. Otherwise it is only reported, because the commands may never touch it. */
@@ -23,15 +22,19 @@ export class ExpectedSchemas {
   constructor(private readonly newest: Machine) {}
 
   /**
-   * Call this before the real store is opened: a program may keep its latest connection in a variable.
+   * Runs `initial` in a scratch database. Call this before the real store is opened: a program may keep its latest connection in a variable.
    * @param directory gives a writable directory
+   * @param versions a member reads only the strict ones, because the `initial` of any other may have effects, or keep its connection
    */
-  static async read(newest: Machine, directory: () => Promise<string | undefined>): Promise<ExpectedSchemas> {
+  static async read(
+    newest: Machine,
+    directory: () => Promise<string | undefined>,
+    versions: "strict" | "all" = "strict",
+  ): Promise<ExpectedSchemas> {
     const schemas = new ExpectedSchemas(newest);
-    // Such a program may keep the first connection that `initial` gets, so `initial` must not run in a scratch database.
-    if (newest.strict === undefined && newest.previous === undefined) return schemas;
     for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) {
       const { strict = newest.strict, version } = each;
+      if (strict === undefined && versions === "strict") continue;
       try {
         const columns = await each.initialColumns?.(directory);
         if (columns !== undefined) schemas.#versions.set(version, { columns, strict });
@@ -52,8 +55,7 @@ export class ExpectedSchemas {
   checkRunning(version: number, real: Columns): SchemaGap | undefined {
     return this.#check(version, real, (names) =>
       version < this.newest.version
-        ? `initial() of previous (version ${version}) makes ${names}, which the database lacks. So previous is not the deployed program: it ` +
-          "may import the new schema. Go back to the deployed program, and give a frozen copy of it, with its imports, as previous"
+        ? describeWrongPrevious(`initial() of previous (version ${version}) makes`, names)
         : `initial() of version ${version} makes ${names}, which the database lacks. initial() runs only for a new cluster: change the ` +
           "schema with a higher version and migrate",
     );
@@ -72,11 +74,23 @@ export class ExpectedSchemas {
     const { columns, strict } = this.#versions.get(version) ?? {};
     const missing = columns === undefined ? [] : findMissing(columns, real);
     if (missing.length === 0) return undefined;
-    const names = missing.map(({ column, table }) =>
-      column === undefined ? `the table ${table}` : `the column ${table}.${column}`,
-    );
     const isForbidden =
       strict !== undefined && missing.some(({ table }) => !strict.except.includes(table.toLowerCase()));
-    return { missing, isForbidden, message: describe(shortList(names, ", ", MAX_NAMED)) };
+    return { isForbidden, message: describe(nameMissing(missing)) };
   }
+}
+
+export function nameMissing(missing: readonly Missing[]): string {
+  const names = missing.map(({ column, table }) =>
+    column === undefined ? `the table ${table}` : `the column ${table}.${column}`,
+  );
+  return shortList(names, ", ", MAX_NAMED);
+}
+
+/** @param subject with its verb */
+export function describeWrongPrevious(subject: string, names: string): string {
+  return (
+    `${subject} ${names}, which the database lacks. So previous is not the deployed program: it may import the new schema. ` +
+    "Go back to the deployed program, and give a frozen copy of it, with its imports, as previous"
+  );
 }

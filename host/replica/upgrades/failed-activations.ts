@@ -30,7 +30,7 @@ export class FailedActivations {
    * @throws the error, if it is this member's own
    */
   async cancel(error: ActivationError): Promise<boolean> {
-    const { interpreter, notice, record } = this.context;
+    const { interpreter, record } = this.context;
     const { index } = error;
     if (record.facts.failedActivations?.[index] === undefined) {
       if (!(await this.#undo(error))) throw error;
@@ -42,7 +42,7 @@ export class FailedActivations {
     const message =
       `${reasonOf(error)}. It had passed its rehearsal. The cluster stays at version ${interpreter.versions.version}: ` +
       "correct migrate, or go back to the earlier program";
-    notice({ kind: "migration-failed", message });
+    this.rehearsals.reportFailure(message);
     return true;
   }
 

@@ -49,6 +49,14 @@ type State =
   | { readonly name: "failed"; readonly until: number }
   | { readonly name: "given up" };
 
+export interface RehearsalsOptions {
+  /** Compares this member with its peers once more, and resolves with whether it knows of no difference. */
+  agrees(): Promise<boolean>;
+  readonly schema: Pick<SchemaGuard, "rehearse">;
+  /** The migration has failed, in its rehearsal or at its activation. */
+  onFailure(message: string): void;
+}
+
 export class Rehearsals {
   readonly #context: ProgramContext;
   #state: State = { name: "untried" };
@@ -60,11 +68,9 @@ export class Rehearsals {
   /** As the leader, this member has waited for peers in vain, and lets commands run until then. Its own pass stays valid. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
 
-  /** @param agrees compares this member with its peers once more, and resolves with whether it knows of no difference */
   constructor(
     context: ProgramContext,
-    private readonly agrees: () => Promise<boolean>,
-    private readonly schema: Pick<SchemaGuard, "rehearse">,
+    private readonly options: RehearsalsOptions,
   ) {
     this.#context = context;
     serve<Request, Verdict>(context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
@@ -128,6 +134,11 @@ export class Rehearsals {
     return verdicts.every((verdict) => verdict === "passed");
   }
 
+  reportFailure(message: string): void {
+    this.#context.notice({ kind: "migration-failed", message });
+    this.options.onFailure(message);
+  }
+
   #enter(next: State): void {
     invariant(
       this.#state.name !== "given up" || next.name === "given up",
@@ -145,7 +156,7 @@ export class Rehearsals {
     const { node, queue, store } = this.#context;
     let verdict: Verdict = "behind";
     if (node.status.applied < index) return verdict;
-    if (!(await this.agrees())) return "failed";
+    if (!(await this.options.agrees())) return "failed";
     await queue.exclusively(async () => {
       // Such a store is restored afterwards, which would end a stream.
       if (queue.isStreaming && store.durability !== undefined && store.durability.isolation === undefined) return;
@@ -155,12 +166,12 @@ export class Rehearsals {
   }
 
   async #migrate(version: number): Promise<Verdict> {
-    const { electionTimeout, id, interpreter, notice, runtime } = this.#context;
+    const { electionTimeout, id, interpreter, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
     if (this.#validPass()?.version === version) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
-    const result = await this.schema.rehearse(version).catch(problemOf);
+    const result = await this.options.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
     if (typeof result !== "string") {
       const freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
@@ -170,7 +181,7 @@ export class Rehearsals {
     const until = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
     this.#enter({ name: "failed", until });
     const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
-    if (result !== this.#lastProblem) notice({ kind: "migration-failed", message });
+    if (result !== this.#lastProblem) this.reportFailure(message);
     this.#lastProblem = result;
     return "failed";
   }

@@ -229,13 +229,13 @@ test("a migration that drops no table can rely on ON DELETE CASCADE", async () =
   assert.match(notices.findLast(({ kind }) => kind === "migration-failed").message, /dependent rows yourself/);
 });
 
-test("a start names the tables and columns that previous makes and the database lacks", async () => {
+test("a strict start names the tables and columns that previous makes and the database lacks", async () => {
   const data = newDirectory();
   await (await start(shop, data)).stop();
   const change = "ALTER TABLE users ADD email; CREATE TABLE bids (amount)";
   let kept;
   const store = sqliteStore((file) => (kept = new Database(file)));
-  const previous = define({ ...store, initial: (db) => db.exec(`${SCHEMA}${change}`) });
+  const previous = define({ ...store, strict: true, initial: (db) => db.exec(`${SCHEMA}${change}`) });
   const replica = await start(define({ ...store, version: 2, previous, migrate: (db) => db.exec(change) }), data);
   assert.match(noticeOf("schema-differs"), /version 1\) makes the column users.email, the table bids, which/);
   assert.deepEqual([replica.version, value(kept, "SELECT count(*) FROM bids")], [2, 0]);

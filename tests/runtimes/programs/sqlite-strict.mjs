@@ -166,13 +166,13 @@ test("Kysely's table of migrations differs, until it is listed in except", { ski
   }
 });
 
-test("an incomplete migration fails under strict, and otherwise gives a notice first", async () => {
+test("an incomplete migration fails under strict, except in the tables that it excepts", async () => {
   const previous = define(NARROW);
   const migrate = script("CREATE TABLE bids (amount)");
   for (const [more, version, expected] of [
     [{ strict: true, migrate }, 1, /migration-failed: .*leaves out the column lots.reserve, which/],
     [{ strict: true }, 1, /migration-failed: .*leaves out the column lots.reserve, the table bids/],
-    [{ migrate }, 2, /digest-missing.*schema-differs: .*leaves out the column lots.reserve.*activated/s],
+    [{ migrate }, 2, /^digest-missing.*\nactivated/],
     [{ strict: { except: ["lots"] }, migrate }, 2, /^schema-differs: .*leaves out/],
   ]) {
     const data = mkdtempSync("data-");
@@ -204,10 +204,10 @@ test("an edited initial gives a notice, and a strict member is not ready until t
   assert.match(told(), /strict cannot check the schema of version 1.*typo/);
 });
 
-test("without strict and previous, initial runs once, and may keep its connection", async () => {
+test("without strict, initial runs once, and may keep its connection", async () => {
   const data = mkdtempSync("data-");
   let runs = 0;
-  for (const rowid of [1, 2]) {
+  for (const rowid of [1, 2, 3]) {
     let kept;
     const first = (db) => (kept ??= db);
     const initial = (db) => {
@@ -215,12 +215,14 @@ test("without strict and previous, initial runs once, and may keep its connectio
       first(db).exec(NARROW);
     };
     const add = (db) => first(db).prepare("INSERT INTO lots VALUES ('vase')").run().lastInsertRowid;
-    const { commands } = await restart(define(NARROW, { initial, commands: { add } }), data);
+    const parts = { initial, commands: { add } };
+    const upgrade = rowid === 3 && { version: 2, previous: define(NARROW, parts) };
+    const { commands } = await restart(define(NARROW, { ...parts, ...upgrade }), data);
     assert.deepEqual([await commands.add(), runs], [rowid, 1]);
   }
 });
 
-test("without strict, previous stops being ready when a call misses a column of its initial", async () => {
+test("without strict, previous stops being ready when a call misses a column that the migration adds", async () => {
   const start = await startCluster(define(NARROW));
   const wrapped = (db) => {
     try {
@@ -231,11 +233,12 @@ test("without strict, previous stops being ready when a call misses a column of 
   };
   const queries = { exec, wrapped };
   for (const name of Object.keys(queries)) {
-    const replica = await start(define(WIDE, { version: 2, queries, previous: define(WIDE, { queries }) }), 1);
+    const previous = define(WIDE, { queries });
+    const replica = await start(define(WIDE, { version: 2, queries, previous, migrate: script(WIDEN) }), 1);
     await assert.rejects(replica.queries.exec("SELECT typo FROM lots"));
     await until(() => replica.isReady);
     await assert.rejects(replica.queries[name]("SELECT lots.reserve FROM lots"));
-    assert.match(replica.unreadyReason, /previous.*lots.reserve/);
+    await until(() => /previous.*lots.reserve/.test(replica.unreadyReason));
   }
 });
 
