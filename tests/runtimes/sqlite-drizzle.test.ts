@@ -15,9 +15,9 @@ const EXAMPLE = join(ROOT, "docs/examples/auction");
 const PACKAGES = Object.fromEntries(
   ["better-sqlite3", "drizzle-orm"].map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]),
 );
-/** The flags of the guide's command. */
+/** The flags of the manual's command. */
 const FREEZE = /^npx esbuild (.*) &&/m
-  .exec(readFileSync(join(ROOT, "docs/guide/changing-machines.md"), "utf8"))?.[1]
+  .exec(readFileSync(join(ROOT, "docs/reference/previous.md"), "utf8"))?.[1]
   ?.split(" ");
 
 /** Puts one version's sources into the project, and compiles them, because Node 20 runs no TypeScript. */

@@ -42,7 +42,7 @@ test("embedding.md: the leader's work", async () => {
   expect(await new Reader().run(START, BANK, before, snippet("embedding", "whileLeader"))).toBe("swept true");
 });
 
-test("changing-machines.md: an upgrade, member by member", async () => {
+test("previous.md: an upgrade, member by member", async () => {
   const before = `
     const bankV1 = bank;
     const transfer = (state, { amount }) => (state.fees += amount / 100);
@@ -59,7 +59,7 @@ test("changing-machines.md: an upgrade, member by member", async () => {
     }
     console.log(await replicas[0].commands.collectFees(), await pay(), replicas[0].version);
     await Promise.all(replicas.map((replica) => replica.stop()));`;
-  const printed = await new Reader().run(START, BANK, before, snippet("changing-machines", "bankV2"), upgrade);
+  const printed = await new Reader().run(START, BANK, before, snippet("reference/previous", "bankV2"), upgrade);
   expect(printed).toBe("true 1\ntrue 1\ntrue 1\n0 1 2");
 });
 

@@ -11,11 +11,11 @@ export interface Command {
 }
 
 /**
- * @param page the name of a page of the guide, or "README"
+ * @param page the name of a page of the guide, "reference/NAME", or "README"
  * @param phrase occurs in exactly one block of the page
  */
 export function snippet(page: string, phrase: string): string {
-  const file = page === "README" ? "README.md" : `docs/guide/${page}.md`;
+  const file = page === "README" ? "README.md" : `docs/${page.includes("/") ? "" : "guide/"}${page}.md`;
   const blocks = [...readFileSync(join(ROOT, file), "utf8").matchAll(/^( *)```\w*\n(.*?)^\1```/gms)]
     .map(([, indent, text = ""]) => text.replace(new RegExp(`^${indent}`, "gm"), ""))
     .filter((text) => text.includes(phrase));
