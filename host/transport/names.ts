@@ -1,10 +1,8 @@
 /**
  * Looks up host names, for everything in a node that connects to others.
  *
- * It does not use the system's `getaddrinfo`. That waits for a dead name server without a limit, cannot be cancelled,
- * and blocks one of the four threads with which Node also reads and writes files, so that a few slow names stop the
- * log. Instead, it reads the hosts file and asks name servers from the event loop: all names at once, each with its own
- * time limit.
+ * It reads the hosts file and asks name servers from the event loop: all names at once, each with its own time limit.
+ * Only a name that they do not know goes to the system's resolver, which blocks a thread (system-resolver.ts).
  *
  * Links that need the same name share one look-up. The result, or a failure, is valid for a moment. While the name
  * servers fail, a name keeps its last addresses.
@@ -17,6 +15,7 @@ import type { LookupAddress } from "node:dns";
 import { Resolver } from "node:dns/promises";
 import { isIP, type LookupFunction } from "node:net";
 import { candidatesOf, hostsAddresses, readSearch, type Search } from "./names-files.js";
+import { type SystemLookup, SystemResolver } from "./system-resolver.js";
 
 /** ms that a name server has for its first response; the second round allows more. */
 const SERVER_TIMEOUT_MS = 400;
@@ -29,6 +28,8 @@ const LIFETIME_MS = 1000;
 const OTHER_FAMILY_MS = 50;
 /** Names that are remembered: more than a cluster has members. */
 const MAX_NAMES = 256;
+/** Names that a local network can resolve without a name server: `pi1` and `pi1.local`. */
+const LINK_LOCAL_NAME = /^[^.]+(\.local)?\.?$/i;
 
 /** The address from which a host is connected at the moment; undefined if none is known. */
 export type SeenAt = (host: string) => string | undefined;
@@ -40,6 +41,8 @@ export interface NamesOptions {
   readonly servers?: readonly string[];
   /** Domains in which a name is looked up. Default: those of the system. */
   readonly search?: Search;
+  /** Default: `getaddrinfo`. */
+  readonly system?: SystemLookup;
 }
 
 interface Known {
@@ -66,10 +69,12 @@ export class Names {
   readonly #options: NamesOptions;
   readonly #known = new Map<string, Known>();
   readonly #asking = new Set<Resolver>();
+  readonly #system: SystemResolver;
   #closed = false;
 
   constructor(options: NamesOptions = {}) {
     this.#options = options;
+    this.#system = new SystemResolver(options.system);
   }
 
   /** For `net.connect` and `http.request`. */
@@ -103,9 +108,10 @@ export class Names {
     return found;
   }
 
-  /** Cancels everything in progress, so that it keeps no process alive. */
+  /** Cancels the look-ups in progress. Only a call of the system's resolver runs to its end. */
   close(): void {
     this.#closed = true;
+    this.#system.close();
     for (const resolver of this.#asking) resolver.cancel();
   }
 
@@ -122,7 +128,10 @@ export class Names {
     this.#known.delete(host);
     this.#known.set(host, known);
     const [oldest = host] = this.#known.keys();
-    if (this.#known.size > MAX_NAMES) this.#known.delete(oldest);
+    if (this.#known.size > MAX_NAMES) {
+      this.#known.delete(oldest);
+      this.#system.forget(oldest);
+    }
     return known;
   }
 
@@ -130,8 +139,14 @@ export class Names {
     const written = hostsAddresses(host);
     if (written.length > 0) return written;
     const found = this.#closed ? "ECANCELLED" : await this.#ask(host);
-    if (typeof found !== "string") return found;
-    return isMissing(found) || last.length === 0 ? new NameError(host, found) : last;
+    if (typeof found !== "string") {
+      this.#system.forget(host);
+      return found;
+    }
+    if (!isMissing(found) && last.length > 0 && !this.#system.knows(host)) return last;
+    // For any other name, the system would only wait for the same silent name servers.
+    const asksSystem = !this.#closed && (!isTimeout(found) || LINK_LOCAL_NAME.test(host) || this.#system.knows(host));
+    return (asksSystem ? await this.#system.find(host) : undefined) ?? new NameError(host, found);
   }
 
   /**
@@ -190,6 +205,10 @@ function pause(ms: number): Promise<void> {
 /** Whether a name server has said that the name does not exist, or has no address. */
 function isMissing(code: string): boolean {
   return code === "ENOTFOUND" || code === "ENODATA";
+}
+
+function isTimeout(code: string): boolean {
+  return code === "ETIMEOUT" || code === "ECANCELLED";
 }
 
 function familyOf(family: number | "IPv4" | "IPv6"): number {

@@ -1,9 +1,10 @@
 /** How names are looked up, with name servers on loopback that answer as a test says. */
 
 import { createSocket, type Socket } from "node:dgram";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { NameError, Names } from "../../../host/transport/names.js";
 import { candidatesOf, hostsAddresses, readSearch, type Search } from "../../../host/transport/names-files.js";
+import { type SystemLookup, SystemResolver } from "../../../host/transport/system-resolver.js";
 
 const NO_SEARCH: Search = { domains: [], dots: 1 };
 const TYPE_A = 1;
@@ -50,8 +51,11 @@ async function deadServer(): Promise<string> {
   return `127.0.0.1:${socket.address().port}`;
 }
 
-function newNames(servers: readonly string[], search = NO_SEARCH): Names {
-  const names = new Names({ servers, search });
+const notFound: SystemLookup = () => Promise.reject(Object.assign(new Error("getaddrinfo"), { code: "ENOTFOUND" }));
+const PI = [{ address: "10.0.0.9", family: 4 }];
+
+function newNames(servers: readonly string[], search = NO_SEARCH, system = notFound): Names {
+  const names = new Names({ servers, search, system });
   onTestFinished(() => names.close());
   return names;
 }
@@ -81,7 +85,7 @@ test("a short name is looked for in the domains of the system, and the first of 
 test("where a host is seen to be comes after what a name server says, and counts if that knows nothing", async () => {
   const servers = [await new NameServer({ "n1.test": "10.0.0.1" }).start()];
   const seen: Record<string, string> = { "n1.test": "10.0.0.7", "n2.test": "fd00::7" };
-  const names = new Names({ servers, search: NO_SEARCH, seenAt: (host) => seen[host] });
+  const names = new Names({ servers, search: NO_SEARCH, system: notFound, seenAt: (host) => seen[host] });
   onTestFinished(() => names.close());
   const [named, other] = ["10.0.0.1", "10.0.0.7"].map((address) => ({ address, family: 4 }));
   expect(await names.find("n1.test")).toEqual([named, other]);
@@ -89,6 +93,45 @@ test("where a host is seen to be comes after what a name server says, and counts
   await expect(names.find("n3.test")).rejects.toBeInstanceOf(NameError);
   seen["n1.test"] = "10.0.0.1";
   expect(await names.find("n1.test")).toEqual([named]);
+});
+
+test("the system's resolver gets only the names that the name servers do not know", async () => {
+  const system = vi.fn(async () => PI);
+  const names = newNames([await new NameServer({ "n1.test": "10.0.0.1" }).start()], NO_SEARCH, system);
+  await names.find("n1.test");
+  expect(await names.find("pi1.local")).toEqual(PI);
+  expect(system.mock.calls).toEqual([["pi1.local"]]);
+});
+
+test("while the name servers are silent, the system's resolver gets only names of the local network", async () => {
+  const names = newNames([await deadServer()], NO_SEARCH, async () => PI);
+  const found = await Promise.all(["pi1.local", "pi1", "n1.test"].map((host) => names.find(host).catch(() => "none")));
+  expect(found).toEqual([PI, PI, "none"]);
+});
+
+test("a slow name occupies one thread of the process, and names with an earlier answer do not wait for it", async () => {
+  const asked: string[] = [];
+  let answerSlowName = () => {};
+  const slow = new Promise<void>((resolve) => {
+    answerSlowName = resolve;
+  });
+  onTestFinished(answerSlowName);
+  const system: SystemLookup = async (host) => {
+    asked.push(host);
+    if (host === "slow.local") await slow;
+    return PI;
+  };
+  const [one, other] = [new SystemResolver(system), new SystemResolver(system)];
+  await one.find("pi1.local");
+  const waiting = [one.find("slow.local"), one.find("slow.local"), other.find("pi2.local")];
+  expect(await one.find("pi1.local")).toEqual(PI);
+  await new Promise(setImmediate);
+  expect(asked).toEqual(["pi1.local", "slow.local"]);
+  other.close();
+  answerSlowName();
+  await Promise.all(waiting);
+  expect(await one.find("slow.local")).toEqual(PI);
+  expect(asked).not.toContain("pi2.local");
 });
 
 test("closing ends a look-up at once", async () => {
