@@ -4,7 +4,8 @@
  * time is closed. So clients with unused connections lock out no others.
  */
 
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { isLoopback, subnetOf } from "./client-subnet.js";
 
@@ -14,6 +15,7 @@ const MAX_SLOTS = 8192;
 const RESERVED_DESCRIPTORS = 400;
 /** The assumed limit of a process, if the system does not say it. */
 const USUAL_DESCRIPTORS = 1024;
+const LIMITS_FILE = "/proc/self/limits";
 
 /** The share of the slots for clients of gRPC: these keep their connections, whether they use them or not. */
 const GRPC_SHARE = 0.75;
@@ -27,11 +29,16 @@ export function maxConnectionsFor(descriptors: number): number {
   return Math.min(MAX_SLOTS, left);
 }
 
-/** How many descriptors this process may have open. */
-export function descriptorLimit(): number {
+/** How many descriptors this process may have open. Without `/proc`, a shell tells, because it inherits the limit. */
+export function descriptorLimit(platform = process.platform): number {
+  // Sockets on Windows are no descriptors, and only memory limits their number.
+  if (platform === "win32") return Number.POSITIVE_INFINITY;
   try {
-    const [, limit] = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8")) ?? [];
-    return limit === undefined ? USUAL_DESCRIPTORS : Number(limit);
+    const limit =
+      platform === "linux" && existsSync(LIMITS_FILE)
+        ? /^Max open files\s+(\S+)/m.exec(readFileSync(LIMITS_FILE, "utf8"))?.[1]
+        : execFileSync("/bin/sh", ["-c", "ulimit -n"], { encoding: "utf8", stdio: "pipe" }).trim();
+    return limit === "unlimited" ? Number.POSITIVE_INFINITY : Number(limit) || USUAL_DESCRIPTORS;
   } catch {
     return USUAL_DESCRIPTORS;
   }

@@ -6,7 +6,11 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect, Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { HttpResponse } from "../../../../host/http/message.js";
-import { ConnectionLimiter, maxConnectionsFor } from "../../../../host/server/net/connection-limiter.js";
+import {
+  ConnectionLimiter,
+  descriptorLimit,
+  maxConnectionsFor,
+} from "../../../../host/server/net/connection-limiter.js";
 import { destroySoon } from "../../../../host/server/net/http2/destroy.js";
 import { ClientListener, type ClientListenerOptions } from "../../../../host/server/net/listener.js";
 import { RateLimiter } from "../../../../host/server/net/rate-limiter.js";
@@ -188,6 +192,8 @@ test("closing does not wait for clients that say nothing", async () => {
 
 test("clients leave descriptors for Raft and the disk", () => {
   expect([64, 256, 1024, 1_048_576].map(maxConnectionsFor)).toEqual([32, 128, 624, 8192]);
+  expect(maxConnectionsFor(descriptorLimit("win32"))).toBe(8192);
+  if (process.platform === "linux") expect(descriptorLimit("darwin")).toBe(descriptorLimit());
 });
 
 /** A connection that seems to come from this address. */
