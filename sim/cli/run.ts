@@ -129,5 +129,5 @@ export function repeat(flags: Omit<RunFlags, "explore" | "verbose">): string {
   if (swarm) return `metalraft sim --swarm --seed ${seed}${on}`;
   const list = formatFaultMix(faults);
   const more = `${liveness ? " --liveness" : ""}${sessions ? " --sessions" : ""}`;
-  return `metalraft sim --seed ${seed} --nodes ${nodes} --steps ${steps} --faults ${list}${more}${on}`;
+  return `metalraft sim --seed ${seed} --nodes ${nodes} --steps ${steps} --faults ${shellWord(list)}${more}${on}`;
 }

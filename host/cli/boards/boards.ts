@@ -13,7 +13,7 @@ import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { LOOPBACK } from "../cluster/cluster-directory.js";
 import { directoryPath, port } from "../flags/flags.js";
 import { chipsTooSmall } from "../machine/ram.js";
-import { say, tell, UsageError } from "../process/output.js";
+import { CURL, say, tell, UsageError } from "../process/output.js";
 import { onStopSignals } from "../process/stop-signals.js";
 import { whyNoBoards } from "./emulated-board.js";
 import { type BoardsPlan, hasBoards, machineFile, settleBoards } from "./plan.js";
@@ -125,8 +125,8 @@ async function describe(
   const http = `http://${LOOPBACK}:${server.http}`;
   const withStore = [
     `  server ${server.id}  ${http}  shows what the boards hold`,
-    `try:  curl -X PUT --data-binary hello ${http}/v1/kv/greeting`,
-    `      curl ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
+    `try:  ${CURL} -X PUT --data-binary hello ${http}/v1/kv/greeting`,
+    `      ${CURL} ${http}/v1/boards/${leader?.id ?? boards[0]?.id}`,
   ];
   const calls = machine === undefined ? [] : readMachineFile(readFileSync(machine)).calls;
   const withMachine = [

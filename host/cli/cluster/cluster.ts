@@ -10,7 +10,7 @@ import { CLIENT, filesOf, makeCertificates } from "../certs/certs-directory.js";
 import { directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags, nodeFlagArguments } from "../flags/node-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
-import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { CURL, say, sayJson, tell, UsageError } from "../process/output.js";
 import { shellWord } from "../process/shell-word.js";
 import { onStopSignals, type StopRequest } from "../process/stop-signals.js";
 import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-directory.js";
@@ -120,7 +120,7 @@ function describe(run: ClusterRun, plan: ClusterPlan, hasExplorer: boolean, cert
   const [first, second] = plan.nodes.map(({ http }) => `${scheme}://${LOOPBACK}:${http}`);
   const { ca, cert, key } = filesOf(certs ?? "", CLIENT);
   const [authority, own, secret] = [ca, cert, key].map(shellWord);
-  const curl = certs === undefined ? "curl" : `curl --cacert ${authority} --cert ${own} --key ${secret}`;
+  const curl = certs === undefined ? CURL : `${CURL} --cacert ${authority} --cert ${own} --key ${secret}`;
   const browser = certs === undefined ? "a browser" : `a browser that has ${cert}`;
   return [
     `${plan.nodes.length} nodes run core ${shippedCore().sha256.slice(0, 16)}`,

@@ -116,7 +116,8 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
   for (const warning of [...warnings, ...written.warnings, ...project.checkPresets()]) say(`warning: ${warning}`);
   if (!isNew) return;
-  say(`next:  cd ${shellWord(directory)} && idf.py set-target esp32c3`);
+  say(`next:  cd ${shellWord(directory)}`);
+  say("       idf.py set-target esp32c3");
   say("       idf.py -p PORT flash monitor, and type create on the first board, join on each other one");
 }
 

@@ -6,6 +6,9 @@ import { sentence, UsageError } from "../../base/usage-error.js";
 
 export { sentence, UsageError };
 
+/** For commands that we print. In Windows PowerShell, `curl` is another command with other flags. */
+export const CURL = process.platform === "win32" ? "curl.exe" : "curl";
+
 /** Writes a line of results. */
 export function say(line: string): void {
   process.stdout.write(`${line}\n`);

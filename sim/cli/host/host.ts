@@ -1,6 +1,7 @@
 /** `metalraft sim --host`: complete production nodes on simulated disks, in one run, a replay, or a campaign. */
 
 import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
+import { shellWord } from "../../../host/cli/process/shell-word.js";
 import {
   ENDLESS_TICK,
   FaultListError,
@@ -72,5 +73,5 @@ function repeat({ core, faults, nodes, replicas, seed, servers, steps, swarm }: 
   if (servers) return `metalraft sim --host --servers --seed ${seed}${on}`;
   if (swarm) return `metalraft sim --host --swarm --seed ${seed}${on}`;
   const list = formatHostFaults(parseHostFaults(faults));
-  return `metalraft sim --host --seed ${seed} --nodes ${nodes} --steps ${steps} --faults ${list}${on}`;
+  return `metalraft sim --host --seed ${seed} --nodes ${nodes} --steps ${steps} --faults ${shellWord(list)}${on}`;
 }
