@@ -1,6 +1,6 @@
 # docker build -t metalraft -f host/deploy/Dockerfile .
 # For other processors: docker buildx build --platform linux/amd64,linux/arm64 ... Only the last stage is theirs, and it runs nothing.
-ARG BASE=node:22-bookworm-slim
+ARG BASE=node:26-bookworm-slim
 # Docker's legacy builder, which runs where buildx is not installed, sets neither BUILDPLATFORM nor TARGETARCH, and refuses an empty platform.
 # Buildah 1.28 refuses a platform without a processor. It expands neither variable in --platform, and takes the empty one.
 ARG NATIVE=linux

@@ -17,6 +17,7 @@ import { IN_MEMORY, ON_DISK, projectWithPrograms, run, threePorts } from "./prog
 const COMMANDS = {
   "Node 22": [RUNTIMES["Node 22"]],
   "Node 24": [RUNTIMES["Node 24"]],
+  "Node 26": [RUNTIMES["Node 26"]],
   Bun: [RUNTIMES.Bun, "--bun", "--no-install"],
   Deno: [RUNTIMES.Deno, "run", "--allow-all", "--no-lock", "--node-modules-dir=manual"],
 } as const;

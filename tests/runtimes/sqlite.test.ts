@@ -3,8 +3,9 @@
 import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { NEWEST_DIRECTORY, RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { snippet } from "../e2e/guide/snippets.js";
+import { byExtent } from "../support/extent.js";
 import { compiled, makeProject, ROOT } from "../support/processes/example.js";
 import { ExampleCluster } from "../support/processes/example-cluster.js";
 import { runCli } from "../support/processes/harness.js";
@@ -136,13 +137,22 @@ it("the examples of replicas are right by the types of the package", async () =>
 });
 
 it.each([
-  { driver: "better-sqlite3", program: process.execPath },
-  { driver: "node:sqlite", program: RUNTIMES["Node 22"] },
-  { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
-])("$driver: errors, migrations, readers and damage are handled as the manual says", async ({ driver, program }) => {
-  const args = ["--test-reporter=tap", "sqlite-rules.mjs", driver];
-  expect(await run(projectWithPrograms(installed("better-sqlite3")), program, args)).toMatch(/^# fail 0$/m);
-});
+  { driver: "better-sqlite3", on: "this Node" },
+  { driver: "better-sqlite3", on: "Node 26" },
+  { driver: "node:sqlite", on: "Node 22" },
+  ...byExtent<("Node 24" | "Node 26")[]>({ quick: [], all: ["Node 24", "Node 26"] }).map((on) => ({
+    driver: "node:sqlite",
+    on,
+  })),
+] as const)(
+  "$driver on $on: errors, migrations, readers and damage are handled as the manual says",
+  async ({ driver, on }) => {
+    const program = on === "this Node" ? process.execPath : RUNTIMES[on];
+    const modules = join(on === "Node 26" ? NEWEST_DIRECTORY : RUNTIMES_DIRECTORY, "node_modules");
+    const directory = projectWithPrograms({ "better-sqlite3": join(modules, "better-sqlite3") });
+    expect(await run(directory, program, ["--test-reporter=tap", "sqlite-rules.mjs", driver])).toMatch(/^# fail 0$/m);
+  },
+);
 
 it.each([
   { driver: "better-sqlite3", program: process.execPath },

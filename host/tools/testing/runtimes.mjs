@@ -7,8 +7,12 @@ import { progress, ROOT, runNpm } from "../process.mjs";
 
 export const RUNTIMES_DIRECTORY = join(ROOT, "build/runtimes");
 export const FRAMEWORKS_DIRECTORY = join(ROOT, "build/frameworks");
+export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
+
+/** The newest Node, and a release of better-sqlite3 that comes compiled but does not run on Node 20. */
+const NEWEST = { "better-sqlite3": "13.2.0", "node-26": `${NODE}@26.15.1` };
 
 const PACKAGES = {
   "@fastify/cookie": "11.1.6",
@@ -19,7 +23,7 @@ const PACKAGES = {
   "@types/express-session": "1.19.0",
   "@types/react": "19.3.4",
   arktype: "3.0.7",
-  "better-sqlite3": "12.6.2",
+  "better-sqlite3": Number.parseInt(process.versions.node, 10) < 26 ? "12.6.2" : NEWEST["better-sqlite3"],
   bun: "1.5.0",
   deno: "2.9.6",
   "drizzle-orm": "0.45.4",
@@ -56,6 +60,7 @@ const FRAMEWORKS = {
 export const RUNTIMES = {
   "Node 22": join(MODULES, "node-22/bin/node"),
   "Node 24": join(MODULES, "node-24/bin/node"),
+  "Node 26": join(NEWEST_DIRECTORY, "node_modules/node-26/bin/node"),
   Bun: join(MODULES, ".bin/bun"),
   Deno: join(MODULES, ".bin/deno"),
   workerd: join(MODULES, ".bin/workerd"),
@@ -65,23 +70,32 @@ export const RUNTIMES = {
 export async function missing() {
   const title = "Node 22 and 24, Bun, Deno, workerd, better-sqlite3 and other packages";
   const withScripts = ["prebuild-install", "better-sqlite3", "bun", "deno", "workerd"];
-  return (await install(title, RUNTIMES_DIRECTORY, PACKAGES, withScripts)) ? undefined : "npm test -- --long runtimes";
+  const installed = await Promise.all([install(title, RUNTIMES_DIRECTORY, PACKAGES, { withScripts }), installNewest()]);
+  return installed.includes(false) ? "npm test -- --long runtimes" : undefined;
+}
+
+/** @returns {Promise<boolean>} whether Node 26 and better-sqlite3 13 are there */
+export function installNewest() {
+  return install("Node 26 and better-sqlite3 13", NEWEST_DIRECTORY, NEWEST);
 }
 
 /** Like {@link missing}, for Next.js and SvelteKit. */
 export async function missingFrameworks() {
-  const isInstalled = await install("Next.js and SvelteKit", FRAMEWORKS_DIRECTORY, FRAMEWORKS, []);
+  const isInstalled = await install("Next.js and SvelteKit", FRAMEWORKS_DIRECTORY, FRAMEWORKS);
   return isInstalled ? undefined : "npm run test:all -- frameworks";
 }
 
 /**
+ * Installs packages into a directory of their own, where that is allowed.
  * @param {string} title
  * @param {string} directory
  * @param {Readonly<Record<string, string>>} dependencies
- * @param {readonly string[]} withScripts the packages whose installation scripts must run
+ * @param {object} [options]
+ * @param {readonly string[]} [options.withScripts] the packages whose installation scripts must run
+ * @param {boolean} [options.isForeign] whether the packages are for another system or processor
  * @returns {Promise<boolean>} whether the packages are there
  */
-async function install(title, directory, dependencies, withScripts) {
+export async function install(title, directory, dependencies, { withScripts = [], isForeign = false } = {}) {
   const manifest = JSON.stringify({ private: true, dependencies });
   // The stamp marks a complete installation. better-sqlite3 is compiled for one version of Node.
   const stampFile = join(directory, "installed.txt");
@@ -93,7 +107,8 @@ async function install(title, directory, dependencies, withScripts) {
   writeFileSync(join(directory, "package.json"), manifest);
   const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", directory], { capture: true });
   // Without their links, the other Nodes do not replace this one in the scripts of the installation.
-  let outcome = await npm("install", "--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts");
+  const flags = ["--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts", ...(isForeign ? ["--force"] : [])];
+  let outcome = await npm("install", ...flags);
   if (outcome.status === 0 && withScripts.length > 0) outcome = await npm("rebuild", ...withScripts);
   if (outcome.status === 0) writeFileSync(stampFile, stamp);
   else process.stderr.write(outcome.output);
