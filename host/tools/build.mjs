@@ -5,7 +5,8 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { embedCore } from "./embed-core.mjs";
 import { withLock } from "./lock.mjs";
@@ -189,7 +190,7 @@ async function runStep(step) {
 
   progress(step.title);
   for (const gone of stamp.files?.filter((file) => !files.includes(file)) ?? []) {
-    for (const output of step.outputsOf(gone)) rmSync(join(ROOT, output), { force: true });
+    for (const output of step.outputsOf(gone)) await rm(join(ROOT, output), { force: true });
   }
   writeStamp(step, { files, isInFlight: true });
   const [compiler, ...args] = step.command;

@@ -3,7 +3,8 @@
  * finding, reading and linking modules. Packages stay outside, and so do the modules in dist/, which workers start from.
  */
 
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { basename, join, relative, sep } from "node:path";
 import { build } from "esbuild";
 import { INCLUDED_DIRECTORY, REQUIRE } from "./included.mjs";
@@ -99,4 +100,4 @@ for (const { contents, path } of [...outputFiles.filter((file) => !isEntry(file)
   writeFileSync(path, contents);
 }
 const made = new Set(outputFiles.map(({ path }) => basename(path)));
-for (const name of readdirSync(DIRECTORY)) if (!made.has(name)) rmSync(join(DIRECTORY, name));
+for (const name of readdirSync(DIRECTORY)) if (!made.has(name)) await rm(join(DIRECTORY, name));

@@ -6,7 +6,8 @@
  * keeps others from installing beside it.
  */
 
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { withLock } from "./lock.mjs";
@@ -101,7 +102,7 @@ async function installLocked() {
   if (dependenciesAreInstalled()) return;
   progress("installing dependencies (npm ci)");
   // An install that is interrupted from here on must not look like a whole one.
-  rmSync(join(ROOT, RECORD), { force: true });
+  await rm(join(ROOT, RECORD), { force: true });
   const flags = ["--include=dev", "--include=optional", "--prefer-offline", "--no-audit", "--no-fund"];
   const { status, output } = await runNpm(["ci", ...flags], { capture: true, env: { [INSTALLING]: "1" } });
   if (status === 0) return;

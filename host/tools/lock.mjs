@@ -7,7 +7,8 @@
  * across containers, too, where process ids tell nothing. Node built-ins only.
  */
 
-import { mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, statSync, unlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { progress, ROOT } from "./process.mjs";
 
@@ -47,7 +48,11 @@ class Others {
     const looks = seen?.changed === changed ? seen.looks + 1 : 0;
     this.#seen.set(name, { changed, looks });
     if (looks < STILL_LOOKS) return true;
-    rmSync(file, { force: true });
+    try {
+      unlinkSync(file);
+    } catch {
+      // Another contender was faster.
+    }
     return false;
   }
 }
@@ -74,7 +79,7 @@ export async function withLock(act, { directory = join(ROOT, "build"), lookMs = 
     writeFileSync(file, "");
     if (!others.areThere()) break;
     // Two came at the same moment: both step back, for as long as chance has it.
-    rmSync(file);
+    unlinkSync(file);
     await pause(Math.random() * lookMs);
   }
   const touching = setInterval(() => touch(file), TOUCH_MS);
@@ -82,7 +87,7 @@ export async function withLock(act, { directory = join(ROOT, "build"), lookMs = 
     return await act();
   } finally {
     clearInterval(touching);
-    rmSync(file, { force: true });
+    await rm(file, { force: true });
   }
 }
 

@@ -3,7 +3,8 @@
  * root). `npm test` disables installing. Node built-ins only: runs before any dependency is installed.
  */
 
-import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { progress, run } from "./process.mjs";
@@ -100,7 +101,7 @@ async function withSettings(settings, action) {
     }
     await action();
   } finally {
-    for (const { file } of settings) rmSync(file, { force: true });
+    for (const { file } of settings) await rm(file, { force: true });
   }
 }
 

@@ -2,7 +2,8 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { cpus, loadavg } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -78,7 +79,7 @@ export async function produce(piece, core, jobs) {
     "```",
   ];
   const isOlder = new RegExp(`^${piece.name}-[0-9a-f]+\\.md$`);
-  for (const name of readdirSync(join(ROOT, DIRECTORY))) if (isOlder.test(name)) rmSync(join(ROOT, DIRECTORY, name));
+  for (const name of readdirSync(join(ROOT, DIRECTORY))) if (isOlder.test(name)) await rm(join(ROOT, DIRECTORY, name));
   writeFileSync(join(ROOT, fileOf(piece, core)), `${report.join("\n")}\n`);
   progress(`wrote ${fileOf(piece, core)}`);
   return true;

@@ -3,7 +3,8 @@
  * is shown a copy in which each is a comment, and what it makes of that is turned back.
  */
 
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { ROOT, runNode } from "../process.mjs";
 
@@ -59,7 +60,7 @@ export async function checkAssembly({ write }) {
   const names = readdirSync(join(ROOT, "assembly"), { recursive: true, encoding: "utf8" });
   const sources = names.filter((name) => name.endsWith(".ts") && !name.endsWith(".d.ts"));
   const copies = join(ROOT, COPIES);
-  rmSync(copies, { recursive: true, force: true });
+  await rm(copies, { recursive: true, force: true });
   for (const name of sources) {
     mkdirSync(dirname(join(copies, name)), { recursive: true });
     writeFileSync(join(copies, name), hideDecorators(readFileSync(join(ROOT, "assembly", name), "utf8")));

@@ -4,7 +4,8 @@
  */
 
 import { spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { progress, ROOT } from "../process.mjs";
@@ -158,6 +159,6 @@ scrape_configs:
     const ended = [...running].map((child) => new Promise((resolve) => child.once("exit", resolve)));
     for (const child of running) child.kill("SIGKILL");
     await Promise.all(ended);
-    rmSync(directory, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }

@@ -1,7 +1,8 @@
 /** Takes the pictures of docs/guide/explorer.md: the built page in a Chromium, doing what the manual tells of. */
 
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -164,6 +165,6 @@ export async function takePictures() {
     await browser?.close();
     cluster.kill("SIGINT");
     await ended;
-    rmSync(data, { recursive: true, force: true });
+    await rm(data, { recursive: true, force: true });
   }
 }

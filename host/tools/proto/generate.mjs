@@ -1,7 +1,7 @@
 /** Generates the types and descriptors of etcd's API from its .proto files, with `buf` and `protoc-gen-es`. */
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmdirSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -30,6 +30,7 @@ export function generatedMessages(root) {
       readdirSync(out).map((file) => [`${GENERATED}/${file}`, textOf(file).replace(LIBRARY, '"#included/protobuf"')]),
     );
   } finally {
-    rmSync(out, { recursive: true, force: true });
+    for (const file of readdirSync(out)) unlinkSync(join(out, file));
+    rmdirSync(out);
   }
 }

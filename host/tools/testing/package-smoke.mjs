@@ -3,7 +3,8 @@
  * declares, and uses it: by its exports map, by its command, by its types.
  */
 
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { ROOT, run, runNode, runNpm } from "../process.mjs";
@@ -180,7 +181,7 @@ export async function packageChecks() {
       ]),
     ];
   } finally {
-    rmSync(project, { recursive: true, force: true });
+    await rm(project, { recursive: true, force: true });
   }
 }
 

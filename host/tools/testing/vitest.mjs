@@ -1,6 +1,7 @@
 /** Runs test files with vitest, once, and counts their tests. */
 
-import { mkdtempSync, readFileSync, rmSync, statfsSync } from "node:fs";
+import { mkdtempSync, readFileSync, statfsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
@@ -109,7 +110,7 @@ export async function runVitest(tier, ...args) {
     const unhandled = JSON.parse(readIfThere(unhandledFile) ?? "[]");
     return readVitest(report, status, unhandled);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

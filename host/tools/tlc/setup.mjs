@@ -4,7 +4,8 @@
  */
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { lackingOf, missingOf, quietly, responds } from "../packages.mjs";
 import { progress, ROOT, run } from "../process.mjs";
@@ -113,6 +114,6 @@ export async function runTlc({ name, module, config, workers = 1, isQuick = fals
     const { output, status } = await run("java", args, { capture: true, cwd: directory });
     return { ok: status === 0, output };
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
