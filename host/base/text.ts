@@ -23,6 +23,7 @@ const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] =
 ];
 /** Also the separators of lines, and the marks that change the direction of text. */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
 const LINE_END = 0x0a;
 /** A line that a spreadsheet took for one cell: in quotes, with those inside doubled. */
 const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
@@ -58,6 +59,11 @@ export function linesOf(text: string): TextLine[] {
 /** A stranger's text as one line that a terminal only prints. */
 export function escapeControls(text: string): string {
   return text.replace(CONTROLS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}
+
+/** A file's name as it has to stand in a command, so that printed commands can be copied. */
+export function shellWord(name: string): string {
+  return PLAIN_WORD.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
 }
 
 function encodingOf(bytes: Uint8Array): string {

@@ -194,6 +194,12 @@ export const COMMANDS: readonly Listing[] = [
     load: async () => (await import("./admin/recover.js")).recoverCommand(),
   },
   {
+    group: RECOVER,
+    name: "skip",
+    summary: "let a command fail that hangs or crashes every replica",
+    load: async () => (await import("./inspect/skip.js")).skipCommand(),
+  },
+  {
     group: LOOK,
     name: "sim",
     summary: "simulate a cluster with faults, and check every rule",

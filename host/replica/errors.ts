@@ -1,4 +1,4 @@
-/** The errors of commands with an idempotency key or in a client's session. */
+/** The errors of commands that did not run. */
 
 import { RaftError } from "../node/errors.js";
 
@@ -24,4 +24,13 @@ export class UpgradeNeededError extends RaftError {
 export class SessionExpiredError extends RaftError {
   override readonly name = "SessionExpiredError";
   readonly definite = true;
+}
+
+/** The outcome of a command after `metalraft skip`. It travels as a handler's error does, so no client repeats the command. */
+export class CommandSkippedError extends Error {
+  override readonly name = "CommandSkippedError";
+  readonly code = "COMMAND_SKIPPED";
+  constructor(command: string, index: number) {
+    super(`command "${command}" at index ${index} had no effect, because an operator has skipped it`);
+  }
 }

@@ -4,8 +4,12 @@ import { ClusterClock } from "./cluster/cluster-clock.js";
 import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./history/earlier-programs.js";
 import { EditDetector } from "./history/edit-detector.js";
+import type { ProgressFile } from "./history/progress-file.js";
+import { ReplayTracer } from "./history/replay-tracer.js";
+import { SkipExchange } from "./history/skip-exchange.js";
 import { StateChecks } from "./history/state-checks.js";
 import { StateRecovery } from "./history/state-recovery.js";
+import { StuckHandlers } from "./history/stuck-handlers.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
@@ -23,6 +27,7 @@ export interface GuardsOptions
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   readonly schemas: ExpectedSchemas | undefined;
+  readonly progress: ProgressFile | undefined;
   onMigrationFailed(message: string): void;
 }
 
@@ -36,6 +41,8 @@ export class ProgramGuards {
   readonly stateChecks: StateChecks;
   readonly schema: SchemaGuard;
   readonly missingNames: MissingNames;
+  readonly stuck: StuckHandlers;
+  readonly #tracer: ReplayTracer | undefined;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
   readonly #rehearsals: Rehearsals;
@@ -55,6 +62,9 @@ export class ProgramGuards {
     this.schema = new SchemaGuard(context, options.schemas);
     this.missingNames = new MissingNames(context);
     const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
+    this.stuck = new StuckHandlers(context, options.progress);
+    this.#tracer = options.progress && new ReplayTracer(context, options.progress, () => monitor.round());
+    const skips = new SkipExchange(context, this.stuck, this.#tracer);
     const release = versionOf(machine);
     const ownStatus = () => ({
       release,
@@ -62,13 +72,20 @@ export class ProgramGuards {
       resumedAt: interpreter.resumedAt,
       stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
       failedActivations: record.facts.failedActivations,
+      skipped: record.facts.skipped,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: rehearsals.isBackingOff,
       deployedUpTo: this.previous.deployedUpTo,
       hasWrongState: this.previous.fault !== undefined,
       seesDifference: seesDifference(),
     });
-    const monitor = new PeerMonitor(context, { clock, edits, ownStatus, versionOf: options.versionOf });
+    const monitor: PeerMonitor = new PeerMonitor(context, {
+      clock,
+      edits,
+      ownStatus,
+      onStatus: (peer, { skipped }) => skips.learn(peer, skipped),
+      versionOf: options.versionOf,
+    });
     const failedActivations = new FailedActivations(context, monitor, rehearsals);
     this.#context = context;
     this.#clock = clock;
@@ -85,11 +102,12 @@ export class ProgramGuards {
 
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
   get misfit(): string | undefined {
-    return this.schema.fault ?? this.missingNames.fault;
+    return this.stuck.fault ?? this.schema.fault ?? this.missingNames.fault;
   }
 
   start(): void {
     this.#replayEnd = this.#context.node.status.lastIndex;
+    this.#tracer?.start();
     this.previous.start();
     this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();

@@ -18,6 +18,7 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
+import type { ProgressFile } from "./history/progress-file.js";
 import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";
 import type { OutcomeFile } from "./state/outcome-file.js";
@@ -42,6 +43,7 @@ export interface ReplicaData {
   /** Set if the data outlives the process. A clean stop then also takes a snapshot. */
   readonly outcomes?: OutcomeFile;
   readonly responses?: ResponseFiles;
+  readonly progress?: ProgressFile | undefined;
   /** Creates the directory of a durable machine, and returns its path. */
   directory?(): Promise<string>;
   /** Called last when the replica stops. */

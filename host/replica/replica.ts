@@ -41,6 +41,7 @@ import { followsSnapshots, nodeOptionsOf } from "./start/node-options.js";
 import { StartSteps } from "./start/start-steps.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
+import { Skips } from "./state/skips.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
@@ -297,6 +298,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       id: this.id,
       journal: parts.outcomes?.journal,
       failedActivations: parts.record.facts.failedActivations,
+      skips: new Skips(parts.record),
       onActivated: (before, index) => this.#guards.activated(before, index),
       onLoaded: (stateVersion) => this.#guards.stateChecks.loaded(stateVersion),
       observer: parts.stateObserver,
@@ -332,6 +334,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
     return new ProgramGuards(this.#context, {
       schemas: this.#parts.schemas,
+      progress: this.#parts.progress,
       joins: this.#parts.join !== undefined,
       propose,
       versionOf: (peer) => this.#lifecycle.roster.versionOf(peer),
@@ -393,8 +396,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
 
   async #close(isGraceful: boolean): Promise<void> {
     const { outcomes, record, release } = this.#parts;
-    const { electionTimeout, interpreter, queue, store } = this.#context;
+    const { electionTimeout, interpreter, queue } = this.#context;
     const hadLeader = this.leader !== 0;
+    this.#guards.stuck.beginStop();
     this.calls.submitter.seal();
     if (isGraceful && hadLeader) await this.calls.submitter.drain(electionTimeout);
     this.#identity.stop();
@@ -403,7 +407,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       async () => (isGraceful && outcomes !== undefined ? saveState(this.#context, this.#guards.edits) : undefined),
       () => this.node.close({ handOver: isGraceful }),
       () => queue.close(),
-      async () => store.close?.(),
+      () => this.#guards.stuck.closeStore(),
       async () => outcomes?.close(),
       async () => interpreter.responses?.close(),
       () => record.idle(),

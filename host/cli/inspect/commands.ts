@@ -1,6 +1,8 @@
 /** The commands in a stopped member's log, decoded as far as its kind allows. */
 
 import { isUtf8 } from "node:buffer";
+import { inspect } from "node:util";
+import { escapeControls } from "../../base/text.js";
 import { decodeCommand } from "../../kv/command.js";
 import { decodeRequest, isRequest } from "../../kv/request.js";
 import { decodeData } from "../../machine/codec.js";
@@ -22,6 +24,7 @@ export function listCommands(stored: DirectoryReader, from: number | undefined, 
   for (const { bytes, index } of stored.entries((from ?? 1) - 1, until)) {
     const command = decode(stored, bytes);
     if (command === undefined) continue;
+    if (stored.record.skipped?.[index] !== undefined) command.skipped = true;
     if (found.push({ index, ...command }) > LISTED_COMMANDS && from === undefined) found.shift();
   }
   return found;
@@ -60,4 +63,30 @@ function withText(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withText);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, withText(field)]));
+}
+
+export function commandLine(command: ListedCommand): string {
+  const time = command.time === undefined ? "" : `${new Date(command.time).toISOString()}  `;
+  return `  ${command.index}  ${time}${callText(command)}`;
+}
+
+/** Inputs, callers and errors may hold a stranger's text. */
+export function callText(command: ListedCommand): string {
+  const brief = (value: unknown) =>
+    escapeControls(
+      inspect(value, {
+        compact: true,
+        breakLength: Number.POSITIVE_INFINITY,
+        depth: 4,
+        maxArrayLength: 20,
+        maxStringLength: 200,
+      }),
+    );
+  const { caller, error } = command;
+  const by = caller === undefined ? "" : ` by ${brief(caller)}`;
+  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})${by}`;
+  if ("error" in command)
+    return `${call} throws ${brief(error instanceof Error ? Error.prototype.toString.call(error) : error)}`;
+  if (command.skipped === true) return `${call} is skipped`;
+  return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }

@@ -5,12 +5,14 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { escapeControls } from "../../base/text.js";
 import { checkBackupName } from "../../member/backup-file.js";
 import { DirectoryReader } from "../../member/directory/reader.js";
+import { ProgressFile } from "../../replica/history/progress-file.js";
 import { type ListedCommand, type Rehearsal, rehearse } from "../../replica/inspection/inspection.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { formatCluster } from "../../transport/cluster-identity.js";
 import { columns } from "../admin/member-text.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
-import { LISTED_COMMANDS, listCommands } from "./commands.js";
+import { callText, commandLine, LISTED_COMMANDS, listCommands } from "./commands.js";
 import { loadMachineFile } from "./machine-file.js";
 
 export interface DirectoryFlags {
@@ -44,6 +46,7 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
   if (from !== undefined && from > (flags.until ?? from))
     throw new UsageError(`--from ${from} is after --until ${until}: leave one of them out`);
   for (const problem of stored.damage) tell(problem);
+  tellInterruption(stored, until);
   const record = recordOf(stored);
   const commands = listCommands(stored, from, until);
   const found = await replay(stored, flags, until, commands);
@@ -54,10 +57,7 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
     say(
       `\n${isCut ? "the last " : ""}${commands.length} commands up to index ${until}${isCut ? " (--from lists more)" : ""}`,
     );
-    for (const command of commands) {
-      const time = command.time === undefined ? "" : `${new Date(command.time).toISOString()}  `;
-      say(`  ${command.index}  ${time}${callText(command)}`);
-    }
+    for (const command of commands) say(commandLine(command));
     if (found !== undefined) for (const line of ["", ...rehearsalLines(found, until)]) say(line);
     else if (record.kind === "replica") say("\n--machine FILE shows outcomes and the state");
   }
@@ -66,6 +66,14 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
   if (found?.failure !== undefined) tell(escapeControls(found.failure));
   if (found?.missing !== undefined) tell(found.missing);
   if ((found?.failure ?? found?.missing ?? found?.difference) !== undefined) process.exitCode = 1;
+}
+
+/** It comes before the replay, which the same command may end. */
+function tellInterruption({ bases, directory, record }: DirectoryReader, until: number): void {
+  const { index = 0, name } = new ProgressFile(directory, new NodeFileSystem()).found ?? {};
+  if (index <= (bases.at(-1) ?? 0) || index > until || record.skipped?.[index] !== undefined) return;
+  const hint = `--until ${index - 1} stops a replay before it, and "metalraft skip ${index}" lets it fail`;
+  tell(escapeControls(`the last run ended during command "${name}" at index ${index}: ${hint}`));
 }
 
 async function replay(
@@ -87,7 +95,9 @@ async function replay(
     scratch = makeTemporaryDirectory("inspect");
     return scratch;
   };
-  return rehearse(stored, { machine, until, backup: flags.backup, query, directory }, commands).finally(clear);
+  return rehearse(stored, { machine, until, backup: flags.backup, query, directory, onStall: tell }, commands).finally(
+    clear,
+  );
 }
 
 function parseQuery(text: string): { name: string; input: unknown } {
@@ -140,27 +150,6 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
   else if (found.failure === undefined)
     yield `${replayed} commands replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
   if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
-}
-
-/** Inputs, callers and errors may hold a stranger's text. */
-function callText(command: ListedCommand): string {
-  const brief = (value: unknown) =>
-    escapeControls(
-      inspect(value, {
-        compact: true,
-        breakLength: Number.POSITIVE_INFINITY,
-        depth: 4,
-        maxArrayLength: 20,
-        maxStringLength: 200,
-      }),
-    );
-  const { caller, error } = command;
-  const by = caller === undefined ? "" : ` by ${brief(caller)}`;
-  const call = `${command.name}(${command.input === undefined ? "" : brief(command.input)})${by}`;
-  if ("error" in command)
-    return `${call} throws ${brief(error instanceof Error ? Error.prototype.toString.call(error) : error)}`;
-  if (command.skipped === true) return `${call} is skipped`;
-  return "result" in command ? `${call} -> ${brief(command.result)}` : call;
 }
 
 function toJson(this: Record<string, unknown>, key: string, value: unknown): unknown {

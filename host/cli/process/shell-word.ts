@@ -1,7 +1,3 @@
-/** Quotes a word for a shell. */
-const PLAIN = /^[\w@%+=:,./-]+$/;
+/** The library prints commands too, so the quoting is in base/. */
 
-/** A file's name as it has to stand in a command, so that printed commands can be copied. */
-export function shellWord(name: string): string {
-  return PLAIN.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
-}
+export { shellWord } from "../../base/text.js";

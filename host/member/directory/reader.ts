@@ -34,17 +34,25 @@ export class DirectoryReader {
   #log: Recovered = { compacted: 0, entries: [], hardState: { term: 0, vote: 0 }, lastIndex: 0 };
   #reader: LogReader | undefined;
 
-  private constructor(readonly directory: string) {
-    this.record = summarizeRecord(directory);
-    this.#store = new DiskSnapshotStore({ directory });
+  private constructor(
+    readonly directory: string,
+    fileSystem: FileSystem,
+  ) {
+    this.record = summarizeRecord(directory, fileSystem);
+    this.#store = new DiskSnapshotStore({ directory, fileSystem });
     if (this.record.damage !== undefined) this.damage.add(this.record.damage);
   }
 
   /** @throws {StorageError} if it is no stopped member's directory */
   static async open(directory: string): Promise<DirectoryReader> {
     expectNoOwner(directory);
-    const fs = new CheckedFileSystem(new NodeFileSystem());
-    const stored = new DirectoryReader(directory);
+    return DirectoryReader.openLocked(directory, new NodeFileSystem());
+  }
+
+  /** Like {@link open}, for a caller that holds the directory's lock. */
+  static async openLocked(directory: string, fileSystem: FileSystem): Promise<DirectoryReader> {
+    const fs = new CheckedFileSystem(fileSystem);
+    const stored = new DirectoryReader(directory, fileSystem);
     const snapshots = fs.list(directory).flatMap((name) => snapshotIndex(name) ?? []);
     snapshots.sort((a, b) => a - b);
     await stored.#readLog(fs).catch((error: unknown) => {

@@ -1,6 +1,6 @@
 /**
  * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
- * Format 1: JSON, with a checksum of its `facts`.
+ * Format 1: JSON, with a checksum of its `facts`. Format 2 is the same, and is written only with facts that an earlier release must not ignore.
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";
@@ -8,7 +8,11 @@ import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 
 export const ROSTER_FILE = "roster.json";
-const FORMAT = 1;
+const FORMAT = 2;
+const FACTS_OF_FORMAT_2 = ["skipped"];
+
+/** By index, the low word of each entry's seed. It tells the entry from one that replaces it in the log. */
+export type SkippedCommands = Readonly<Record<number, number>>;
 
 export interface MemberFacts {
   /** Storage ids by member id (roster.ts). */
@@ -27,6 +31,8 @@ export interface MemberFacts {
   readonly toleratedMembers?: readonly NodeId[];
   /** The members before a recovery, and listed ones that have joined. A program may list them after they have gone. */
   readonly formerMembers?: readonly NodeId[];
+  /** The commands that fail on a replica instead of running (replica/state/skips.ts). Never empty. */
+  readonly skipped?: SkippedCommands | undefined;
 }
 
 export class MemberRecord<Facts extends MemberFacts = MemberFacts> {
@@ -99,7 +105,9 @@ export function parseFacts<Facts>(text: string | undefined): Facts | undefined {
       `the member's record has format ${file.format}, and this release reads format ${FORMAT}: upgrade metalraft on this member`,
     );
   }
-  return file.format === FORMAT && file.checksum === checksumOf(file.facts) ? file.facts : undefined;
+  return (file.format === 1 || file.format === FORMAT) && file.checksum === checksumOf(file.facts)
+    ? file.facts
+    : undefined;
 }
 
 function checksumOf(facts: unknown): number {
@@ -107,5 +115,6 @@ function checksumOf(facts: unknown): number {
 }
 
 function format(facts: MemberFacts): string {
-  return `${JSON.stringify({ format: FORMAT, facts, checksum: checksumOf(facts) })}\n`;
+  const format = FACTS_OF_FORMAT_2.some((name) => Reflect.get(facts, name) !== undefined) ? 2 : 1;
+  return `${JSON.stringify({ format, facts, checksum: checksumOf(facts) })}\n`;
 }

@@ -3,7 +3,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { ownerIn } from "../../node/owner.js";
 import { kindsIn, type MemberKind } from "../../storage/fs/directory-kind.js";
-import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import type { FileSystem } from "../../storage/fs/file-system.js";
 import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -20,6 +20,7 @@ export interface RecordSummary {
   /** The full name of a replica's machine. */
   readonly machine: string;
   readonly failedActivations?: Facts["failedActivations"];
+  readonly skipped?: Facts["skipped"];
   readonly cluster: bigint;
   readonly identity: bigint;
   readonly hasLeft: boolean;
@@ -29,27 +30,28 @@ export interface RecordSummary {
 }
 
 /** @throws {StorageError} for a host of groups, and for the record of a later release */
-export function summarizeRecord(directory: string): RecordSummary {
-  const fileSystem = new NodeFileSystem();
+export function summarizeRecord(directory: string, fileSystem: FileSystem): RecordSummary {
   const [kind = "node"] = kindsIn(directory, fileSystem);
   if (kind === "groups")
     throw new StorageError(`${directory} holds the shared log of a host of groups: open it with GroupHost`, directory);
   const { cluster = 0n, id = 0, members = [] } = ownerIn(new OwnerFile(directory, fileSystem)) ?? {};
   const common = { kind, id, machine: "", cluster, identity: NO_IDENTITY, hasLeft: false, initialMembers: members };
   try {
-    return { ...common, ...READERS[kind](directory) };
+    return { ...common, ...READERS[kind](directory, fileSystem) };
   } catch (error) {
     if (error instanceof StorageError) throw error;
     return { ...common, damage: reasonOf(error) };
   }
 }
 
-const READERS: Record<Exclude<MemberKind, "groups">, (directory: string) => Partial<RecordSummary>> = {
-  replica(directory) {
-    const facts = parseFacts<Facts>(new OwnerFile(directory, new NodeFileSystem(), RECORD_FILE).read());
+type Reader = (directory: string, fileSystem: FileSystem) => Partial<RecordSummary>;
+
+const READERS: Record<Exclude<MemberKind, "groups">, Reader> = {
+  replica(directory, fileSystem) {
+    const facts = parseFacts<Facts>(new OwnerFile(directory, fileSystem, RECORD_FILE).read());
     if (facts === undefined) return { damage: `${directory}/${RECORD_FILE} is damaged` };
-    const { failedActivations, hasLeft, id, machine } = facts;
-    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations };
+    const { failedActivations, hasLeft, id, machine, skipped } = facts;
+    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped };
   },
   server(directory) {
     const record = readNodeRecord(directory);

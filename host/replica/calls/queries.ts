@@ -300,7 +300,7 @@ export class QueryRunner {
 
   /** Only the time until the handler returns blocks the member. */
   #runDurably(pending: Pending, { isolation }: Durability, begun: number): MaybePromise<void> {
-    const { handlers, runtime } = this.#options;
+    const { handlers, interpreter, runtime } = this.#options;
     const finish = (outcome: Outcome) => {
       this.#spent += runtime.now() - begun;
       this.#settle(pending, outcome);
@@ -309,7 +309,7 @@ export class QueryRunner {
     const fail = (error: unknown) => finish(this.#threw(pending, error));
     const run = () => {
       try {
-        return this.#call(pending);
+        return interpreter.watch({ kind: "query", name: pending.name }, this.#call(pending));
       } finally {
         handlers.took("query", pending.name, runtime.now() - begun);
       }

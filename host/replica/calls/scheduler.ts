@@ -165,7 +165,7 @@ export class Scheduler {
     const read = () => {
       const begun = runtime.now();
       try {
-        return dueTime(interpreter.versions.machine, name, store.state);
+        return interpreter.watch({ kind: "due", name }, dueTime(interpreter.versions.machine, name, store.state));
       } finally {
         handlers.took("due", name, runtime.now() - begun);
       }

@@ -25,7 +25,7 @@ export class EarlierPrograms {
     const { interpreter, queue, record, store } = context;
     const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
     if (record.facts.hasLog ? isStoreEmpty : joins) queue.beforeEntries = () => this.#skip();
-    else if (record.facts.hasLog) queue.beforeEntries = () => this.#borrowOutcomes();
+    else queue.beforeEntries = () => this.#borrowOutcomes();
   }
 
   /**
@@ -59,7 +59,7 @@ export class EarlierPrograms {
     }
   }
 
-  /** After a restart, the leader may have recorded outcomes that this member has missed. */
+  /** The leader may have recorded outcomes that this member has missed, or know of a command that is skipped. */
   async #borrowOutcomes(): Promise<void> {
     const { leader } = this.context.node.status;
     const isUnknown = this.monitor.statuses().some(([member, status]) => member === leader && status === undefined);

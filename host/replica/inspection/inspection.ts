@@ -17,6 +17,7 @@ import { fullNameOf } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { Replay, type ReplayOptions } from "./replay.js";
+import { limitStalls } from "./stall-limit.js";
 import { type StateView, viewOf } from "./state-view.js";
 import { readStoredColumns, type VersionSpan } from "./stored-columns.js";
 
@@ -37,7 +38,7 @@ export interface ListedCommand {
   skipped?: true;
 }
 
-export interface RehearsalOptions extends Pick<ReplayOptions, "directory"> {
+export interface RehearsalOptions extends Pick<ReplayOptions, "directory" | "onStall"> {
   readonly machine: Machine;
   readonly until: number;
   /** A file for the state at `until`. */
@@ -72,7 +73,7 @@ export async function rehearse(
   options: RehearsalOptions,
   listed: readonly ListedCommand[],
 ): Promise<Rehearsal> {
-  const { directory, machine, until } = options;
+  const { directory, machine, onStall, until } = options;
   const name = fullNameOf(machine);
   if ((stored.record.machine || name) !== name)
     throw new UsageError(`${stored.directory} holds machine "${stored.record.machine}", and --machine is "${name}"`);
@@ -102,7 +103,7 @@ export async function rehearse(
     for (const [index, command] of byIndex) if (index > start && index <= end) command.skipped = true;
   };
   const { journal } = new OutcomeFile(stored.directory, new NodeFileSystem());
-  const replaying = { stored, machine, journal, directory, onCommand };
+  const replaying = { stored, machine, journal, directory, onCommand, onStall };
   for (const [at, start] of older.entries()) {
     const end = older[at + 1] ?? base;
     await Replay.run(replaying, start, end, async () => markSkipped(start, end)).catch((error: unknown) => {
@@ -123,7 +124,12 @@ export async function rehearse(
     found.failure = reasonOf(error);
   });
   // This comes after the replays, because a program may keep the first connection that `initial` gets.
-  const schemas = await ExpectedSchemas.read(machine, directory, "all");
+  const schemas = await limitStalls(onStall, (stalls) =>
+    stalls.watch({ kind: "initial", version: machine.version }, ExpectedSchemas.read(machine, directory, "all")),
+  ).catch((error: unknown) => {
+    found.failure ??= reasonOf(error);
+    return new ExpectedSchemas(machine);
+  });
   found.warnings.push(...schemas.failures);
   const omitted = migrated && schemas.checkMigrated(machine.version, migrated);
   if (omitted?.isForbidden === true)

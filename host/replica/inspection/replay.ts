@@ -14,7 +14,9 @@ import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
+import { Skips } from "../state/skips.js";
 import { versionOf } from "../state/versions.js";
+import { limitStalls } from "./stall-limit.js";
 
 const BATCH_ENTRIES = 256;
 
@@ -27,6 +29,8 @@ export interface ReplayOptions {
   directory(): Promise<string>;
   /** @param isSame whether the outcome is the recorded one; undefined without a record */
   onCommand(command: AppliedCommand, isSame: boolean | undefined): void;
+  /** Gets a line that names a handler which takes long. */
+  onStall(line: string): void;
 }
 
 /** Notes a changed outcome, where a replica would stop. */
@@ -67,6 +71,7 @@ export class Replay {
       observer,
       journal,
       failedActivations: options.stored.record.failedActivations,
+      skips: new Skips({ facts: options.stored.record }),
       onActivated: (before, index) => {
         if (before.version !== this.version) this.activatedAt = index;
       },
@@ -94,8 +99,11 @@ export class Replay {
         );
       }
       const replay = new Replay(options, store);
-      await replay.#play(base, until);
-      await use?.(replay);
+      await limitStalls(options.onStall, async (stalls) => {
+        replay.#interpreter.stalls = stalls;
+        await replay.#play(base, until);
+        await use?.(replay);
+      });
     } finally {
       await store.close?.();
     }
@@ -120,7 +128,7 @@ export class Replay {
     const { queries } = machine;
     if (handlerOf(queries, name) === undefined)
       throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
-    return callQuery(machine, name, this.store.state, input);
+    return this.#interpreter.watch({ kind: "query", name }, callQuery(machine, name, this.store.state, input));
   }
 
   /** The contents of a backup of the present state. A restore replaces its members. */

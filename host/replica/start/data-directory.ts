@@ -12,6 +12,7 @@ import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
 import { type WalOptions, WalStorage } from "../../storage/wal/wal.js";
 import type { NodeId } from "../../traits/transport.js";
+import { ProgressFile } from "../history/progress-file.js";
 import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ResponseFiles } from "../state/response-files.js";
@@ -45,6 +46,7 @@ export async function openDataDirectory(
       snapshots: new DiskSnapshotStore({ directory, fileSystem }),
       responses: new ResponseFiles(directory, fileSystem),
       outcomes: new OutcomeFile(directory, fileSystem),
+      progress: new ProgressFile(directory, fileSystem),
       directory: async () => {
         await checked.makeFolder(`${directory}/machine`);
         return `${directory}/machine`;

@@ -3,9 +3,17 @@
 import { type Durability, isPromise, type MaybePromise, type TransactionKind } from "../../machine/machine.js";
 import { asyncError } from "../../machine/plain.js";
 import { isSqliteError, markIfFromInput } from "../../machine/store-errors.js";
+import { CommandSkippedError } from "../errors.js";
 import type { Entry } from "./entry.js";
 import { detachError, encodeError, encodeResult, type Outcome } from "./outcome.js";
-import { ChangedOutcomeError, checksumOf, type OutcomeJournal, REFUSED_COMMIT, UNDONE } from "./outcome-journal.js";
+import {
+  ChangedOutcomeError,
+  checksumOf,
+  type OutcomeJournal,
+  REFUSED_COMMIT,
+  SKIPPED,
+  UNDONE,
+} from "./outcome-journal.js";
 
 export interface Execution {
   /** The outcome as a session stores it. */
@@ -124,6 +132,12 @@ export async function transact(
   await durability.transaction(index, applyOnce, kind);
   if (!isComplete || calls > 1)
     throw new Error("transaction() of the machine must call apply() once, wait for it, and pass its errors on");
+}
+
+/** The execution of a command that an operator has skipped. */
+export function skipped(name: string, index: number): Execution {
+  const error = new CommandSkippedError(name, index);
+  return { response: encodeError(error), own: { error: detachError(error) }, checksum: SKIPPED };
 }
 
 function returned(name: string, result: unknown): Execution {

@@ -31,10 +31,12 @@ import { NO_IDENTITY } from "../../transport/cluster-identity.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
-import { type Execution, execute, executeInMemory, executeIsolated, transact } from "./execution.js";
+import { type Execution, execute, executeInMemory, executeIsolated, skipped, transact } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
-import { OutcomeJournal } from "./outcome-journal.js";
+import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
 import type { ResponseFiles } from "./response-files.js";
+import { Skips } from "./skips.js";
+import type { Handler, StallMonitor } from "./stall-monitor.js";
 import {
   type Activation,
   ActivationError,
@@ -125,6 +127,7 @@ export interface InterpreterOptions {
   readonly journal?: OutcomeJournal | undefined;
   /** Those of earlier runs. */
   readonly failedActivations?: Facts["failedActivations"];
+  readonly skips?: Skips;
   /** An activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
   /** A snapshot has replaced the state. It had the shape of this version. */
@@ -154,6 +157,7 @@ interface SnapshotHead {
   readonly sessions: Uint8Array;
   /** Whether the frames of deduplication.ts follow, before the state. */
   readonly deduplication?: true;
+  readonly skipped?: Facts["skipped"];
 }
 
 /** This member cannot derive the state from the log, although other members may have done so. */
@@ -170,6 +174,7 @@ export class StateNeededError extends Error {
 export class Interpreter {
   readonly versions: Versions;
   readonly journal: OutcomeJournal;
+  readonly skips: Skips;
   /** The state up to this entry was loaded, and not computed by this program. */
   resumedAt: number;
   /** The last entry that may have changed the machine's state. */
@@ -178,6 +183,7 @@ export class Interpreter {
   hasFirstState: boolean;
   client: SessionClient | undefined;
   handlers: CommandMonitor | undefined;
+  stalls: StallMonitor | undefined;
   liveQueries: ChangeListener | undefined;
   deduplication = new Deduplication();
   /** Set for a durable machine with a data directory. */
@@ -209,7 +215,9 @@ export class Interpreter {
     this.#options = options;
     this.#storedIndex = options.storedIndex;
     this.versions = new Versions(options.machine, options.store);
+    this.versions.watch = (handler, result) => this.watch(handler, result);
     this.journal = options.journal ?? new OutcomeJournal();
+    this.skips = options.skips ?? new Skips({ facts: {} });
     this.resumedAt = options.storedIndex;
     this.hasFirstState = options.store.durability?.isolation?.isFirstState() === true;
   }
@@ -239,6 +247,12 @@ export class Interpreter {
     this.index = index;
     const durability = this.#isolating(index);
     return durability === undefined ? this.#interpret(bytes, index) : this.#applyIsolated(bytes, index, durability);
+  }
+
+  /** See `StallMonitor.watch`. Only a durable machine's handlers may be asynchronous. */
+  watch<Result>(handler: Handler, result: Result): Result {
+    if (this.stalls === undefined || this.#options.store.durability === undefined) return result;
+    return this.stalls.watch(handler, result);
   }
 
   /** The store, if an entry needs a transaction of its own there. */
@@ -321,6 +335,7 @@ export class Interpreter {
       identity: this.identity,
       versions: this.versions.save(),
       sessions: concat([...this.#sessions.pieces()]),
+      ...this.skips.save(this.index),
     };
     const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
     const first = new FieldWriter();
@@ -365,6 +380,7 @@ export class Interpreter {
     this.#time = head.time;
     this.#sessions = sessions;
     this.deduplication = deduplication;
+    this.skips.load(head.index, head);
     this.client?.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
     if (isNeeded) this.#options.onLoaded?.(head.versions.stateVersion);
@@ -504,6 +520,7 @@ export class Interpreter {
   }
 
   #run(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): MaybePromise<void> {
+    if (this.skips.has(entry, index)) return this.#skip(entry, index, keep, beforeCommit);
     const { machine } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
@@ -531,8 +548,19 @@ export class Interpreter {
       }
     };
     this.changedAt = index;
-    if (durability !== undefined) return this.#runDurably(entry, index, keep, run, durability, beforeCommit);
-    this.#complete(entry, index, keep, executeInMemory(name, run));
+    if (durability === undefined) return this.#complete(entry, index, keep, executeInMemory(name, run));
+    const watched = () => this.watch({ kind: "command", name, index }, run());
+    return this.#runDurably(entry, index, keep, watched, durability, beforeCommit);
+  }
+
+  /** A durable store gets the index as it does for any entry without a command. */
+  #skip(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): void {
+    // If the command has run before, the later ones now meet another state.
+    if ((this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED) this.journal.ignoreFrom(index);
+    const execution = skipped(entry.name, index);
+    this.changedAt = index;
+    beforeCommit?.(execution);
+    this.#complete(entry, index, keep, execution);
   }
 
   #runDurably(

@@ -29,6 +29,8 @@ const copies = new SlabAllocator();
 const ENGINE_ERROR = 1;
 /** The checksum of a command whose transaction the store did not commit. */
 export const REFUSED_COMMIT = 2;
+/** The checksum of a command that an operator has skipped. */
+export const SKIPPED = 3;
 /** The bit that is flipped in the checksum of an error whose command was undone. */
 export const UNDONE = 4;
 
@@ -81,7 +83,7 @@ export class OutcomeJournal {
   }
 
   /** The checksum that an earlier run has recorded. */
-  find(entry: Entry, index: number): number | undefined {
+  find(entry: Pick<Entry, "seedLow">, index: number): number | undefined {
     const at = this.#offsetOf(index);
     return tagAt(this.#view, at) === tagOf(entry, index) ? this.#view.getInt32(at, true) : undefined;
   }
@@ -134,6 +136,11 @@ export class OutcomeJournal {
   /** Forgets the records up to an index, for this run. */
   ignoreUpTo(last: number): void {
     for (let index = Math.max(0, Math.max(last, this.last) - SLOTS + 1); index <= last; index++) this.ignore(index);
+  }
+
+  /** Forgets the records from an index on. The next record at that index brings the file up to date. */
+  ignoreFrom(first: number): void {
+    for (let index = first; index <= Math.max(first, this.last); index++) this.ignore(index);
   }
 
   /** Forgets one record, so that its command may have another outcome. */
@@ -194,7 +201,7 @@ export function endOfLap(index: number): number {
 }
 
 /** Never 0, which is the tag of an empty slot. */
-function tagOf({ seedLow }: Entry, index: number): number {
+function tagOf({ seedLow }: Pick<Entry, "seedLow">, index: number): number {
   return scramble(index) ^ seedLow || 1;
 }
 

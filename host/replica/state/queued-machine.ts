@@ -38,6 +38,13 @@ export interface QueuedMachineOptions {
   readonly onReadError: (error: unknown) => void;
 }
 
+/** See history/replay-tracer.ts. */
+export interface EntryTracer {
+  /** Whether this entry is to be applied alone, through {@link trace}. */
+  covers(index: number): boolean;
+  trace(entry: QueuedEntry, apply: () => Promise<void>): Promise<void>;
+}
+
 class Abandoned extends Error {
   override readonly name = "AbortError";
 }
@@ -48,6 +55,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   backlog: Promise<void> | undefined;
   /** Runs once, before the next entry. */
   beforeEntries: Task | undefined;
+  tracer: EntryTracer | undefined;
   readonly #options: QueuedMachineOptions;
   readonly #batches: Batches;
   #seal: "none" | "wanted" | "set" = "none";
@@ -57,6 +65,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #queuedBytes = 0;
   #endBacklog: (() => void) | undefined;
   #working: Promise<void> | undefined;
+  #endWork = () => {};
   #isClosed = false;
   #restoration: BytePipe | undefined;
   /** For each stream that has not ended, the function that abandons it. */
@@ -89,11 +98,13 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     if (this.#isClosed || this.isSealed) return;
     if (this.beforeEntries !== undefined) this.#push(this.beforeEntries);
     this.beforeEntries = undefined;
+    const tracer = this.tracer?.covers(index) === true ? this.tracer : undefined;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
-    if (isIdle && this.#applyAtOnce(bytes, index)) return;
+    if (isIdle && tracer === undefined && this.#applyAtOnce(bytes, index)) return;
     const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
-    if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
+    if (tracer !== undefined) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
+    else if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
     else this.#push([entry]);
     this.#queuedBytes += bytes.length + BYTES_PER_ENTRY;
     if (this.#queuedBytes <= MAX_QUEUED_BYTES) return;
@@ -268,6 +279,12 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     await this.#working;
   }
 
+  /** Closes the machine without waiting for the work in progress, which must never continue. */
+  abandon(): void {
+    this.#stop();
+    this.#endWork();
+  }
+
   #stop(): void {
     this.#isClosed = true;
     this.#queue = [];
@@ -290,7 +307,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #push(work: Task | QueuedEntry[]): void {
     if (this.#isClosed) return;
     this.#queue.push(work);
-    this.#working ??= this.#work();
+    this.#working ??= new Promise((resolve) => {
+      this.#endWork = resolve;
+      void this.#work();
+    });
   }
 
   async #work(): Promise<void> {
@@ -307,6 +327,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
       onFailure(error);
     }
     this.#working = undefined;
+    this.#endWork();
   }
 
   async #applyAll(entries: readonly QueuedEntry[]): Promise<void> {

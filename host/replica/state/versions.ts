@@ -7,6 +7,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
+import type { Handler } from "./stall-monitor.js";
 
 /** A version of a machine, as members compare it. */
 export interface MachineVersion {
@@ -78,6 +79,8 @@ export class Versions {
   clusterVersion: number = ClusterVersion.V0_2;
   /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
   mayLackCode = () => false;
+  /** See `Interpreter.watch`. */
+  watch = (_handler: Handler, result: unknown) => result;
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
   /** Newest first. */
@@ -181,7 +184,8 @@ export class Versions {
     if (changesState && !this.#machines.includes(this.#find(version))) throw this.#lacksPrevious(version);
     const to = this.#use(version, commands, version === before ? from.version : version);
     if (!changesState) return;
-    if (before === 0) return this.#change((state) => to.initial?.(state) ?? state);
+    if (before === 0)
+      return this.#change((state) => this.watch({ kind: "initial", version }, to.initial?.(state)) ?? state);
     return this.#migrate(from.version);
   }
 
@@ -257,7 +261,7 @@ export class Versions {
     };
     let migrated: unknown;
     try {
-      migrated = next.migrate?.(state, from) ?? state;
+      migrated = this.watch({ kind: "migrate", version: next.version }, next.migrate?.(state, from)) ?? state;
     } catch (error) {
       fail(error);
     }

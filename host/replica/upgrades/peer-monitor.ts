@@ -26,6 +26,7 @@ export interface ProgramStatus {
   /** Its state has at least the entries up to here. */
   readonly stateIndex?: number;
   readonly failedActivations?: Facts["failedActivations"];
+  readonly skipped?: Facts["skipped"];
   /** Its store was there before the cluster. */
   readonly hasFirstState?: boolean;
   /** Its last rehearsal has failed, and the next is not due yet. */
@@ -56,6 +57,7 @@ export interface PeerMonitorOptions {
   readonly clock: ClusterClock;
   readonly edits: EditDetector;
   ownStatus(): ProgramStatus;
+  onStatus(peer: NodeId, status: ProgramStatus): void;
   /** Asks a member of 0.2.0. */
   versionOf(peer: NodeId): Promise<MachineVersion | undefined>;
 }
@@ -157,6 +159,7 @@ export class PeerMonitor {
 
   #learn(peer: NodeId, status: ProgramStatus): void {
     this.#statuses.set(peer, status);
+    this.#options.onStatus(peer, status);
     this.#options.edits.resumed(peer, status.resumedAt ?? 0);
     if (status.code !== undefined) this.#options.edits.compareSources(peer, status.code);
     this.#wake();

@@ -1,0 +1,49 @@
+/** A member takes over the skips of its peers (state/skips.ts), unless it has begun that command. */
+
+import type { SkippedCommands } from "../../member/directory/record.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { ProgramContext } from "../context.js";
+import type { KnownNotice } from "../events.js";
+import { SKIPPED } from "../state/outcome-journal.js";
+import type { ReplayTracer } from "./replay-tracer.js";
+import type { StuckHandlers } from "./stuck-handlers.js";
+
+export class SkipExchange {
+  readonly #given = new Set<string>();
+
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly stuck: StuckHandlers,
+    private readonly tracer: ReplayTracer | undefined,
+  ) {}
+
+  learn(peer: NodeId, theirs: SkippedCommands = {}): void {
+    for (const [index, seedLow] of Object.entries(theirs))
+      if (!this.context.interpreter.skips.has({ seedLow }, Number(index))) this.#consider(peer, Number(index), seedLow);
+  }
+
+  #consider(peer: NodeId, index: number, seedLow: number): void {
+    const { id, interpreter } = this.context;
+    const { journal, storedIndex } = interpreter;
+    const { stalled } = this.stuck;
+    const skips = `member ${peer} skips the command at index ${index}`;
+    const outcome = journal.isBorrowed(index) ? undefined : journal.find({ seedLow }, index);
+    // A command in memory has an outcome before Node reports its unhandled rejection.
+    if (outcome !== undefined && outcome !== SKIPPED && index !== this.tracer?.suspect?.index) {
+      const hint = `run "metalraft resync --from ${peer}" to drop its effect, or "metalraft resync --from ${id}" to keep it`;
+      this.#tell("skip-differs", `${skips}, which member ${id} has applied: ${hint}`);
+    } else if (stalled?.kind === "command" && stalled.index === index) {
+      this.#tell("command-skipped", `${skips}: restart member ${id}, which then skips it too`);
+    } else if (outcome === SKIPPED || index > Math.max(interpreter.index, storedIndex)) {
+      // Of two decisions for one index, only one can match the log. The operator's on this member stays.
+      if (interpreter.skips.all?.[index] !== undefined) return;
+      interpreter.skips.add({ [index]: seedLow });
+      this.#tell("command-skipped", `${skips}, and so does member ${id}`);
+    }
+  }
+
+  #tell(kind: KnownNotice["kind"], message: string): void {
+    if (!this.#given.has(message)) this.context.notice({ kind, message });
+    this.#given.add(message);
+  }
+}

@@ -1,0 +1,79 @@
+/** A member whose handler is stalled says so, is not ready, and can still stop. */
+
+import { sleep } from "../../base/runtime.js";
+import { shellWord } from "../../base/text.js";
+import type { ProgramContext } from "../context.js";
+import { describeStall, type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
+import type { ProgressFile } from "./progress-file.js";
+
+const CAUSE = "It may wait for itself, as when it uses an ORM's outer object inside a transaction";
+
+export function skipHint(index: number, { directory }: ProgressFile): string {
+  return `To let it fail instead, stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
+}
+
+export class StuckHandlers {
+  readonly #stalls: StallMonitor;
+  #phase: "running" | "stopping" | "abandoned" = "running";
+
+  /** @param file undefined without a data directory */
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly file: ProgressFile | undefined,
+  ) {
+    this.#stalls = new StallMonitor(context.runtime, {
+      stalled: (handler) => this.#stalled(handler),
+      finished: (handler, ms) => this.#finished(handler, ms),
+    });
+    context.interpreter.stalls = this.#stalls;
+  }
+
+  get stalled(): Handler | undefined {
+    return this.#stalls.stalled;
+  }
+
+  /** Why this member is not ready; undefined if no handler is stalled. */
+  get fault(): string | undefined {
+    const { stalled } = this;
+    return stalled && `on member ${this.context.id}, ${describeStall(stalled)}`;
+  }
+
+  /** From now on, the machine's queue does not wait for a handler that is stalled. */
+  beginStop(): void {
+    this.#phase = "stopping";
+    if (this.stalled !== undefined) this.#abandon();
+  }
+
+  /** Call this when the queue is closed. A store's `close` may wait for the transaction of an abandoned handler. */
+  async closeStore(): Promise<void> {
+    const { electionTimeout, runtime, store } = this.context;
+    this.#stalls.close();
+    this.file?.close();
+    if (this.#phase !== "abandoned") return store.close?.();
+    const done = new AbortController();
+    await Promise.race([store.close?.(), sleep(runtime, electionTimeout, done.signal)]).finally(() => done.abort());
+  }
+
+  #abandon(): void {
+    this.#phase = "abandoned";
+    this.#stalls.abandon();
+    this.context.queue.abandon();
+  }
+
+  #stalled(handler: Handler): void {
+    const { context, file } = this;
+    let hint = "Correct it, and restart the member";
+    if (handler.kind === "command" && file !== undefined) {
+      void file.note({ index: handler.index, name: handler.name });
+      hint = skipHint(handler.index, file);
+    }
+    context.notice({ kind: "handler-stalled", message: `${this.fault}, and all calls wait for it. ${CAUSE}. ${hint}` });
+    if (this.#phase === "stopping") this.#abandon();
+  }
+
+  #finished(handler: Handler, ms: number): void {
+    if (handler.kind === "command") void this.file?.note(undefined);
+    const message = `${nameHandler(handler)} has finished after ${Math.round(ms / 1000)} s, and member ${this.context.id} goes on`;
+    this.context.notice({ kind: "slow-call", message });
+  }
+}

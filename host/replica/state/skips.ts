@@ -1,0 +1,53 @@
+/**
+ * The commands that an operator has skipped. The log cannot hold that decision, because no member gets past the command to read it. So it is in
+ * the member's record, and spreads in two ways: a snapshot brings the decisions up to its index, and peers tell each other the later ones
+ * (history/skip-exchange.ts).
+ */
+
+import type { MemberFacts, SkippedCommands } from "../../member/directory/record.js";
+import type { Entry } from "./entry.js";
+
+type Facts = Pick<MemberFacts, "skipped">;
+
+export class Skips {
+  /** @param record without `update`, it is only read */
+  constructor(private readonly record: { readonly facts: Facts; update?(change: Facts): Promise<void> }) {}
+
+  get all(): SkippedCommands | undefined {
+    return this.record.facts.skipped;
+  }
+
+  has({ seedLow }: Pick<Entry, "seedLow">, index: number): boolean {
+    return this.all?.[index] === seedLow;
+  }
+
+  add(commands: SkippedCommands): void {
+    this.#keep({ ...this.all, ...commands });
+  }
+
+  /** The field for the head of a snapshot. */
+  save(last: number): Facts {
+    const skipped = select(this.all, (index) => index <= last);
+    return skipped === undefined ? {} : { skipped };
+  }
+
+  /** A state may come from a member that has run a command which this member has skipped, or the reverse. */
+  load(last: number, { skipped }: Facts): void {
+    this.#keep({ ...skipped, ...select(this.all, (index) => index > last) });
+  }
+
+  /** A write that fails is made up for by the next one. */
+  #keep(commands: SkippedCommands): void {
+    const skipped = select(commands, () => true);
+    if (JSON.stringify(skipped) !== JSON.stringify(this.all)) this.record.update?.({ skipped }).catch(() => undefined);
+  }
+}
+
+/** @returns undefined if there are none */
+function select(
+  commands: SkippedCommands | undefined,
+  isWanted: (index: number) => boolean,
+): SkippedCommands | undefined {
+  const wanted = Object.entries(commands ?? {}).filter(([index]) => isWanted(Number(index)));
+  return wanted.length === 0 ? undefined : Object.fromEntries(wanted);
+}
