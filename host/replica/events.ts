@@ -53,6 +53,7 @@ export type ReplicaNoticeKind =
   | "leader-stuck"
   | "commands-withdrawn"
   | "programs-differ"
+  | "sources-differ"
   | "previous-differs"
   | "history-replayed"
   | "not-migrated"

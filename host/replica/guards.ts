@@ -102,7 +102,7 @@ export class ProgramGuards {
 
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
   get misfit(): string | undefined {
-    return this.stuck.fault ?? this.schema.fault ?? this.missingNames.fault;
+    return this.stuck.fault ?? this.previous.misfit ?? this.schema.fault ?? this.missingNames.fault;
   }
 
   start(): void {

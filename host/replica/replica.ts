@@ -357,7 +357,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         followsSnapshots: (bytes) => followsSnapshots(store, bytes, compare),
         explain: () => this.#guards.edits.explain(),
         trusted: () => this.#guards.previous.deployedMembers(),
-        method: () => this.#context.interpreter.versions.machine.digest?.method ?? "",
+        method: () => this.#context.interpreter.versions.comparisonMethod,
       },
       onNotice: (notice) => {
         this.#lifecycle.noticed(notice);

@@ -129,6 +129,10 @@ export function isEntry(bytes: Uint8Array): boolean {
   return bytes[0] === MARK && bytes.length >= HEADER_BYTES;
 }
 
+export function isActivation(bytes: Uint8Array): boolean {
+  return isEntry(bytes) && bytes[KIND] === EntryKind.ACTIVATE;
+}
+
 /** @throws {Error} if the entry has a later format */
 export function decodeEntry(bytes: Uint8Array): Entry {
   if (bytes[1] !== FORMAT && !hasCaller(bytes))

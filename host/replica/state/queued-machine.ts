@@ -10,6 +10,7 @@ import type { MaybePromise, StateStore } from "../../machine/machine.js";
 import type { EntryPosition, MakesRoom, QueuesWork, SnapshotSink, StateMachine } from "../../traits/machine.js";
 import { Batches, type QueuedEntry } from "./batches.js";
 import { ClusterVersion } from "./cluster-version.js";
+import { isActivation } from "./entry.js";
 import type { Interpreter } from "./interpreter.js";
 
 /** Entries in one item of the queue, and so in one transaction of a durable store. */
@@ -55,6 +56,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   backlog: Promise<void> | undefined;
   /** Runs once, before the next entry. */
   beforeEntries: Task | undefined;
+  /** Runs before each activation. */
+  beforeActivation: Task | undefined;
   tracer: EntryTracer | undefined;
   readonly #options: QueuedMachineOptions;
   readonly #batches: Batches;
@@ -70,6 +73,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #restoration: BytePipe | undefined;
   /** For each stream that has not ended, the function that abandons it. */
   readonly #streams = new Set<() => void>();
+  /** Those of them that have had their turn in the queue. */
+  readonly #readers = new Set<() => void>();
 
   constructor(options: QueuedMachineOptions) {
     this.#options = options;
@@ -79,6 +84,11 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Whether a snapshot or a comparison reads the state, or waits to do so. */
   get isStreaming(): boolean {
     return this.#streams.size > 0;
+  }
+
+  /** Whether a stream has begun to read. It ends without the queue, so a task may wait for that. */
+  get isReading(): boolean {
+    return this.#readers.size > 0;
   }
 
   get isSealed(): boolean {
@@ -98,6 +108,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     if (this.#isClosed || this.isSealed) return;
     if (this.beforeEntries !== undefined) this.#push(this.beforeEntries);
     this.beforeEntries = undefined;
+    if (this.beforeActivation !== undefined && isActivation(bytes)) this.#push(this.beforeActivation);
     const tracer = this.tracer?.covers(index) === true ? this.tracer : undefined;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
     if (isIdle && tracer === undefined && this.#applyAtOnce(bytes, index)) return;
@@ -188,9 +199,8 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** With an error, the member takes no part in this comparison. */
   async *#readComparedState(resume: () => void): AsyncGenerator<Uint8Array> {
     const { interpreter, onDigestError, store } = this.#options;
-    const { clusterVersion, machine, version } = interpreter.versions;
+    const { clusterVersion, machine } = interpreter.versions;
     const isDurable = store.durability !== undefined;
-    if (machine.version !== version) throw new Abandoned("this version stands in for another");
     if (machine.isDurable === true && machine.digest === undefined) throw new Abandoned("this version has no digest");
     if (interpreter.isAhead) throw new Abandoned("the store is still ahead of the log");
     // A database may not allow a query beside the statements of a snapshot.
@@ -210,11 +220,13 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   #stream(read: (resume: () => void) => AsyncIterable<Uint8Array> | Uint8Array[]): AsyncIterableIterator<Uint8Array> {
     const [dequeued, pause] = [deferred(), deferred()];
     this.#push(() => {
+      if (this.#streams.has(close)) this.#readers.add(close);
       dequeued.resolve();
       return pause.promise;
     });
     const end = () => {
       this.#streams.delete(close);
+      this.#readers.delete(close);
       pause.resolve();
     };
     const { isSealed } = this;

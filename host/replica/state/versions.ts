@@ -125,6 +125,12 @@ export class Versions {
     return this.#version > 0 && this.#machine.version > this.#version && this.#machine.migrate !== undefined;
   }
 
+  /** See `ComparisonPolicy.method`. Code that stands in for the active version has its own shape of state, and its own digest. */
+  get comparisonMethod(): string {
+    const { digest, version } = this.#machine;
+    return `${version === this.#version ? "" : `version ${version} `}${digest?.method ?? ""}`;
+  }
+
   /** Whether the activation of a version would run a migration on this member. */
   migratesTo(target: number): boolean {
     const from = this.#machine.version;

@@ -1,5 +1,5 @@
 /**
- * The leader has the members' states compared before it activates a version. A wrong `previous` may change a state and no outcome, and the
+ * The leader has the members' states compared before it activates a version. A wrong or missing `previous` may change a state and no outcome, and the
  * next regular comparison would come too late. All members run the same code by now, so equal states stay equal, and commands need not wait.
  */
 
@@ -22,8 +22,8 @@ export class FinalComparison {
 
   get isDue(): boolean {
     const { interpreter, machine, peers } = this.context;
-    const runsPrevious = interpreter.versions.machine.version < machine.version;
-    return runsPrevious && peers().length > 0 && (this.#roundsLeft > 0 || this.#loads !== this.#presentLoads());
+    const isUpgrade = interpreter.versions.version < machine.version;
+    return isUpgrade && peers().length > 0 && (this.#roundsLeft > 0 || this.#loads !== this.#presentLoads());
   }
 
   /** A difference shows in the node's health. */

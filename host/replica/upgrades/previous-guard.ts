@@ -15,7 +15,7 @@ import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { ProgramContext } from "../context.js";
+import { nameCommands, type ProgramContext } from "../context.js";
 import type { StateRecovery } from "../history/state-recovery.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
@@ -37,6 +37,8 @@ export class PreviousGuard {
   #since: number;
   #state: State;
   #isTransferring = false;
+  #hasCaughtUp = false;
+  #reportedMisfit: string | undefined;
 
   constructor(
     private readonly context: ProgramContext,
@@ -58,6 +60,19 @@ export class PreviousGuard {
     const cause = `member ${this.context.id} has run a previous that is not the deployed program`;
     if (this.#state === "healing") return `${cause}, and waits for the state of another member`;
     return `${cause}, and serves no calls: restart it with the deployed program, or with a corrected previous`;
+  }
+
+  /** Why this member is not ready, although its state is sound: it could apply these commands only by copying the state of a peer. */
+  get misfit(): string | undefined {
+    const { id, interpreter } = this.context;
+    if (!this.#hasCaughtUp || this.previousSince === undefined || interpreter.versions.lacksCode) return undefined;
+    const { active, machine } = interpreter.versions;
+    const missing = active.commands.filter((name) => !Object.hasOwn(machine.commands, name));
+    if (missing.length === 0) return undefined;
+    return (
+      `the previous of member ${id} lacks ${nameCommands(missing)}, which the cluster runs under version ${active.version}. ` +
+      "Go back to the deployed program on this member, or give a copy of that program as previous"
+    );
   }
 
   /** While this member runs `previous`, the index after which that code has computed its outcomes. */
@@ -94,6 +109,8 @@ export class PreviousGuard {
 
   /** The member has caught up after its start. A roll-out goes on once it is ready, so the commands that it has missed are compared first. */
   async caughtUp(): Promise<void> {
+    this.#hasCaughtUp = true;
+    this.#reportMisfit();
     if (this.#ranPrevious(this.context.interpreter.changedAt)) await this.options.monitor.compareAll();
   }
 
@@ -115,6 +132,7 @@ export class PreviousGuard {
   check(): void {
     const { interpreter, node } = this.context;
     this.noteActivation(interpreter.index);
+    this.#reportMisfit();
     const index = node.differedAt;
     if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)
       this.#condemn(`its state differs at index ${index}`);
@@ -125,6 +143,13 @@ export class PreviousGuard {
   get #isDeployed(): boolean {
     const { interpreter, machine, record } = this.context;
     return [1, interpreter.versions.version, record.facts.activation?.version].includes(machine.version);
+  }
+
+  #reportMisfit(): void {
+    const message = this.misfit;
+    if (message !== undefined && message !== this.#reportedMisfit)
+      this.context.notice({ kind: "previous-differs", message });
+    this.#reportedMisfit = message;
   }
 
   #ranPrevious(index: number): boolean {

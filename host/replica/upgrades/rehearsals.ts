@@ -2,14 +2,15 @@
  * Each member tries a migration on its own state, with its own program, before the leader activates the version.
  *
  *   untried    the next request runs the migration
- *   passed     on the state as of one index. When the state changes, it is untried again
+ *   passed     later commands do not void that, or members that differ in speed would never have passed at the same time
  *   failed     requests fail at once until a time, because commands may repair the data
- *   given up   the migration has passed, and then failed at its activation. This program rehearses no more
+ *   given up   the migration passes its rehearsal, and fails at its activation. This program rehearses no more
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
+import { RollbackError } from "../../machine/durable-store.js";
 import type { Undo } from "../../machine/machine.js";
 import { ask, serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -21,13 +22,14 @@ import type { SchemaGuard } from "./schema-guard.js";
 /** A failed migration is tried again after this many election timeouts, or this many times its duration. */
 const RETRY_TIMEOUTS = 5;
 const IDLE_PER_COST = 100;
-/** Election timeouts for which a rehearsal stays {@link Rehearsals.isFresh}. */
-const FRESH_TIMEOUTS = 5;
-const MAX_ALLOWANCE = 16;
+/** Election timeouts for which one attempt of the leader waits for the other members. */
+const ATTEMPT_TIMEOUTS = 2;
+/** Each failed activation stays in the members' records. */
+const MAX_FAILED_ACTIVATIONS = 3;
 
 interface Request {
   readonly version: number;
-  /** The end of the leader's log. */
+  /** The rehearsal needs a state that has at least the entries up to here. */
   readonly index: number;
 }
 
@@ -36,11 +38,8 @@ type Verdict = "passed" | "failed" | "behind";
 interface Passed {
   readonly name: "passed";
   readonly version: number;
-  /** See `Interpreter.changedAt`. */
+  /** `Interpreter.changedAt` at the rehearsal. */
   readonly changedAt: number;
-  /** Brings back the state that the rehearsal had. */
-  readonly undo: Undo | undefined;
-  readonly freshUntil: number;
 }
 
 type State =
@@ -63,10 +62,9 @@ export class Rehearsals {
   #lastProblem = "";
   /** The ms that the last rehearsal took. */
   #cost = 0;
-  /** Peers get this many times the cost and an election timeout. It doubles while that is too little. */
-  #allowance = 1;
-  /** As the leader, this member has waited for peers in vain, and lets commands run until then. Its own pass stays valid. */
-  #pausedUntil = Number.NEGATIVE_INFINITY;
+  #failedActivations = 0;
+  /** Brings back the state as of one `Interpreter.changedAt`. */
+  #savepoint: { readonly changedAt: number; readonly undo: Undo | undefined } | undefined;
 
   constructor(
     context: ProgramContext,
@@ -78,45 +76,36 @@ export class Rehearsals {
 
   get isBackingOff(): boolean {
     const [state, now] = [this.#state, this.#context.runtime.now()];
-    return state.name === "given up" || (state.name === "failed" && now < state.until) || now < this.#pausedUntil;
-  }
-
-  /**
-   * Whether a rehearsal has just passed. A long one blocks all members and causes an election. The next leader then takes no commands before it
-   * has tried to activate, because they would make another rehearsal necessary.
-   */
-  get isFresh(): boolean {
-    const passed = this.#validPass();
-    return passed !== undefined && this.#context.runtime.now() < passed.freshUntil;
-  }
-
-  expire(): void {
-    if (this.#state.name === "passed") this.#enter({ ...this.#state, freshUntil: Number.NEGATIVE_INFINITY });
+    return state.name === "given up" || (state.name === "failed" && now < state.until);
   }
 
   /** Frees the copy of a state that has changed since. */
   forgetStale(): void {
-    if (this.#state.name === "passed" && this.#validPass() === undefined) this.#enter({ name: "untried" });
+    if (this.#savepoint?.changedAt !== this.#context.interpreter.changedAt) this.#savepoint = undefined;
   }
 
   /**
-   * After a failure at the activation: brings back the state that the rehearsal had.
-   * @returns false if this process has not rehearsed on that state
+   * After a failure at the activation: brings back the state from before the migration.
+   * @returns false if this process has not rehearsed, or its store cannot go back
    */
   async restoreState(): Promise<boolean> {
-    const undo = this.#validPass()?.undo;
-    this.#enter({ name: "given up" });
+    this.forgetStale();
+    const [state, undo] = [this.#state, this.#savepoint?.undo];
+    // The next rehearsal can find the cause only if it lies in the commands since the last one.
+    const hasOtherData = state.name === "passed" && state.changedAt !== this.#context.interpreter.changedAt;
+    if (hasOtherData && ++this.#failedActivations < MAX_FAILED_ACTIVATIONS) this.#backOff();
+    else this.#enter({ name: "given up" });
+    this.#savepoint = undefined;
     await undo?.();
     return undo !== undefined;
   }
 
-  /** Whether the migration works on all members. The log must not grow meanwhile. */
-  async passEverywhere(request: Request, signal: AbortSignal): Promise<boolean> {
+  /** Asks all members to rehearse. One that is "behind" may still be at it, and keeps its result for the next attempt. */
+  async attempt(request: Request, signal: AbortSignal): Promise<Verdict> {
     const { electionTimeout, heartbeat, id, peers, runtime } = this.#context;
-    const begun = runtime.now();
-    const hasTime = () => runtime.now() < begun + this.#cost + this.#allowance * (this.#cost + 2 * electionTimeout);
+    const end = runtime.now() + ATTEMPT_TIMEOUTS * electionTimeout;
     const verdictOf = async (member: NodeId): Promise<Verdict> => {
-      while (!signal.aborted && hasTime()) {
+      while (!signal.aborted && runtime.now() < end) {
         const verdict = await (member === id
           ? this.#rehearse(request)
           : ask<Verdict>(this.#context, member, RequestKind.REHEARSE, request));
@@ -126,12 +115,8 @@ export class Rehearsals {
       return "behind";
     };
     const verdicts = await Promise.all([...peers(), id].map(verdictOf));
-    if (verdicts.includes("behind") && !signal.aborted) {
-      this.#allowance = Math.min(2 * this.#allowance, MAX_ALLOWANCE);
-      // Commands get at least as much time as they have waited.
-      this.#pausedUntil = Math.max(this.#pausedUntil, 2 * runtime.now() - begun);
-    }
-    return verdicts.every((verdict) => verdict === "passed");
+    if (verdicts.every((verdict) => verdict === "passed")) return "passed";
+    return verdicts.includes("failed") ? "failed" : "behind";
   }
 
   reportFailure(message: string): void {
@@ -147,43 +132,75 @@ export class Rehearsals {
     this.#state = next;
   }
 
-  #validPass(): Passed | undefined {
-    const state = this.#state;
-    return state.name === "passed" && state.changedAt === this.#context.interpreter.changedAt ? state : undefined;
+  #hasPassed(version: number): boolean {
+    return this.#state.name === "passed" && this.#state.version === version;
+  }
+
+  #backOff(): void {
+    const { electionTimeout, runtime } = this.#context;
+    const until = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
+    this.#enter({ name: "failed", until });
   }
 
   async #rehearse({ index, version }: Request): Promise<Verdict> {
-    const { node, queue, store } = this.#context;
+    const { node, queue } = this.#context;
     let verdict: Verdict = "behind";
     if (node.status.applied < index) return verdict;
     if (!(await this.options.agrees())) return "failed";
+    if (this.#hasPassed(version)) return "passed";
     await queue.exclusively(async () => {
-      // Such a store is restored afterwards, which would end a stream.
-      if (queue.isStreaming && store.durability !== undefined && store.durability.isolation === undefined) return;
-      verdict = await this.#migrate(version);
+      if (!(queue.isStreaming && this.#endsStreams)) verdict = await this.#migrate(version);
     });
     return verdict;
   }
 
+  /** Whether the store is restored after a rehearsal, which would end a stream. */
+  get #endsStreams(): boolean {
+    const { durability } = this.#context.store;
+    return durability !== undefined && durability.isolation === undefined;
+  }
+
   async #migrate(version: number): Promise<Verdict> {
-    const { electionTimeout, id, interpreter, runtime } = this.#context;
+    const { id, interpreter, queue, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
-    if (this.#validPass()?.version === version) return "passed";
+    if (this.#hasPassed(version)) return "passed";
     if (this.isBackingOff) return "failed";
     const begun = runtime.now();
     const result = await this.options.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
     if (typeof result !== "string") {
-      const freshUntil = runtime.now() + FRESH_TIMEOUTS * electionTimeout;
-      this.#enter({ name: "passed", version, changedAt, undo: result, freshUntil });
+      this.#enter({ name: "passed", version, changedAt });
+      this.#savepoint = { changedAt, undo: result };
+      queue.beforeActivation = () => this.#renewSavepoint();
       return "passed";
     }
-    const until = runtime.now() + Math.max(RETRY_TIMEOUTS * electionTimeout, IDLE_PER_COST * this.#cost);
-    this.#enter({ name: "failed", until });
+    this.#backOff();
     const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
     if (result !== this.#lastProblem) this.reportFailure(message);
     this.#lastProblem = result;
     return "failed";
+  }
+
+  /** Runs in the machine's queue before an activation, whose migration may fail on data that came after the rehearsal. */
+  async #renewSavepoint(): Promise<void> {
+    const { heartbeat, interpreter, queue, runtime, signal, store } = this.#context;
+    const { changedAt, versions } = interpreter;
+    if (this.#state.name !== "passed" || !versions.migratesTo(this.#state.version)) return;
+    this.forgetStale();
+    if (this.#savepoint !== undefined) return;
+    if (store.durability?.isolation !== undefined) {
+      // Its transaction undoes a migration that fails.
+      this.#savepoint = { changedAt, undo: async () => undefined };
+      return;
+    }
+    while (this.#endsStreams && queue.isReading && !signal.aborted) await sleep(runtime, heartbeat, signal);
+    if (signal.aborted) return;
+    try {
+      this.#savepoint = { changedAt, undo: await store.rehearse?.(() => undefined) };
+    } catch (error) {
+      // The migration will probably pass. If it does not, this member stops.
+      if (error instanceof RollbackError) throw error;
+    }
   }
 }
 

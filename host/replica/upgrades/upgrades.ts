@@ -7,7 +7,8 @@
  *   rehearsing   has all members try the migration       no                              idle, activating
  *   activating   waits until its entry is applied        unless it follows a rehearsal   idle
  *
- * Each term begins idle.
+ * Each term begins idle. The leader holds commands so that a quick migration meets exactly the state that it was rehearsed on. If the members
+ * need longer than one attempt, the later attempts let commands run.
  */
 
 import { invariant } from "../../base/invariant.js";
@@ -44,6 +45,8 @@ export class Upgrades {
   /** The state, with the signal of the term that has set it. The work of an earlier term may still be ending. */
   #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
   #lastWait = "";
+  /** The index that the members were asked to rehearse on, in an attempt that has ended before they did. */
+  #slowRehearsal: number | undefined;
 
   constructor(context: ProgramContext, options: UpgradesOptions) {
     this.#context = context;
@@ -52,11 +55,9 @@ export class Upgrades {
     this.#comparison = new FinalComparison(context, options.monitor);
   }
 
-  /** A migration must meet exactly the state that it was rehearsed on. */
   get holdsCommands(): boolean {
     const state = this.#state;
-    const isHolding = state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
-    return isHolding || this.#options.rehearsals.isFresh;
+    return state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
   }
 
   /** The work of a leader that has caught up, before it counts as ready. */
@@ -144,16 +145,13 @@ export class Upgrades {
   }
 
   async #step(signal: AbortSignal): Promise<void> {
-    const { monitor, rehearsals } = this.#options;
+    const { monitor } = this.#options;
     await this.#withdraw(signal);
-    // An earlier leader has compared the states before its rehearsal.
-    const mustCompare = () => this.#comparison.isDue && !rehearsals.isFresh;
-    if (this.#canActivate() && mustCompare()) await this.#comparison.run(signal);
+    if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);
     // A member may have gone back since its last status.
-    if (this.#canRaise() || this.#canActivate() || rehearsals.isFresh) await monitor.round();
+    if (this.#canRaise() || this.#canActivate()) await monitor.round();
     if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
-    if (this.#canActivate() && !mustCompare()) await this.#upgrade(signal);
-    if (!signal.aborted) rehearsals.expire();
+    if (this.#canActivate() && !this.#comparison.isDue) await this.#upgrade(signal);
   }
 
   async #withdraw(signal: AbortSignal): Promise<void> {
@@ -166,20 +164,18 @@ export class Upgrades {
   }
 
   async #upgrade(signal: AbortSignal): Promise<void> {
-    const { interpreter, node, peers } = this.#context;
+    const { interpreter, node } = this.#context;
     const { versions } = interpreter;
     const { version } = this.#release;
     if (version === versions.version || versions.clusterVersion < ClusterVersion.V0_3)
       return this.#activate(this.#release, signal);
-    const index = node.status.lastIndex;
-    let isOutdated = false;
-    await this.#within({ name: "rehearsing" }, signal, async () => {
-      if (!(await this.#options.rehearsals.passEverywhere({ version, index }, signal))) return;
-      isOutdated = node.status.lastIndex !== index;
-      if (!isOutdated) await this.#activate(this.#release, signal);
-    });
-    // The leader has appended an entry of its own. A lone member's start waits for this attempt, and not for the next.
-    if (isOutdated && peers().length === 0) await this.#upgrade(signal);
+    const index = this.#slowRehearsal ?? node.status.lastIndex;
+    const attempt = async () => {
+      const verdict = await this.#options.rehearsals.attempt({ version, index }, signal);
+      this.#slowRehearsal = verdict === "behind" ? index : undefined;
+      if (verdict === "passed") await this.#activate(this.#release, signal);
+    };
+    await (this.#slowRehearsal === undefined ? this.#within({ name: "rehearsing" }, signal, attempt) : attempt());
   }
 
   #canRaise(): boolean {

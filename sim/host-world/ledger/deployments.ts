@@ -57,12 +57,15 @@ export class Deployments {
     const next = { ...world.code, version: world.code.version + 1 };
     world.faults.count("deploy", () => `version ${next.version} is deployed, first with a migration that fails`);
     const isMigrationFlaky = this.random.oneIn(2);
-    await this.#roll(world.members, { ...next, isMigrationFlaky, isMigrationBroken: !isMigrationFlaky });
+    const isMigrationSlow = this.random.oneIn(2);
+    const failing = isMigrationFlaky ? { isMigrationFlaky, isMigrationSlow } : { isMigrationBroken: true };
+    await this.#roll(world.members, { ...next, ...failing });
     await world.sleep(TRIAL_MS);
     // A flaky migration may have passed on a member that restarted.
     if (!isMigrationFlaky) await this.#roll([host], world.code);
-    await this.#finish(next);
+    await this.#finish({ ...next, isMigrationSlow });
     while (world.members.some(({ up }) => up?.version !== next.version)) await world.sleep(POLL_MS);
+    world.code = next;
     world.probe("migrations corrected");
   }
 

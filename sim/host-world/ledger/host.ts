@@ -16,6 +16,8 @@ import { durableLedger, type LedgerCode, type LedgerFile, plainLedger } from "./
 import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
+const MICROSECONDS = 1000;
+
 export interface LedgerContext extends ReplicaContext, DialContext {
   readonly settings: ReplicaContext["settings"] & LedgerSettings;
   readonly core: CoreModule;
@@ -61,6 +63,12 @@ export class LedgerHost extends ReplicaHost {
       hasTimer: world.settings.replicas.isApplication === true,
       hasCallers: world.settings.replicas.hasCarelessCaller === true,
       isEdited: (index: number) => index === this.#editedIndex,
+      onSlowMigration: (runs: number) => {
+        if (!isAlive()) return;
+        if (runs > 2 && !code.isMigrationFlaky)
+          world.violate("migrations", `member ${id} repeats a rehearsal that it has passed`);
+        this.pause(world.queue.now + (2 + 2 * (id % 3)) * world.settings.capacity.electionTimeout * MICROSECONDS);
+      },
     };
     return {
       machine: world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code),

@@ -30,6 +30,10 @@ export interface LedgerCode {
   readonly isMigrationBroken?: boolean;
   /** The same in every second call of a process, so that it passes a rehearsal. */
   readonly isMigrationFlaky?: boolean;
+  /** Its migration blocks the process, each member for another time. */
+  readonly isMigrationSlow?: boolean;
+  /** @param runs how often this process has begun a slow migration */
+  onSlowMigration?(runs: number): void;
   readonly lacksPrevious?: boolean;
   /** From this index on, its `previous` is not the code that was deployed: it gives each length as text. */
   readonly previousWrongFrom?: number | undefined;
@@ -69,7 +73,9 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
   const due = { mark: ({ items }: Ledger) => ((items.length + 1) % MARK_PERIOD === 0 ? items.length : undefined) };
   let migrations = 0;
   const migrate = (old: unknown) => {
-    const fails = isMigrationBroken || (isMigrationFlaky && ++migrations % 2 === 0);
+    migrations++;
+    if (code.isMigrationSlow) code.onSlowMigration?.(migrations);
+    const fails = isMigrationBroken || (isMigrationFlaky && migrations % 2 === 0);
     if (!fails) return old as Ledger;
     (old as Ledger).items.length = 0;
     throw new Error("the migration is broken");
@@ -85,6 +91,7 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
           version: version - 1,
           isMigrationBroken: false,
           isMigrationFlaky: false,
+          isMigrationSlow: false,
           wrongFrom: code.previousWrongFrom,
           previousWrongFrom: undefined,
         }),

@@ -120,6 +120,14 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-undoes-commands-with-a-migration",
+    rule: "A migration that fails at its index keeps the commands since its rehearsal.",
+    file: "host/replica/upgrades/rehearsals.ts",
+    text: "if (this.#savepoint?.changedAt !== this.#context.interpreter.changedAt) this.#savepoint = undefined;",
+    instead: "",
+    tests: ["tests/host/replica/upgrades/slow-migrations.test.ts"],
+  },
+  {
     name: "replica-rehearses-on-the-state-itself",
     rule: "A rehearsal leaves the state as it was.",
     file: "host/machine/plain.ts",
@@ -147,8 +155,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-activates-without-a-comparison",
     rule: "The members' states are compared before a version is activated.",
     file: "host/replica/upgrades/upgrades.ts",
-    text: "this.#comparison.isDue && !rehearsals.isFresh",
-    instead: "this.#comparison.isDue && rehearsals.isFresh",
+    text: "if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);",
+    instead: "if (this.#canActivate()) return this.#upgrade(signal);",
     tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {

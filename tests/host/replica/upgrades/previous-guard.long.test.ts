@@ -174,3 +174,32 @@ it("a member that waits for a state stops cleanly, and heals when a peer returns
   for (const id of [2, 3]) await cluster.start(deployed, id);
   await expectHealed(cluster, "a,b");
 });
+
+it("a previous that lacks an active command keeps its member from becoming ready", async () => {
+  const cluster = await withRow();
+  await cluster.stop(1);
+  await cluster.start({ ...right, previous: { ...deployed, commands: {} } }, 1);
+  await cluster.until(() => cluster.member(1).isReady || cluster.told.includes('member 1 lacks command "add"'));
+  await cluster.sleep(1000);
+  expect(readiness(cluster)).toEqual([false, true, true]);
+  expect(cluster.member(1).unreadyReason).toContain('lacks command "add"');
+  expect(cluster.told.match(/lacks command/g)).toHaveLength(1);
+  await cluster.roll(right, 1, 2, 3);
+  await expectHealed(cluster, "a");
+  expect(cluster.versions).toEqual([2, 2, 2]);
+});
+
+it.each([undefined, (old: unknown) => old])(
+  "a version without previous is not activated while the states differ (migrate: %s)",
+  async (migrate) => {
+    const cluster = await withRow();
+    const shouting = shopWith(({ rows }, row) => rows.push(row.toUpperCase()), { version: 2 });
+    for (const id of cluster.ids) {
+      if (id === 3) await cluster.command(3, "add", "b");
+      await cluster.roll({ ...shouting, ...(migrate && { migrate }) }, id);
+    }
+    await cluster.sleep(3000);
+    expect(cluster.versions).toEqual([1, 1, 1]);
+    expect(cluster.told).toContain("version 2 waits, because members differ");
+  },
+);

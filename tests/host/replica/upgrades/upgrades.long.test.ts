@@ -131,15 +131,15 @@ it("a lone member has its new version when it has started, although its identity
   onTestFinished(() => check.mockRestore());
   await cluster.start(v1, 1);
   await cluster.stop(1);
-  const { passEverywhere } = Rehearsals.prototype;
-  const slow = vi.spyOn(Rehearsals.prototype, "passEverywhere");
+  const { attempt } = Rehearsals.prototype;
+  const slow = vi.spyOn(Rehearsals.prototype, "attempt");
   onTestFinished(() => slow.mockRestore());
   slow.mockImplementationOnce(async function (this: Rehearsals, ...args) {
     const monitor = check.mock.contexts.at(-1) as IdentityMonitor;
     check.mockRestore();
     monitor.check();
     await sleep(cluster.runtime, 50);
-    return passEverywhere.apply(this, args);
+    return attempt.apply(this, args);
   });
   expect(await cluster.settle(cluster.open(corrected, 1).then(({ version }) => version))).toBe(2);
 });
