@@ -1,6 +1,6 @@
 /** The parsing of flag values, and its errors. */
 
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { InvalidArgumentError } from "#included/commander";
 import {
   address,
@@ -114,9 +114,17 @@ describe("addresses and members", () => {
 });
 
 test("a file's name in a command that is printed can be copied into a shell", () => {
+  const platform = vi.spyOn(process, "platform", "get").mockReturnValue("linux");
+  onTestFinished(() => platform.mockRestore());
   expect(shellWord("../n1/a-b_c.trace")).toBe("../n1/a-b_c.trace");
   expect(shellWord("it's n1")).toBe("'it'\\''s n1'");
   expect(shellWord("$(x)")).toBe("'$(x)'");
+  platform.mockReturnValue("win32");
+  expect(shellWord("../n1/a-b_c.trace")).toBe("../n1/a-b_c.trace");
+  for (const word of ["C:\\Users\\José", "it's & more", "usual,crash:10", "@home", ""]) {
+    expect(shellWord(word)).toBe(`"${word}"`);
+  }
+  expect(shellWord("my data\\")).toBe('"my data\\\\"');
 });
 
 test("log levels", () => {
