@@ -17,13 +17,15 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
+        node: [26]
+        include: [{ os: ubuntu-latest, node: 20 }]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: ${{ matrix.node }}
       - run: npm test -- --portable
 
   # Together, these jobs run the parts of .ci/run that the job above does not. Once a week, they run the last tier.
@@ -37,10 +39,13 @@ jobs:
           - { parts: firmware vitest --shard=3/3, weekly: spec }
           - { parts: firmware firmware-c fuzz-targets guide upgrade }
           - { parts: campaign, weekly: etcd kubernetes windows frameworks }
-          - { parts: runtimes package reference explorer }
+          - { parts: runtimes package reference explorer, weekly: wine arm64 power-cuts }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
-    container: rust:1-bookworm
+    container:
+      image: rust:1-bookworm
+      # The weekly power cuts mount a file system.
+      options: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--privileged --volume /dev:/dev' || '--init' }}
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
@@ -50,6 +55,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v4
         with:
+          # The oldest Node that is supported. The part `runtimes` starts the newer ones from it.
           node-version: 20
       - uses: mamba-org/setup-micromamba@v2
       - run: npm test -- --long ${{ matrix.parts }}

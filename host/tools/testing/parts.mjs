@@ -3,7 +3,8 @@
  * them. Under CI that is a failure.
  */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
@@ -211,8 +212,8 @@ async function upgradeIsMissing() {
 
 /** @returns {Promise<Tally>} */
 async function runUpgrade(/** @type {Tier} */ tier) {
-  const { buildPreviousRelease } = await import("./previous-release.mjs");
-  await buildPreviousRelease();
+  const { buildEarlierReleases } = await import("./previous-release.mjs");
+  await buildEarlierReleases(tier);
   return runWithBoards(tier, "tests/e2e/upgrade/vitest.config.ts");
 }
 
@@ -272,7 +273,7 @@ async function runCampaign(/** @type {Tier} */ tier) {
     const isWhole = new RegExp(`\\b${runs} runs\\b`).test(output);
     return verdict(status === 0 && isWhole, isWhole ? output : `it did not come to its ${runs} runs:\n${output}`);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -287,6 +288,24 @@ async function runPackageSmoke() {
 async function writeReference() {
   const { status, output } = await runNode("node_modules/typedoc/bin/typedoc", [], { capture: true });
   return verdict(status === 0, output);
+}
+
+/**
+ * A part with one file of tests/e2e/systems/.
+ * @param {string} name
+ * @param {string} title
+ * @param {"missingForWine" | "missingForArm64" | "missingForPowerCuts"} missing
+ * @returns {Part}
+ */
+function systemPart(name, title, missing) {
+  return {
+    name,
+    tier: "all",
+    title,
+    cores: 2,
+    missing: async () => (await import("./systems.mjs"))[missing](),
+    run: (tier) => runVitest(tier, "--config", "tests/e2e/systems/vitest.config.ts", `${name}.test.ts`),
+  };
 }
 
 /**
@@ -379,6 +398,9 @@ export const PARTS = [
     missing: etcdClientsAreMissing,
     run: runEtcdClients,
   },
+  systemPart("wine", "Node for Windows, under Wine", "missingForWine"),
+  systemPart("arm64", "a cluster with a member on arm64, under QEMU", "missingForArm64"),
+  systemPart("power-cuts", "power cuts of a real file system", "missingForPowerCuts"),
   {
     name: "windows",
     tier: "all",

@@ -1,34 +1,46 @@
-/** Builds the previous release from this repository's history, for the tests of rolling upgrades. */
+/** Builds earlier releases from this repository's history, for the tests of rolling upgrades. */
 
-import { existsSync, mkdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { progress, ROOT, run } from "../process.mjs";
+import { includes } from "./tiers.mjs";
 
-/** Release 0.4.0. */
-const COMMIT = "771052a5";
-/** A built clone of another release, to test in its place. */
+/** The previous release comes first. Only the last tier takes the others. */
+const RELEASES = [
+  { name: "0.5.0", commit: "33ef5370" },
+  { name: "0.4.0", commit: "771052a5" },
+];
+/** A built clone of another release, to test in their place. */
 const OTHER = process.env["METALRAFT_EARLIER"];
 
-export const PREVIOUS_RELEASE = OTHER ?? join(ROOT, "build/releases", COMMIT);
-/** Its firmware as a process, which is built last. */
-export const PREVIOUS_BOARD = join(PREVIOUS_RELEASE, "build/firmware/posix-fast/metalraft-node");
+/** A release's firmware as a process, which is built last. */
+export const BOARD = "build/firmware/posix-fast/metalraft-node";
 
-/** The command line that fetches the release; undefined if this clone has it. */
+/** The releases from which a run of this tier upgrades. */
+export function earlierReleases(/** @type {string} */ tier) {
+  if (OTHER !== undefined) return [{ name: OTHER, commit: undefined, directory: OTHER }];
+  const releases = includes(tier, "all") ? RELEASES : RELEASES.slice(0, 1);
+  return releases.map((release) => ({ ...release, directory: join(ROOT, "build/releases", release.commit) }));
+}
+
+/** The command line that fetches the releases; undefined if this clone has them. */
 export async function missing() {
-  const { status } = await run("git", ["cat-file", "-e", `${COMMIT}^{commit}`], { capture: true });
+  const { status } = await run("git", ["cat-file", "-e", `${RELEASES.at(-1)?.commit}^{commit}`], { capture: true });
   return status === 0 || OTHER !== undefined ? undefined : "git fetch --unshallow";
 }
 
-export async function buildPreviousRelease() {
-  if (OTHER !== undefined || existsSync(PREVIOUS_BOARD)) return;
-  progress(`building the release of commit ${COMMIT}`);
-  const archive = `${PREVIOUS_RELEASE}.tar`;
-  mkdirSync(PREVIOUS_RELEASE, { recursive: true });
-  await step(ROOT, "git", "archive", "--output", archive, COMMIT, ".", ":!biome.json");
-  await step(PREVIOUS_RELEASE, "tar", "-xf", archive);
-  rmSync(archive);
-  await step(PREVIOUS_RELEASE, process.execPath, "host/tools/run.mjs", "build");
-  await step(PREVIOUS_RELEASE, process.execPath, "host/tools/firmware.mjs", "posix-fast");
+export async function buildEarlierReleases(/** @type {string} */ tier) {
+  for (const { commit, directory, name } of earlierReleases(tier)) {
+    if (commit === undefined || existsSync(join(directory, BOARD))) continue;
+    progress(`building release ${name}`);
+    const archive = `${directory}.tar`;
+    mkdirSync(directory, { recursive: true });
+    await step(ROOT, "git", "archive", "--output", archive, commit, ".", ":!biome.json");
+    await step(directory, "tar", "-xf", archive);
+    unlinkSync(archive);
+    await step(directory, process.execPath, "host/tools/run.mjs", "build");
+    await step(directory, process.execPath, "host/tools/firmware.mjs", "posix-fast");
+  }
 }
 
 /**

@@ -35,13 +35,14 @@ export const QUICK_FILES = [
 /** The files of vitest's main suite that run only from the long tier on. */
 export const LONG_FILES = ["tests/**/*.long.test.ts", "tests/{e2e,firmware}/**", "tests/sim/{host-world,real-time}/**"];
 
-/** The directories outside vitest's main suite, by the part that runs each. */
+/** The directories outside vitest's main suite, by the parts that run each. */
 export const OWN_SUITES = {
   explorer: "tests/sim/explorer/browser",
   etcd: "tests/e2e/etcd",
   frameworks: "tests/e2e/frameworks",
   guide: "tests/e2e/guide",
   kubernetes: "tests/e2e/kubernetes",
+  "wine arm64 power-cuts": "tests/e2e/systems",
   upgrade: "tests/e2e/upgrade",
   runtimes: "tests/runtimes",
 };

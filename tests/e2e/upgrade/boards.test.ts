@@ -7,7 +7,7 @@ import { describe, expect, it } from "vitest";
 import { byExtent } from "../../support/extent.js";
 import { type Kind, ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
 import { Kept } from "../../support/processes/kept.js";
-import { OLDER } from "./older.js";
+import { RELEASES } from "./older.js";
 
 const ALL = [1, 2, 3];
 const KINDS: Kind[][] = [
@@ -49,17 +49,17 @@ async function plan({ isEncrypted, kinds }: (typeof CASES)[number]) {
 }
 
 describe.each(CASES)("$kinds, encrypted: $isEncrypted", (one) => {
-  it("upgrade node by node, go back, and keep their identity", async () => {
+  it.each(RELEASES)("upgrade from $name node by node, go back, and keep their identity", async ({ older }) => {
     const { cluster, exercise, replace, start } = await plan(one);
-    await Promise.all(ALL.map((id) => start(id, OLDER)));
+    await Promise.all(ALL.map((id) => start(id, older)));
     await exercise();
     await replace(1);
     await replace(2);
-    await replace(1, OLDER);
+    await replace(1, older);
     await replace(3);
     await replace(1);
     const identity = await cluster.identity();
-    await replace(2, OLDER);
+    await replace(2, older);
     await replace(2);
     expect(await cluster.identity()).toBe(identity);
   });

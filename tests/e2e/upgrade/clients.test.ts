@@ -1,21 +1,22 @@
 /** The client of the previous release at a port of this one, and the other way round. */
 
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import * as client from "../../../host/client/replica/index.js";
 import * as library from "../../../host/index.js";
 import * as server from "../../../host/server/index.js";
-import { PREVIOUS_RELEASE } from "../../../host/tools/testing/previous-release.mjs";
+import { RELEASES } from "./older.js";
 
-const load = (path: string) => import(pathToFileURL(join(PREVIOUS_RELEASE, "dist/host", path, "index.js")).href);
 const PRESENT = { ...library, ...server, connect: client.connect };
-const PREVIOUS: typeof PRESENT = { ...(await load("")), ...(await load("server")), ...(await load("client/replica")) };
+const PAIRS: [title: string, caller: typeof PRESENT, callee: typeof PRESENT][] = [];
+for (const { load, name } of RELEASES) {
+  const older = { ...(await load("")), ...(await load("server")), ...(await load("client/replica")) };
+  PAIRS.push(
+    [`this client calls ${name}`, PRESENT, older],
+    [`the client of ${name} calls this release`, older, PRESENT],
+  );
+}
 
-test.each([
-  ["this client calls the previous release", PRESENT, PREVIOUS],
-  ["the previous client calls this release", PREVIOUS, PRESENT],
-])("%s, and its live queries resume at the other one's port", async (_, caller, callee) => {
+test.each(PAIRS)("%s, and its live queries resume at the other one's port", async (_, caller, callee) => {
   const serve = async ({ defineMachine, serveReplica, startReplica }: typeof PRESENT, count: number) => {
     const counter = defineMachine({
       name: "counter",

@@ -1,6 +1,15 @@
 import { join } from "node:path";
-import { PREVIOUS_BOARD, PREVIOUS_RELEASE } from "../../../host/tools/testing/previous-release.mjs";
-import type { StartOptions } from "../../support/processes/cluster.js";
+import { pathToFileURL } from "node:url";
+import { BOARD, earlierReleases } from "../../../host/tools/testing/previous-release.mjs";
+import { CURRENT_TIER } from "../../../host/tools/testing/tiers.mjs";
 
-/** Starts a server or a board of the previous release. */
-export const OLDER: StartOptions = { program: PREVIOUS_BOARD, script: join(PREVIOUS_RELEASE, "dist/host/cli/main.js") };
+/** The releases from which this run upgrades. */
+export const RELEASES = earlierReleases(CURRENT_TIER).map(({ directory, name }) => ({
+  name,
+  /** Whether a cluster that uses no new features can go back to it after its last member was upgraded. */
+  staysCompatible: name === "0.5.0",
+  /** Starts one of its servers or boards. */
+  older: { program: join(directory, BOARD), script: join(directory, "dist/host/cli/main.js") },
+  /** Imports the index of a directory below its `host/`. */
+  load: (path: string) => import(pathToFileURL(join(directory, "dist/host", path, "index.js")).href),
+}));

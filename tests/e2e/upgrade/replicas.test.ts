@@ -1,14 +1,12 @@
 /** Replicas of the previous release beside those of this one, over TCP. */
 
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 import * as present from "../../../host/index.js";
-import { PREVIOUS_RELEASE } from "../../../host/tools/testing/previous-release.mjs";
 import { eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import { freePort } from "../../support/processes/ports.js";
+import { RELEASES } from "./older.js";
 
-const previous: typeof present = await import(pathToFileURL(join(PREVIOUS_RELEASE, "dist/host/index.js")).href);
 const ALL = [1, 2, 3];
 const ALARMS = ["corrupt", "digest-failed", "damage-found"];
 
@@ -22,7 +20,8 @@ function startList({ defineMachine, startReplica }: typeof present, options: pre
   return startReplica(list, { ...options, timeout: 60_000, snapshot: { entries: 8 }, capacity: { keepEntries: 0 } });
 }
 
-test("replicas upgrade one by one, go back before the last, and keep every command", async () => {
+test.each(RELEASES)("replicas of $name upgrade, go back, and keep every command", async ({ load, staysCompatible }) => {
+  const previous: typeof present = await load("");
   const directory = temporaryDirectory();
   const members: Record<number, string> = {};
   for (const id of ALL) members[id] = `127.0.0.1:${await freePort()}`;
@@ -65,6 +64,7 @@ test("replicas upgrade one by one, go back before the last, and keep every comma
   await replace(3, present);
   await replace(1, present);
   await replace(2, present);
+  if (staysCompatible) await replace(3, previous);
   expect(await addOnce(1)).toBe(once + 1);
   expect(alarms).toEqual([]);
 });

@@ -3,33 +3,35 @@
 import { test } from "vitest";
 import { ServeCluster, type StartOptions } from "../../support/processes/cluster.js";
 import { Kept } from "../../support/processes/kept.js";
-import { OLDER } from "./older.js";
+import { RELEASES } from "./older.js";
 
 const ALL = [1, 2, 3];
 /** A member that was down needs a snapshot. */
 const SHORT_LOG = ["--snapshot-entries", "4", "--keep-entries", "0"];
 
-test("servers upgrade node by node, go back before the last, and keep every write", async () => {
+test.each(RELEASES)("servers of $name upgrade node by node, go back, and keep every write", async (release) => {
+  const { older, staysCompatible } = release;
   const cluster = await ServeCluster.growing(SHORT_LOG);
   const kept = new Kept(cluster);
   let writes = 0;
   const write = async () => {
     for (let n = 0; n < 10; n++) await kept.write(`key-${writes++}`, `${writes}`);
   };
-  const replace = async (id: number, signal: NodeJS.Signals, release: StartOptions = {}) => {
+  const replace = async (id: number, signal: NodeJS.Signals, options: StartOptions = {}) => {
     await cluster.end(id, signal);
     await write();
-    await cluster.start(id, { first: ALL, ...release });
+    await cluster.start(id, { first: ALL, ...options });
     await cluster.transfer(ALL, id);
     await write();
     await kept.expectOn(ALL);
   };
-  await Promise.all(ALL.map((id) => cluster.start(id, { first: ALL, ...OLDER })));
+  await Promise.all(ALL.map((id) => cluster.start(id, { first: ALL, ...older })));
   await write();
   await replace(1, "SIGTERM");
   await replace(2, "SIGKILL");
-  await replace(1, "SIGTERM", OLDER);
+  await replace(1, "SIGTERM", older);
   await replace(3, "SIGTERM");
   await replace(1, "SIGKILL");
   await replace(2, "SIGTERM");
+  if (staysCompatible) await replace(3, "SIGTERM", older);
 });

@@ -58,6 +58,8 @@ export interface CliOptions {
   readonly descriptors?: number;
   /** A script to run in place of the `metalraft` command. It gets no channel to this process. */
   readonly script?: string;
+  /** The command that runs Node, in place of the Node of this process. */
+  readonly node?: readonly string[];
   /** When it is killed at the latest; when the test ends unless stated. */
   readonly lifetime?: Lifetime;
 }
@@ -75,7 +77,7 @@ export class CliProcess {
     const { cwd, descriptors, fileBlocks, input = false, lifetime = untilTestEnds, log, script } = options;
     assertBuilt();
     const stderr = log === undefined ? "pipe" : openSync(log, "a");
-    const node = [process.execPath, script ?? MAIN, ...args];
+    const node = [...(options.node ?? [process.execPath]), script ?? MAIN, ...args];
     const limits = [
       ...(fileBlocks === undefined ? [] : [`ulimit -f ${fileBlocks};`]),
       ...(descriptors === undefined ? [] : [`ulimit -n ${descriptors};`]),
