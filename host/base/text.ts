@@ -24,6 +24,8 @@ const MARKS: readonly (readonly [encoding: string, mark: readonly number[]])[] =
 /** Also the separators of lines, and the marks that change the direction of text. */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
+/** PowerShell reads a comma as a list, and `@name` as a variable. Git's bash would drop a backslash. */
+const PLAIN_WORD_ON_WINDOWS = /^[\w+=:./-]+$/;
 const LINE_END = 0x0a;
 /** A line that a spreadsheet took for one cell: in quotes, with those inside doubled. */
 const QUOTED = /^"((?:[^"]|"")*)"\s*$/;
@@ -61,9 +63,15 @@ export function escapeControls(text: string): string {
   return text.replace(CONTROLS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
-/** A file's name as it has to stand in a command, so that printed commands can be copied. */
-export function shellWord(name: string): string {
-  return PLAIN_WORD.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+/**
+ * Quotes an argument where necessary, so that a printed command can be copied. On Windows, only double quotes work in
+ * both cmd.exe and PowerShell, although the first still expands `%name%` within them, and the second `$name`.
+ */
+export function shellWord(word: string): string {
+  const isWindows = globalThis.process?.platform === "win32";
+  if (!isWindows) return PLAIN_WORD.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  // A program takes a backslash before a quote for an escape, so those backslashes are doubled.
+  return PLAIN_WORD_ON_WINDOWS.test(word) ? word : `"${word.replace(/(\\*)("|$)/g, "$1$1$2$2")}"`;
 }
 
 function encodingOf(bytes: Uint8Array): string {
