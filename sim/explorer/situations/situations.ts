@@ -276,7 +276,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
       [
         "Node 2 is elected by the old members.",
         (d) => d.elect(2),
-        "Node 1 has stepped down without completing the change. So there is still one cluster, with one leader.",
+        "The change has failed, and no committed write is lost. Node 1 has stepped down, and node 2 is the only leader. Nodes 1, 2 and 3 are still the voters, so the change must be requested again.",
       ],
     ],
   },

@@ -29,7 +29,7 @@ export function SituationCard({ outline: { steps, title }, player, scene: { posi
     player.play(true);
   };
   return (
-    <section class="card tour" aria-label="Situation">
+    <section class="card tour situation" aria-label="Situation">
       <p class="count">
         {at + 1} of {steps.length}
       </p>

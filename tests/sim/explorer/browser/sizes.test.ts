@@ -52,6 +52,25 @@ test("on a phone, a node's actions come into sight when it is selected", async (
   await page.context().close();
 });
 
+test.each([
+  ["figure-8", 5],
+  ["membership", 4],
+])("on a phone, each step of %s shows its card together with the logs", async (name, steps) => {
+  const page = await explorer().open(`#situation=${name}`, { viewport: { width: 390, height: 844 } });
+  const card = page.getByRole("region", { name: "Situation" });
+  for (let step = 1; step <= steps; step++) {
+    await card.getByText(`${step} of ${steps}`).waitFor();
+    const footer = (await page.locator("footer").boundingBox())?.y ?? 0;
+    for (const part of [page.getByRole("region", { name: "Logs" }), card.getByRole("button", { name: "Back" })]) {
+      const { y = -1, height = 0 } = (await part.boundingBox()) ?? {};
+      expect(y).toBeGreaterThan(0);
+      expect(y + height).toBeLessThanOrEqual(Math.min(footer, 844));
+    }
+    if (step < steps) await card.getByRole("button", { name: "Next" }).click();
+  }
+  await page.context().close();
+});
+
 test("the paused time line is drawn again when the window changes", async () => {
   const page = await explorer().open("#simulator");
   await elect(page);
