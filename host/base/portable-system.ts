@@ -13,3 +13,4 @@ export const byteLength: typeof system.byteLength = (data) =>
 /** These runtimes do not tell their memory. An isolate of workerd has this much. */
 export const processMemoryBytes: typeof system.processMemoryBytes = () => 128 << 20;
 export const heapLimitBytes: typeof system.heapLimitBytes = processMemoryBytes;
+export const oldSpaceBytes: typeof system.oldSpaceBytes = processMemoryBytes;

@@ -32,3 +32,10 @@ export function processMemoryBytes(): number {
 export function heapLimitBytes(): number {
   return getHeapStatistics().heap_size_limit;
 }
+
+/** The limit for long-lived objects. The heap's limit also counts the space for young ones, which is much beside a small `--max-old-space-size`. */
+export function oldSpaceBytes(): number {
+  const flags = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
+  const mebibytes = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return Math.min(heapLimitBytes(), Number(mebibytes) * 2 ** 20 || Number.POSITIVE_INFINITY);
+}

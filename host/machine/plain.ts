@@ -4,6 +4,7 @@ import { FieldWriter } from "../base/bytes.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import { ByteReader, concat, streamOf } from "./byte-stream.js";
 import { hashInSteps } from "./equality.js";
+import { HeapMonitor } from "./heap-monitor.js";
 import {
   type BaseDefinition,
   type Commands,
@@ -95,7 +96,7 @@ export function defineMachine<State, C extends Commands<State>, Q extends Querie
   const machine: Machine<State, C, Q> = {
     ...base,
     initial,
-    openStore: ({ slicer }) => new PlainStore(initial(), subject, slicer),
+    openStore: ({ notice, slicer }) => new PlainStore(initial(), subject, slicer, notice && new HeapMonitor(notice)),
   };
   if (definition.migrate === undefined) return machine;
   return {
@@ -125,6 +126,7 @@ class PlainStore<State> implements StateStore<State> {
     public state: State,
     private readonly subject: string,
     private readonly slicer: TimeSlicer,
+    private readonly heap?: HeapMonitor,
   ) {}
 
   /** Commands wait only while the state is encoded, not while it is written. Heartbeats continue. */
@@ -155,6 +157,8 @@ class PlainStore<State> implements StateStore<State> {
       frames.push(frame);
       if (!slicer.hasTime()) await slicer.next();
     }
+    const bytes = frames.reduce((sum, { length }) => sum + length, 0);
+    if (this.heap !== undefined) await slicer.finish(this.heap.check(state, shared, bytes));
     resume();
     yield* joinFrames(frames);
   }

@@ -1,0 +1,86 @@
+/**
+ * Warns while a replica runs if its state may not fit into the heap at the next start. A loaded state can be much larger than the running
+ * one, because a text that many places share becomes a copy for each of them.
+ */
+
+import { oldSpaceBytes } from "../base/system.js";
+import type { StoreNotice } from "./machine.js";
+import { type DataKind, dataKindOf, itemsOf, walk } from "./plain-data.js";
+
+/** The rest is for the program, and for the old state while a member loads its leader's snapshot. */
+const STATE_SHARE = 1 / 2;
+/** Hardly any state is more times as large as its snapshot, so a small snapshot needs no estimate. */
+const MAX_GROWTH = 16;
+
+/** Rough sizes in V8, in bytes. */
+const SLOT_BYTES = 8;
+const OBJECT_BYTES = 48;
+const BOX_BYTES = 20;
+/** For each key or value in a hash table. */
+const TABLE_BYTES = 16;
+/** An object with more keys and values is taken for a hash table. Smaller ones share their keys with others of their shape. */
+const MAX_RECORD_ITEMS = 256;
+
+export class HeapMonitor {
+  #hasWarned = false;
+
+  constructor(
+    private readonly notice: (notice: StoreNotice) => void,
+    private readonly limit = oldSpaceBytes(),
+  ) {}
+
+  /**
+   * Checks a state in steps, during which it must not change. Warns at most once.
+   * @param shared the objects that occur more than once in it
+   */
+  *check(state: unknown, shared: ReadonlySet<object>, snapshotBytes: number): Generator<undefined, void> {
+    const { limit } = this;
+    if (this.#hasWarned || snapshotBytes * MAX_GROWTH < limit * STATE_SHARE) return;
+    const bytes = yield* loadedBytes(state, shared);
+    if (bytes < limit * STATE_SHARE) return;
+    this.#hasWarned = true;
+    this.notice({
+      kind: "state-too-large",
+      message:
+        `the next start may run out of memory: the snapshot has ${mebibytes(snapshotBytes)} MiB and takes about ${mebibytes(bytes)} MiB ` +
+        `of heap when it is loaded, and the heap's limit is ${mebibytes(limit)} MiB. Start all members with ` +
+        `--max-old-space-size=${mebibytes((2 * bytes) / STATE_SHARE)}, or make the state smaller: a text that it holds in many places is ` +
+        "loaded once for each",
+    });
+  }
+}
+
+function mebibytes(bytes: number): number {
+  return Math.ceil(bytes / 2 ** 20);
+}
+
+/** Estimates the heap that a copy of the state takes. */
+function* loadedBytes(state: unknown, shared: ReadonlySet<object>): Generator<undefined, number> {
+  const unseen = new Set(shared);
+  let bytes = 0;
+  const enter = (object: object) => {
+    if (shared.has(object) && !unseen.delete(object)) return false;
+    bytes += ownBytes(object);
+    return true;
+  };
+  yield* walk(state, { subject: "the state", root: "state", isState: false, enter });
+  return bytes;
+}
+
+/** An object with its texts and numbers, but without the objects in it. The contents of a Uint8Array lie outside the heap. */
+function ownBytes(object: object): number {
+  const kind = dataKindOf(object) as DataKind;
+  const items = itemsOf(object, kind);
+  const isRecord = kind === "Object" && items.length <= MAX_RECORD_ITEMS;
+  const slot = isRecord || kind === "Array" ? SLOT_BYTES : TABLE_BYTES;
+  let bytes = OBJECT_BYTES;
+  for (let at = isRecord ? 1 : 0; at < items.length; at += isRecord ? 2 : 1) bytes += slot + boxBytes(items[at]);
+  return bytes;
+}
+
+/** What a value takes beside its slot. */
+function boxBytes(value: unknown): number {
+  if (typeof value === "string") return BOX_BYTES + value.length * (/[\u0100-\uffff]/.test(value) ? 2 : 1);
+  const isBoxed = typeof value === "bigint" || (typeof value === "number" && value !== (value | 0));
+  return isBoxed ? BOX_BYTES : 0;
+}

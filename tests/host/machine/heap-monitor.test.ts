@@ -1,0 +1,45 @@
+/** The warning of a state that may not fit into the heap when it is loaded. */
+
+import { afterEach, expect, it, vi } from "vitest";
+import { oldSpaceBytes } from "../../../host/base/system.js";
+import { defineMachine } from "../../../host/index.js";
+import { VirtualCluster } from "../replica/virtual-cluster.js";
+
+afterEach(() => void vi.unstubAllEnvs());
+
+const many = <T>(length: number, make: (at: number) => T) => Array.from({ length }, (_, at) => make(at));
+const TEXT = "x".repeat(1000);
+
+/** The notices of a replica with a limit of 1 MiB, which takes two snapshots of this state. */
+async function noticesOf(value: unknown): Promise<string[]> {
+  vi.stubEnv("NODE_OPTIONS", "--max-old-space-size=1");
+  const cluster = new VirtualCluster(1);
+  const machine = defineMachine({ name: "large", initial: () => ({ value }), commands: { touch: () => undefined } });
+  const replica = await cluster.start(machine, 1);
+  for (const _ of [1, 2]) {
+    await cluster.settle(replica.commands.touch());
+    await cluster.settle(replica.node.snapshot());
+  }
+  return cluster.notices;
+}
+
+it.each([
+  ["one text in many places", many(600, () => TEXT)],
+  ["small records, whose snapshot is far below the limit", many(10_000, (id) => ({ id, a: 0 }))],
+  ["a set of short texts", new Set(many(15_000, String))],
+])("a replica warns once of %s", async (_, value) => {
+  expect(await noticesOf(value)).toEqual([expect.stringMatching(/run out of memory.*--max-old-space-size=3,/)]);
+});
+
+it.each([
+  ["a state that fits", many(400, () => TEXT)],
+  ["one object in many places", Array(20_000).fill({ text: TEXT })],
+  ["bytes, which lie outside the heap", new Uint8Array(2 << 20)],
+])("a replica does not warn of %s", async (_, value) => {
+  expect(await noticesOf(value)).toEqual([]);
+});
+
+it("the last flag sets the limit, in either spelling", () => {
+  vi.stubEnv("NODE_OPTIONS", "--max-old-space-size=70 --max_old_space_size=80");
+  expect(oldSpaceBytes()).toBe(80 << 20);
+});
