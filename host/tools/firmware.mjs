@@ -25,6 +25,7 @@ import { progress, ROOT } from "./process.mjs";
  * @typedef {object} Image
  * @property {string} name Its directory, too.
  * @property {string} port Directory of firmware/ports/.
+ * @property {readonly string[]} [otherPorts] Further directories from which it takes sources.
  * @property {Engine | "hybrid"} engine
  * @property {readonly string[]} outputs Files in its directory.
  * @property {readonly string[]} [targets] For cmake. Default: all.
@@ -82,17 +83,20 @@ async function picolibcIsThere() {
   );
 }
 
+/** @type {Tool} */
+export const PICOLIBC = {
+  name: "a compiler for RISC-V",
+  isThere: picolibcIsThere,
+  packages: ["gcc-riscv64-unknown-elf", "picolibc-riscv64-unknown-elf"],
+};
+
 /** @type {Record<string, Tool>} */
 const TOOLS = {
   cmake: { name: "cmake", isThere: () => responds("cmake"), packages: ["cmake"] },
   make: { name: "make", isThere: () => responds("make"), packages: ["make"] },
   cc: { name: "a C compiler", isThere: () => responds("cc"), packages: ["gcc", "libc6-dev"] },
   cargo: { name: `cargo ${OLDEST_CARGO.join(".")}`, isThere: cargoIsThere, packages: [], otherwise: RUSTUP },
-  riscv: {
-    name: "a compiler for RISC-V",
-    isThere: picolibcIsThere,
-    packages: ["gcc-riscv64-unknown-elf", "picolibc-riscv64-unknown-elf"],
-  },
+  riscv: PICOLIBC,
   qemu: {
     name: "qemu-system-riscv32",
     isThere: () => responds("qemu-system-riscv32"),
@@ -219,7 +223,7 @@ async function findWamr() {
 function fingerprint(image) {
   const hash = createHash("sha256").update(`${wamrRootOfUser()}\0${process.env["MBEDTLS_ROOT"]}`);
   const ports = join(ROOT, "firmware/ports");
-  const own = [image.port, "posix/Cargo"].map((start) => join(ports, start));
+  const own = [image.port, ...(image.otherPorts ?? []), "posix/Cargo"].map((start) => join(ports, start));
   const files = readdirSync(join(ROOT, "firmware"), { recursive: true, encoding: "utf8", withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.name.endsWith(".md"))
     .map((entry) => join(entry.parentPath ?? entry.path, entry.name))

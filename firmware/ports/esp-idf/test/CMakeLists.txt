@@ -10,38 +10,14 @@ project(metalraft_esp_idf_test C)
 set(CMAKE_C_STANDARD 99)
 set(CMAKE_C_EXTENSIONS ON)
 include(${SDKCONFIG}/sdkconfig.cmake)
-
-# ESP-IDF's functions, as far as they are used.
-set(IDF_VERSION_MAJOR 6)
-set(BUILD_COMPONENTS main metalraft espressif__wasm-micro-runtime)
-function(idf_component_register)
-  cmake_parse_arguments(PART "" "" "SRCS;INCLUDE_DIRS;PRIV_INCLUDE_DIRS;PRIV_REQUIRES" ${ARGN})
-  get_filename_component(name ${CMAKE_CURRENT_SOURCE_DIR} NAME)
-  add_library(${name} STATIC ${PART_SRCS})
-  target_include_directories(${name} PUBLIC ${PART_INCLUDE_DIRS} PRIVATE ${PART_PRIV_INCLUDE_DIRS})
-  # Calls keep the names that the sources have.
-  target_compile_options(${name} PRIVATE -fno-builtin -U_FORTIFY_SOURCE)
-  set(COMPONENT_LIB ${name} PARENT_SCOPE)
-endfunction()
-function(idf_build_set_property property value)
-  add_compile_definitions(${value})
-endfunction()
-function(idf_build_get_property variable property)
-  set(PROJECT_DIR ${SDKCONFIG})
-  set(${variable} ${${property}} PARENT_SCOPE)
-endfunction()
-function(idf_component_get_property variable component property)
-  set(${variable} ${component} PARENT_SCOPE)
-endfunction()
-function(idf_component_optional_requires)
-endfunction()
+include(idf.cmake)
 
 include(${COMPONENT}/project_include.cmake)
 include_directories(stubs ${SDKCONFIG} ${WAMR_INCLUDE} ${MBEDTLS_ROOT}/include)
 add_compile_options(-Wall -Wextra -Werror)
 # Pointers are twice as long as on a board, and so are the stacks.
-add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 RESTART_DELAY=0 MAX_SLEEP=3600000 METALRAFT_MACHINE_STACK_BYTES=16384
-  FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../aead/mbedtls_parts.h")
+add_compile_definitions(_GNU_SOURCE CONSOLE_STACK=262144 PINS_STACK=262144 RESTART_DELAY=0 MAX_SLEEP=3600000
+  METALRAFT_MACHINE_STACK_BYTES=16384 FAKE_PARTITION_BYTES=${PARTITION} MBEDTLS_CONFIG_FILE="${CMAKE_SOURCE_DIR}/../../../aead/mbedtls_parts.h")
 
 add_subdirectory(${COMPONENT} metalraft)
 add_subdirectory(../main main)
@@ -49,11 +25,8 @@ target_compile_definitions(metalraft PRIVATE METALRAFT_STACK_BYTES=65536)
 target_link_libraries(metalraft PUBLIC ${WAMR_LIBRARY} ${MBEDTLS_LIBRARY} pthread m)
 target_link_libraries(main PUBLIC metalraft)
 
-# Stands for the line of WAMR that ESP-IDF 6 does not compile without the component's help.
-if(NOT CONFIG_METALRAFT_ENGINE_WASM2C)
-  file(WRITE ${CMAKE_BINARY_DIR}/memmap.c "#define MALLOC_CAP_8BIT 4\nconst int caps = MALLOC_CAP_EXEC;\n")
-  add_library(espressif__wasm-micro-runtime STATIC ${CMAKE_BINARY_DIR}/memmap.c)
-endif()
+# WAMR's component is only a name here. picolibc/ compiles its files.
+add_library(espressif__wasm-micro-runtime INTERFACE)
 
 add_executable(example fakes.c)
 target_link_libraries(example PRIVATE main)

@@ -56,15 +56,11 @@ if(NOT engine STREQUAL "wasm2c")
   idf_build_get_property(wamr BUILD_COMPONENTS)
   list(FILTER wamr INCLUDE REGEX "wasm-micro-runtime|wamr|WAMR")
   idf_component_optional_requires(PRIVATE ${wamr})
-  # With memory protection, ESP-IDF 6 has no MALLOC_CAP_EXEC. WAMR needs the name to compile, but its interpreter never asks for
-  # executable memory. Only WAMR gets the definition, once its target exists.
-  if(IDF_VERSION_MAJOR GREATER_EQUAL 6 AND NOT CONFIG_HEAP_HAS_EXEC_HEAP)
-    foreach(component ${wamr})
-      idf_component_get_property(library ${component} COMPONENT_LIB)
-      cmake_language(EVAL CODE "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]]
-        CALL set_property TARGET ${library} APPEND PROPERTY COMPILE_DEFINITIONS MALLOC_CAP_EXEC=MALLOC_CAP_8BIT)")
-    endforeach()
-  endif()
+  include(${CMAKE_CURRENT_LIST_DIR}/wamr_flags.cmake)
+  foreach(component ${wamr})
+    idf_component_get_property(library ${component} COMPONENT_LIB)
+    metalraft_add_wamr_flags(${library})
+  endforeach()
 endif()
 
 include(${METALRAFT_FIRMWARE}/cmake/engine.cmake)
