@@ -59,10 +59,13 @@ export class DeploymentError extends Error {
 export const isRefusal = ({ state }: MemberProgress) =>
   ["too-large", "no-room", "invalid", "flash-failed"].includes(state);
 
+/** A member's state, without the share of the file that it has. */
+export const describeState = ({ id, state }: MemberProgress) => `node ${id} ${MEANINGS[state]}`;
+
 /** A line for each member. */
 export function describeProgress({ bytes, members }: Pick<DeploymentProgress, "bytes" | "members">): string[] {
-  return members.map(({ id, receivedBytes, state }) => {
-    const share = state === "fetching" ? `: ${Math.floor((100 * receivedBytes) / bytes)}%` : "";
-    return `node ${id} ${MEANINGS[state]}${share}`;
+  return members.map((member) => {
+    const share = member.state === "fetching" ? `: ${Math.floor((100 * member.receivedBytes) / bytes)}%` : "";
+    return `${describeState(member)}${share}`;
   });
 }

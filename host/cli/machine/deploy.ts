@@ -3,7 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { Command } from "#included/commander";
-import { describeProgress } from "../../boards/deployment/progress.js";
+import { describeState } from "../../boards/deployment/progress.js";
 import { AdminClient, type AdminRequest, failureOf, parseBody, presentToken } from "../../client/admin-client.js";
 import {
   DEPLOYMENT_PATH,
@@ -65,7 +65,7 @@ async function runDeploy(file: string, flags: DeployFlags, command: Command): Pr
     const { message, progress, state } = latest;
     if (latest.number !== number) throw new UsageError("another deployment has replaced this one");
     for (const warning of progress?.warnings ?? []) warn(warning);
-    for (const [at, line] of (progress ? describeProgress(progress) : []).entries()) show(`${at}`, line);
+    for (const member of progress?.members ?? []) show(`${member.id}`, describeState(member));
     if (state === "failed") throw new UsageError(`${file}: ${message}`);
     if (state === "running") continue;
     if (flags.json === true) sayJson(progress);
