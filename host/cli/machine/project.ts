@@ -1,7 +1,7 @@
 /** `metalraft machine project`: writes the ESP-IDF example with a machine and with the settings of a new cluster, or updates its component. */
 
 import { randomBytes, randomInt } from "node:crypto";
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { Command, Option } from "#included/commander";
 import { buildMachine } from "../../wasm-machine/compile.js";
@@ -54,7 +54,8 @@ Examples:
   metalraft machine project door.ts door      asks for the Wi-Fi network
   metalraft machine project door.ts door --wifi "My Network" --wifi-password "my password"
 
-Running it again updates components/metalraft, and keeps the key and your own files. docs/guide/firmware.md has the next steps.`;
+Running it again updates components/metalraft, and keeps the key and your own files. If main/ is missing, it writes a new one.
+docs/guide/firmware.md has the next steps.`;
 
 interface ProjectFlags {
   readonly wifi?: string;
@@ -96,7 +97,8 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const file = readMachineFile(bytes);
   const name = basename(source, ".ts");
   const warnings = [...built.warnings];
-  if (isNew) writeExample(project, name);
+  if (!existsSync(project.path("main"))) copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
+  if (isNew) writeBuildFiles(project, name);
   else if (!project.setting("DATAGRAM_KEY"))
     warnings.push(
       `the project had no key, and gets a new one. For an existing cluster, restore ${ProjectFile.SECRETS}`,
@@ -115,6 +117,8 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const { pool } = project;
   say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
   for (const warning of [...warnings, ...written.warnings, ...project.checkPresets()]) say(`warning: ${warning}`);
+  if (!existsSync(project.path("main/pins.c")))
+    say("  for the console's commands output and input, rename main to main.old and run this again");
   if (!isNew) return;
   say(`next:  cd ${shellWord(directory)}`);
   say("       idf.py set-target esp32c3");
@@ -133,9 +137,7 @@ function expectNoOtherProject(project: Project): void {
   );
 }
 
-function writeExample(project: Project, name: string): void {
-  mkdirSync(project.directory, { recursive: true });
-  copyFiles(join(exampleDirectory(), "main"), project.path("main"), /./);
+function writeBuildFiles(project: Project, name: string): void {
   for (const file of exampleSettings()) writeFileSync(project.path(file), readFileSync(join(exampleDirectory(), file)));
   writeFileSync(project.path("CMakeLists.txt"), cmakeLists(name));
   project.configure("CLUSTER", { CLUSTER_ID: randomInt(...CLUSTER_IDS) });

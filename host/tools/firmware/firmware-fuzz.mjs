@@ -7,7 +7,7 @@ import { buildFirmware, IMAGES, missing } from "../firmware.mjs";
 import { quietly, responds } from "../packages.mjs";
 import { ROOT, run } from "../process.mjs";
 
-const TARGETS = ["datagrams", "messages", "console", "flash", "machine", "chunks"];
+const TARGETS = ["datagrams", "messages", "console", "example", "flash", "machine", "chunks"];
 const DEFAULT_SECONDS = "300";
 /** The targets read their machines from here. */
 const DIRECTORY = join(ROOT, "build/firmware");
@@ -28,6 +28,7 @@ export const FUZZ_IMAGE = {
   name: "fuzz",
   port: "fuzz",
   engine: "hybrid",
+  otherPorts: ["esp-idf"],
   outputs: TARGETS,
   targets: TARGETS,
   tools: [

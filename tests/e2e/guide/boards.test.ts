@@ -80,10 +80,16 @@ test("your own ESP-IDF project switches its relay with the cluster's state", asy
   await restarted.until("!led", /^1 /);
   await onLeader(reader, others, "propose measured 25.0");
   await restarted.until("!led", /^0 /);
+  await onLeader(reader, others, "propose measured 15.0");
+  await restarted.until("!led", /^1 /);
 
   for (const other of others) await other.kill();
-  await restarted.type("press");
-  await expect.poll(() => restarted.log, { timeout: 20_000 }).toMatch(/^W thermostat: \w/m);
+  await restarted.until("!led", /^0 /);
+  // The board's own copy says that it heats.
+  const alone = await restarted.powerCycle();
+  await alone.type("press");
+  await expect.poll(() => alone.log, { timeout: 20_000 }).toMatch(/^W thermostat: \w/m);
+  expect(await alone.type("!pin 4")).toBe("0 after 0");
 });
 
 test("the loop of a new port makes a majority with one other board", async () => {

@@ -90,6 +90,13 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   }
   const [first, second] = boards as [FakeBoard, FakeBoard];
   await typeBlock(second, "metalraft>enrol");
+  await typeBlock(first, "metalraft>output");
+  await first.until("pins", /released/);
+  await first.type("!drive 9 0");
+  await second.until("count", /^value 2$/);
+  await first.until("!pin 4", /^1 /);
+  await first.until("!pin 4", /^0 /);
+  for (const board of boards) expect(board.log).not.toContain("E metalraft");
 
   expect(await inProject("machine deploy").ends(1)).toContain("keep metalraft machine serve");
   const serving = inProject("machine serve");
@@ -107,10 +114,10 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
     appendFileSync(at("door.ts"), text);
     const output = await inProject("machine deploy").ends();
     expect(output).toContain(`the cluster runs version ${index + 2}`);
-    expect(output).not.toContain("warning");
-    for (const board of boards) expect(await board.until(query, /^value/)).toMatch(/\b1\b/);
+    expect(output).not.toMatch(/warning|%/);
+    for (const board of boards) expect(await board.until(query, /^value/)).toMatch(/\b2\b/);
   }
-  expect(await browse("v1/overview")).toContain("20.0 C, 1 swipes");
+  expect(await browse("v1/overview")).toContain("20.0 C, 2 swipes");
 
   // The next image has the deployed version, and the computer returns although it was removed meanwhile.
   serving.press("\u0003");
@@ -126,5 +133,5 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   await inProject("machine serve").shows(/removed from its cluster, and joins again.*leads/s);
   await first.powerOff();
   await second.until("measured 21.5", /^ok/);
-  await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 1 swipes") || undefined);
+  await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 2 swipes") || undefined);
 });

@@ -15,6 +15,7 @@ const ON_A_PC = {
   METALRAFT_THREAD_STACK: "262144",
   ESP_CONSOLE_UART_DEFAULT: "y",
   ESP_CONSOLE_UART_NUM: "0",
+  ESP_CONSOLE_SECONDARY_USB_SERIAL_JTAG: "y",
 };
 /** The exit status of the fakes when the board restarts. */
 export const RESTARTED = 3;

@@ -70,8 +70,25 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       .poll(() => board.log, { timeout: 20_000 })
       .toContain("this board has no id yet: type create on the first board, and join on each other one");
     expect(await board.type("setup")).toBe(
-      "id 0; cluster 1; members (none); port 7400; wifi a network; password (none); key (set)",
+      "id 0; cluster 1; members (none); port 7400; wifi a network; password (none); key (set); power (none)",
     );
+  });
+
+  it("a first boot logs no error, and the console works on the chip's own USB port", async () => {
+    const board = await powerOn(newHardware({ FAKE_USB: "1" })).setUp({ port: (await freePorts(1))[0] ?? 0, key: "" });
+    expect(await board.type("create")).toMatch(/^ok: this is node/);
+    expect(await board.type("put a b")).toMatch(/^ok/);
+    await board.powerOff();
+    expect(board.log).toContain("I metalraft: this board has no id yet");
+    expect(board.log).not.toContain("E metalraft");
+  });
+
+  it("a board that fails with reason 2 names the setting that lets it connect", async () => {
+    const board = powerOn(newHardware({ FAKE_BAD_ANTENNA: "1" }));
+    expect(await board.type("create")).toMatch(/^refused: this board is not in a network/);
+    await expect.poll(() => board.log, { timeout: 20_000 }).toMatch(/reason 2: .*setup power 8\.5/);
+    const quieter = await board.setUp({ power: "8.5" });
+    await expect.poll(() => quieter.log, { timeout: 20_000 }).toContain("this board's address is");
   });
 
   it("the console shows its prompt, and each key before the line ends", async () => {
@@ -91,13 +108,16 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
       "port 0",
       "members 1=a",
       "key 12",
+      "power 21",
+      "power 8,5",
+      "power nan",
       "colour red",
     ]) {
       expect(await board.type(`setup ${line}`), line).toMatch(/^refused: /);
     }
     const again = await board.setUp({ wifi: 'Caf\u00e9 "a\\b"' });
     expect(await again.type("!wifi")).toBe(
-      'init mode config:Caf\u00e9 "a\\b":0 awake start connect connect time.test sntp',
+      'init mode config:Caf\u00e9 "a\\b":0 strongest awake start connect connect time.test sntp',
     );
   });
 

@@ -39,6 +39,7 @@ const ESP_IDF = {
 };
 
 const CONSOLES = ["ESP_CONSOLE_UART_DEFAULT", "ESP_CONSOLE_USB_SERIAL_JTAG"];
+const SECOND_CONSOLE = { ESP_CONSOLE_SECONDARY_USB_SERIAL_JTAG: "y" };
 
 const UART = { ESP_CONSOLE_UART_DEFAULT: "y", ESP_CONSOLE_UART_NUM: "0" };
 
@@ -99,13 +100,17 @@ describe.each(TARGETS)("the settings for %s", (target) => {
   });
 
   it("are all that the sources ask for", () => {
-    const files = [...SOURCES, join(PROJECT, "components/metalraft/CMakeLists.txt")];
+    const files = [
+      ...SOURCES,
+      ...["CMakeLists.txt", "wamr_flags.cmake"].map((name) => join(PROJECT, "components/metalraft", name)),
+    ];
     const text = files.map((file) => readFileSync(file, "utf8")).join("\n");
     const others = [
       ...CONSOLES,
-      ...Object.keys({ ...ESP_IDF, ...UART }),
+      ...Object.keys({ ...ESP_IDF, ...UART, ...SECOND_CONSOLE }),
       "ESP_CONSOLE_UART_CUSTOM",
       "HEAP_HAS_EXEC_HEAP",
+      "LIBC_PICOLIBC",
       "WAMR_ENABLE_INTERP",
       "WAMR_INTERP_FAST",
     ];
@@ -123,6 +128,8 @@ describe.each(TARGETS)("the settings for %s", (target) => {
 
   it.skipIf(WAMR === undefined)("compile against the headers of ESP-IDF that a crate carries", async () => {
     const real = await realHeaders(target);
-    expect(compile({ target, settings: { ...UART, METALRAFT_TASK_WATCHDOG: "y" }, directory, ...real })).toBe("");
+    expect(
+      compile({ target, settings: { ...UART, ...SECOND_CONSOLE, METALRAFT_TASK_WATCHDOG: "y" }, directory, ...real }),
+    ).toBe("");
   });
 });

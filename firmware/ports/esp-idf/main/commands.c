@@ -7,8 +7,10 @@
 #include "esp_system.h"
 #include "member.h"
 #include "metalraft.h"
+#include "pins.h"
 #include "stored_settings.h"
 #include "wifi.h"
+#include "words.h"
 
 /* An id that is drawn has nine digits: no person chooses it, and two boards hardly draw the same. */
 #define MIN_DRAWN_ID 100000000u
@@ -16,24 +18,12 @@
 
 #define ADDRESS_BYTES sizeof "255.255.255.255:65535"
 
-#define BOARD_COMMANDS "setup, setup NAME VALUE, restart, erase log"
+#define BOARD_COMMANDS "output [low] PIN QUERY, input [high] PIN COMMAND, pins, pins remove PIN, setup, setup NAME VALUE, restart, erase log"
 
 static const char help[] =
     BOARD_COMMANDS ", create, join [ADDRESS]; status, members, transfer ID, add ID ADDRESS, learner ID ADDRESS, "
     "remove ID; with the store put KEY VALUE, delete KEY, get KEY, local KEY; with another machine propose TEXT, query TEXT, "
     "local TEXT";
-
-static void respond(const char *problem, const char *success) {
-  printf("%s%s\n", problem == NULL ? "" : "refused: ", problem == NULL ? success : problem);
-}
-
-/* The rest of a line that begins with a word; NULL if it begins with another. */
-static char *after(char *line, const char *word) {
-  const size_t length = strlen(word);
-  if (strncmp(line, word, length) != 0) return NULL;
-  if (line[length] == '\0') return line + length;
-  return line[length] == ' ' ? line + length + 1 : NULL;
-}
 
 static void show_settings(void) {
   char value[SETTING_BYTES];
@@ -52,7 +42,7 @@ static void set_up(char *rest) {
     respond(settings_set((setting)which, value), "ok: it counts from the next restart on");
     return;
   }
-  respond("the settings are id, cluster, members, port, wifi, password and key", NULL);
+  respond("the settings are id, cluster, members, port, wifi, password, key and power", NULL);
 }
 
 static const char *start_with_drawn_id(void) {
@@ -124,7 +114,7 @@ void commands_run(char *line) {
     join(rest);
   } else if ((rest = after(line, "create")) != NULL && rest[strspn(rest, " ")] == '\0' && !is_member(response)) {
     create();
-  } else {
+  } else if (!pins_command(line)) {
     metalraft_replica_console(line, response);
     respond(NULL, response);
   }

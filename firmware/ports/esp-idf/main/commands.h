@@ -1,4 +1,4 @@
-/* The console's commands: help, setup, join, erase and restart here, and all others by the component. */
+/* The console's commands: help, setup, join, erase and restart here, those of pins.h, and all others by the component. */
 #ifndef ESP_COMMANDS_H
 #define ESP_COMMANDS_H
 

@@ -6,6 +6,7 @@
 #include "led.h"
 #include "member.h"
 #include "metalraft.h"
+#include "pins.h"
 #include "serial.h"
 #include "stored_settings.h"
 #include "wifi.h"
@@ -25,8 +26,10 @@ static void *run(void *unused) {
   char line[METALRAFT_LINE_BYTES];
   led_open();
   report(settings_open());
+  report(pins_start());
   report(wifi_start());
-  report(member_start());
+  if (settings_number(SETTING_ID) != 0) report(member_start());
+  else ESP_LOGI(tag, "this board has no id yet: type create on the first board, and join on each other one");
   const char *problem = serial_open();
   while (problem == NULL) {
     if (serial_read_line(line, sizeof line)) commands_run(line);

@@ -39,7 +39,6 @@ const char *member_start(void) {
   char members[SETTING_BYTES], key[SETTING_BYTES];
   metalraft_replica_config config = METALRAFT_REPLICA_CONFIG_DEFAULT();
   own_id = (uint32_t)settings_number(SETTING_ID);
-  if (own_id == 0) return "this board has no id yet: type create on the first board, and join on each other one";
   config.machine = metalraft_configured_machine();
   config.id = own_id;
   config.cluster = settings_number(SETTING_CLUSTER);

@@ -11,26 +11,33 @@
 #define BUFFER_BYTES 2048
 #define DELETE 0x7f
 
-#if defined(CONFIG_ESP_CONSOLE_USB_SERIAL_JTAG)
-#include "driver/usb_serial_jtag.h"
-
-static esp_err_t open_device(void) {
-  usb_serial_jtag_driver_config_t config = USB_SERIAL_JTAG_DRIVER_CONFIG_DEFAULT();
-  config.rx_buffer_size = BUFFER_BYTES;
-  return usb_serial_jtag_driver_install(&config);
-}
-
-static bool read_byte(char *byte) { return usb_serial_jtag_read_bytes(byte, 1, WAIT) == 1; }
-
-#elif defined(CONFIG_ESP_CONSOLE_UART_DEFAULT) || defined(CONFIG_ESP_CONSOLE_UART_CUSTOM)
+/* With ESP-IDF's default settings, a chip that has its own USB port prints both there and on the UART. So both are read. */
+#if defined(CONFIG_ESP_CONSOLE_UART_DEFAULT) || defined(CONFIG_ESP_CONSOLE_UART_CUSTOM)
 #include "driver/uart.h"
 
-static esp_err_t open_device(void) { return uart_driver_install(CONFIG_ESP_CONSOLE_UART_NUM, BUFFER_BYTES, 0, 0, NULL, 0); }
-
-static bool read_byte(char *byte) { return uart_read_bytes(CONFIG_ESP_CONSOLE_UART_NUM, byte, 1, WAIT) == 1; }
-
+#define USB_WAIT 0
+static bool open_uart(void) { return uart_driver_install(CONFIG_ESP_CONSOLE_UART_NUM, BUFFER_BYTES, 0, 0, NULL, 0) == ESP_OK; }
+static bool read_uart(char *byte) { return uart_read_bytes(CONFIG_ESP_CONSOLE_UART_NUM, byte, 1, WAIT) == 1; }
+#elif defined(CONFIG_ESP_CONSOLE_USB_SERIAL_JTAG)
+#define USB_WAIT WAIT
+#define open_uart() true
+#define read_uart(byte) false
 #else
 #error "the console has to be on a UART or on USB serial JTAG: menuconfig, Channel for console output"
+#endif
+
+#if defined(CONFIG_ESP_CONSOLE_USB_SERIAL_JTAG) || defined(CONFIG_ESP_CONSOLE_SECONDARY_USB_SERIAL_JTAG)
+#include "driver/usb_serial_jtag.h"
+
+static bool open_usb(void) {
+  usb_serial_jtag_driver_config_t config = USB_SERIAL_JTAG_DRIVER_CONFIG_DEFAULT();
+  config.rx_buffer_size = BUFFER_BYTES;
+  return usb_serial_jtag_driver_install(&config) == ESP_OK;
+}
+static bool read_usb(char *byte) { return usb_serial_jtag_read_bytes(byte, 1, USB_WAIT) == 1; }
+#else
+#define open_usb() true
+#define read_usb(byte) false
 #endif
 
 /* Bytes that were typed for the line; it may have more than the buffer holds. */
@@ -44,7 +51,7 @@ static void echo(const char *bytes, size_t count) {
   fsync(fileno(stderr));
 }
 
-const char *serial_open(void) { return open_device() == ESP_OK ? NULL : "the console's device does not open"; }
+const char *serial_open(void) { return open_uart() && open_usb() ? NULL : "the console's device does not open"; }
 
 static void erase_character(const char *line, size_t capacity) {
   if (length == 0) return;
@@ -58,7 +65,7 @@ bool serial_read_line(char *line, size_t capacity) {
   char byte;
   if (!has_prompt) echo(prompt, sizeof prompt - 1);
   has_prompt = true;
-  if (!read_byte(&byte)) return false;
+  if (!read_usb(&byte) && !read_uart(&byte)) return false;
   if (byte == '\b' || byte == DELETE) {
     erase_character(line, capacity);
     return false;

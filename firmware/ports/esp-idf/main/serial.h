@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* Opens the device that menuconfig names under "Channel for console output". Returns NULL, or the problem. */
+/* Opens the ports on which the board prints: a UART, the chip's own USB port, or both. Returns NULL, or the problem. */
 const char *serial_open(void);
 
 /* Waits some 20 ms for a byte, and adds it to `line`, which is the same buffer at every call. Returns whether the line is whole. */

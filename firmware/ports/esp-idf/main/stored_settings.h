@@ -16,6 +16,7 @@ typedef enum setting {
   SETTING_WIFI,
   SETTING_PASSWORD,
   SETTING_KEY,
+  SETTING_POWER,
   SETTING_COUNT
 } setting;
 
@@ -29,7 +30,14 @@ bool settings_is_secret(setting which);
 const char *settings_get(setting which, char value[SETTING_BYTES]);
 uint64_t settings_number(setting which);
 
+/* The transmit power in quarters of a dBm; 0 if none is set. */
+int settings_power(void);
+
 /* Checks a value and stores it. Returns NULL, or the problem. */
 const char *settings_set(setting which, const char *value);
+
+/* The line that has bound a pin, as it was typed; empty if there is none. It is stored under a key such as "gpio4". */
+const char *settings_get_pin(int pin, char line[SETTING_BYTES]);
+const char *settings_set_pin(int pin, const char *line);
 
 #endif

@@ -14,9 +14,12 @@
 static const char tag[] = "metalraft";
 /* 0 while the board is not connected: a search would find nobody then. */
 static volatile uint32_t own_ip;
+/* In quarters of a dBm; 0 for the driver's default. */
+static int8_t power;
 
 static const char *hint_for(int reason) {
   if (reason == WIFI_REASON_NO_AP_FOUND) return "it is not found: check its name, and that it uses 2.4 GHz";
+  if (reason == WIFI_REASON_AUTH_EXPIRE) return "many ESP32-C3 boards need less transmit power: type setup power 8.5, and restart";
   const int is_rejected = reason == WIFI_REASON_AUTH_FAIL || reason == WIFI_REASON_HANDSHAKE_TIMEOUT ||
                           reason == WIFI_REASON_4WAY_HANDSHAKE_TIMEOUT;
   return is_rejected ? "check the password" : "see wifi_err_reason_t";
@@ -36,6 +39,8 @@ static void on_event(void *context, esp_event_base_t base, int32_t id, void *dat
   static int last_reason = -1;
   (void)context;
   if (base == WIFI_EVENT && id == WIFI_EVENT_STA_START) {
+    /* The driver takes this only once it has started. */
+    if (power != 0 && esp_wifi_set_max_tx_power(power) != ESP_OK) ESP_LOGW(tag, "the driver refuses the transmit power");
     esp_wifi_connect();
   } else if (base == WIFI_EVENT && id == WIFI_EVENT_STA_DISCONNECTED) {
     const int reason = ((const wifi_event_sta_disconnected_t *)data)->reason;
@@ -83,7 +88,14 @@ const char *wifi_start(void) {
       !copy_setting(SETTING_PASSWORD, config.sta.password, sizeof config.sta.password)) {
     return "the network's name or password is too long";
   }
-  if (config.sta.ssid[0] == '\0') return "no Wi-Fi network is configured: type setup wifi NAME";
+  if (config.sta.ssid[0] == '\0') {
+    ESP_LOGW(tag, "no Wi-Fi network is configured: type setup wifi NAME");
+    return NULL;
+  }
+  /* By default, the driver takes the first access point that it finds, however weak. */
+  config.sta.scan_method = WIFI_ALL_CHANNEL_SCAN;
+  config.sta.sort_method = WIFI_CONNECT_AP_BY_SIGNAL;
+  power = (int8_t)settings_power();
   const esp_err_t error = start_driver(&config);
   if (error == ESP_OK) return NULL;
   snprintf(problem, sizeof problem, "Wi-Fi does not start: %s", esp_err_to_name(error));

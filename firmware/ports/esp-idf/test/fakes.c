@@ -1,5 +1,5 @@
 /*
- * ESP-IDF on a PC, as far as the component and the example use it: two partitions and NVS in files, Wi-Fi, a LED, a slow name server,
+ * ESP-IDF on a PC, as far as the component and the example use it: two partitions and NVS in files, Wi-Fi, pins, a timer, a slow name server,
  * and a UART on standard input. The environment says what kind of board it is:
  *
  *   FAKE_FLASH       the file of the log's partition; the slots and NVS are beside it
@@ -7,23 +7,36 @@
  *   FAKE_IP          the address that the router gives; 127.0.0.1 by default
  *   FAKE_MMU_GAP     a mapping of one page goes into a gap elsewhere; the cache works as in ESP-IDF 5.4.1
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
+ *   FAKE_USB         the typed bytes arrive on the chip's own USB port, and not on the UART
+ *   FAKE_BAD_ANTENNA the board connects only with a transmit power of at most 8.5 dBm
  *
- * A typed line that begins with "!" is for the fakes: !led, !wifi, !lose, !break. The end of the input cuts the power.
+ * The end of the input cuts the power. A typed line that begins with "!" is for the fakes:
+ *
+ *   !led             the level that was last written to an output, and how often that has changed
+ *   !pin N           the level of a pin (-1 if it floats), and how often it has changed
+ *   !drive N LEVELS  puts levels on a pin from outside, one for each reading, such as 0101000. The last one stays
+ *   !wifi, !lose     the calls of the Wi-Fi driver, and the same after a loss of the connection
+ *   !cut, !mend      drops all datagrams from and to this board, and ends that
+ *   !break, !hang    makes the flash fail, or the member's thread hang
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "driver/gpio.h"
 #include "driver/uart.h"
+#include "driver/usb_serial_jtag.h"
 #include "esp_log.h"
 #include "esp_netif.h"
 #include "esp_partition.h"
@@ -40,7 +53,7 @@
 #define MMU_PAGE 0x10000u
 #define SLOTS_BYTES 0x40000u
 #define MAX_HANDLERS 4
-#define MAX_NVS_ENTRIES 16
+#define MAX_NVS_ENTRIES 32
 /* The exit status of a restart. */
 #define RESTARTED 3
 
@@ -52,7 +65,7 @@ typedef struct nvs_entry {
 /* FAKE_PARTITION_BYTES comes from partitions.csv. */
 static uint8_t *cells;
 static nvs_entry *nvs;
-static volatile int is_broken;
+static volatile int is_broken, is_cut_off, hangs;
 static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
                                     .subtype = ESP_PARTITION_SUBTYPE_DATA_UNDEFINED,
                                     .address = 0x200000,
@@ -195,22 +208,69 @@ esp_err_t esp_task_wdt_delete(void *task) {
   return ESP_OK;
 }
 
-static volatile int led_direction;
-static volatile int led_level;
-static volatile int led_changes;
+static volatile struct pin {
+  gpio_mode_t mode;
+  bool is_pulled_up, is_pulled_down;
+  /* The output register, and the levels from outside that are still to come. */
+  int written;
+  const char *driven;
+  /* The last level that it had without floating, and the changes of that. */
+  bool has_level;
+  int level, changes;
+} pins[SOC_GPIO_PIN_COUNT];
+static volatile int led_level, led_changes;
 
-esp_err_t gpio_reset_pin(gpio_num_t pin) { return pin >= 0 ? ESP_OK : ESP_ERR_INVALID_ARG; }
-
-esp_err_t gpio_set_direction(gpio_num_t pin, gpio_mode_t mode) {
-  led_direction = mode;
-  return pin >= 0 ? ESP_OK : ESP_ERR_INVALID_ARG;
+static int level_of(volatile struct pin *pin) {
+  if (pin->mode == GPIO_MODE_OUTPUT) return pin->written;
+  return pin->driven != NULL ? pin->driven[0] == '1' : pin->is_pulled_up ? 1 : pin->is_pulled_down ? 0 : -1;
 }
 
-esp_err_t gpio_set_level(gpio_num_t pin, uint32_t level) {
-  if (pin < 0 || led_direction != GPIO_MODE_OUTPUT) return ESP_ERR_INVALID_ARG;
+static esp_err_t settle(volatile struct pin *pin) {
+  const int level = level_of(pin);
+  if (level < 0) return ESP_OK;
+  pin->changes += pin->has_level && pin->level != level;
+  pin->level = level;
+  pin->has_level = true;
+  return ESP_OK;
+}
+
+static volatile struct pin *pin_at(int number) {
+  if (number < 0 || number >= SOC_GPIO_PIN_COUNT) abort();
+  return &pins[number];
+}
+
+esp_err_t gpio_config(const gpio_config_t *config) {
+  volatile struct pin *pin = pin_at(__builtin_ctzll(config->pin_bit_mask));
+  pin->is_pulled_up = config->pull_up_en;
+  pin->is_pulled_down = config->pull_down_en;
+  pin->mode = config->mode;
+  return settle(pin);
+}
+
+esp_err_t gpio_reset_pin(gpio_num_t number) {
+  return gpio_config(&(gpio_config_t){.pin_bit_mask = 1ULL << number, .pull_up_en = GPIO_PULLUP_ENABLE});
+}
+
+esp_err_t gpio_set_direction(gpio_num_t number, gpio_mode_t mode) {
+  pin_at(number)->mode = mode;
+  return settle(pin_at(number));
+}
+
+esp_err_t gpio_set_level(gpio_num_t number, uint32_t level) {
+  volatile struct pin *pin = pin_at(number);
+  pin->written = (int)level;
+  if (pin->mode != GPIO_MODE_OUTPUT) return ESP_OK;
   led_changes += led_level != (int)level;
   led_level = (int)level;
-  return ESP_OK;
+  return settle(pin);
+}
+
+int gpio_get_level(gpio_num_t number) {
+  volatile struct pin *pin = pin_at(number);
+  const char *driven = pin->driven;
+  const int level = pin->mode == GPIO_MODE_INPUT && level_of(pin) == 1;
+  if (driven != NULL && strlen(driven) > 1) __sync_bool_compare_and_swap(&pin->driven, driven, driven + 1);
+  return level;
 }
 
 esp_event_base_t const WIFI_EVENT = "WIFI_EVENT";
@@ -275,6 +335,15 @@ esp_err_t esp_wifi_set_config(wifi_interface_t interface, wifi_config_t *conf) {
   char text[64];
   snprintf(text, sizeof text, "config:%.32s:%d", (const char *)conf->sta.ssid, (int)interface);
   note(text);
+  if (conf->sta.scan_method == WIFI_ALL_CHANNEL_SCAN && conf->sta.sort_method == WIFI_CONNECT_AP_BY_SIGNAL) note("strongest");
+  return ESP_OK;
+}
+
+static int8_t tx_power = 80;
+
+esp_err_t esp_wifi_set_max_tx_power(int8_t power) {
+  if (strstr(wifi_calls, "start") == NULL || power < 8 || power > 84) return ESP_FAIL;
+  tx_power = power;
   return ESP_OK;
 }
 
@@ -301,8 +370,9 @@ esp_err_t esp_wifi_connect(void) {
   ip_event_got_ip_t got = {.ip_info = {{0x0100007f}, {0xff}, {0}}, .ip_changed = true};
   if (getenv("FAKE_IP") != NULL) got.ip_info.ip.addr = inet_addr(getenv("FAKE_IP"));
   note("connect");
-  if (attempts++ == 0) disconnect(WIFI_REASON_NO_AP_FOUND);
-  else if (getenv("FAKE_NO_NETWORK") == NULL) tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);
+  const bool is_garbled = getenv("FAKE_BAD_ANTENNA") != NULL && tx_power > 34;
+  if (attempts++ == 0) disconnect(is_garbled ? WIFI_REASON_AUTH_EXPIRE : WIFI_REASON_NO_AP_FOUND);
+  else if (!is_garbled && getenv("FAKE_NO_NETWORK") == NULL) tell(IP_EVENT, IP_EVENT_STA_GOT_IP, &got);
   return ESP_OK;
 }
 
@@ -361,6 +431,19 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
 
 void freeaddrinfo(struct addrinfo *found) { (void)found; }
 
+/* A datagram of one byte wakes the member, and does not leave the board. */
+ssize_t sendto(int socket, const void *bytes, size_t length, int flags, const struct sockaddr *to, socklen_t to_length) {
+  return is_cut_off && length > 1 ? (ssize_t)length : syscall(SYS_sendto, socket, bytes, length, flags, to, to_length);
+}
+
+ssize_t recvfrom(int socket, void *bytes, size_t capacity, int flags, struct sockaddr *from, socklen_t *from_length) {
+  while (hangs) pause();
+  const ssize_t length = syscall(SYS_recvfrom, socket, bytes, capacity, flags, from, from_length);
+  if (!is_cut_off || length <= 1) return length;
+  errno = EAGAIN;
+  return -1;
+}
+
 esp_err_t uart_driver_install(uart_port_t port, int rx_bytes, int tx_bytes, int queue_size, QueueHandle_t *queue, int flags) {
   (void)tx_bytes, (void)queue_size, (void)queue, (void)flags;
   return port == 0 && rx_bytes > 128 ? ESP_OK : ESP_ERR_INVALID_ARG;
@@ -373,19 +456,23 @@ static char next_byte(void) {
 }
 
 static void take_line_for_fakes(void) {
-  char line[16] = "";
+  char line[256] = "";
+  int number, end;
   for (char byte, *at = line; (byte = next_byte()) != '\r' && at < line + sizeof line - 1;) *at++ = byte;
   if (strcmp(line, "lose") == 0) disconnect(WIFI_REASON_AUTH_FAIL);
   if (strcmp(line, "break") == 0) is_broken = 1;
-  if (strcmp(line, "led") == 0) printf("%d after %d\n", led_level, led_changes);
+  if (strcmp(line, "hang") == 0) hangs = 1;
+  if (strcmp(line, "cut") == 0 || strcmp(line, "mend") == 0) is_cut_off = line[0] == 'c';
+  if (sscanf(line, "drive %d %n", &number, &end) == 1) pin_at(number)->driven = strdup(line + end);
+  if (sscanf(line, "pin %d", &number) == 1) printf("%d after %d\n", level_of(pin_at(number)), pin_at(number)->changes);
+  else if (strcmp(line, "led") == 0) printf("%d after %d\n", led_level, led_changes);
   else printf("%s\n", wifi_calls);
 }
 
-int uart_read_bytes(uart_port_t port, void *into, uint32_t length, TickType_t ticks) {
+static int read_port(bool is_usb, void *into, TickType_t ticks) {
   static char last = '\n';
   struct pollfd input = {STDIN_FILENO, POLLIN, 0};
-  (void)port, (void)length;
-  if (poll(&input, 1, (int)ticks) <= 0) return 0;
+  if (poll(&input, is_usb == (getenv("FAKE_USB") != NULL), (int)ticks) <= 0) return 0;
   const char byte = next_byte();
   if (byte == '!' && last == '\n') {
     take_line_for_fakes();
@@ -394,6 +481,14 @@ int uart_read_bytes(uart_port_t port, void *into, uint32_t length, TickType_t ti
   *(char *)into = last = byte;
   return 1;
 }
+
+int uart_read_bytes(uart_port_t port, void *into, uint32_t length, TickType_t ticks) {
+  return port == 0 && length == 1 ? read_port(false, into, ticks) : -1;
+}
+
+esp_err_t usb_serial_jtag_driver_install(usb_serial_jtag_driver_config_t *config) { return config->rx_buffer_size > 64 ? ESP_OK : ESP_ERR_INVALID_ARG; }
+
+int usb_serial_jtag_read_bytes(void *into, uint32_t length, TickType_t ticks) { return length == 1 ? read_port(true, into, ticks) : -1; }
 
 void fake_log(char level, const char *tag, const char *format, ...) {
   char line[1024];
@@ -409,6 +504,50 @@ int64_t esp_timer_get_time(void) {
   clock_gettime(CLOCK_MONOTONIC, &now);
   return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
+
+/* A program has one timer. */
+static struct esp_timer {
+  esp_timer_create_args_t args;
+  /* 0 while it is stopped. */
+  int64_t due, period;
+  pthread_mutex_t lock;
+} only_timer = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void *run_timer(void *argument) {
+  for (struct esp_timer *timer = argument;; usleep(2500)) {
+    pthread_mutex_lock(&timer->lock);
+    const bool is_due = timer->due != 0 && timer->due <= esp_timer_get_time();
+    if (is_due) timer->due = timer->period == 0 ? 0 : esp_timer_get_time() + timer->period;
+    pthread_mutex_unlock(&timer->lock);
+    if (is_due) timer->args.callback(timer->args.arg);
+  }
+  return NULL;
+}
+
+esp_err_t esp_timer_create(const esp_timer_create_args_t *args, esp_timer_handle_t *handle) {
+  pthread_t thread;
+  if (only_timer.args.callback != NULL) return ESP_FAIL;
+  only_timer.args = *args;
+  *handle = &only_timer;
+  return pthread_create(&thread, NULL, run_timer, *handle) == 0 ? ESP_OK : ESP_FAIL;
+}
+
+/* As in ESP-IDF, only a timer that is stopped can be started, and only one that runs can be stopped. */
+static esp_err_t set_timer(struct esp_timer *timer, int64_t due, int64_t period) {
+  pthread_mutex_lock(&timer->lock);
+  const bool is_allowed = (timer->due == 0) != (due == 0);
+  if (is_allowed) timer->due = due, timer->period = period;
+  pthread_mutex_unlock(&timer->lock);
+  return is_allowed ? ESP_OK : ESP_FAIL;
+}
+
+esp_err_t esp_timer_start_once(esp_timer_handle_t timer, uint64_t us) { return set_timer(timer, esp_timer_get_time() + (int64_t)us, 0); }
+
+esp_err_t esp_timer_start_periodic(esp_timer_handle_t timer, uint64_t us) {
+  return set_timer(timer, esp_timer_get_time() + (int64_t)us, (int64_t)us);
+}
+
+esp_err_t esp_timer_stop(esp_timer_handle_t timer) { return set_timer(timer, 0, 0); }
 
 uint32_t esp_random(void) {
   static uint32_t state;

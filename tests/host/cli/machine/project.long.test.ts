@@ -1,7 +1,7 @@
 /** `machine project`, and the room that a machine has to grow. */
 
 import { execFileSync } from "node:child_process";
-import { appendFileSync, copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { machineCommand } from "../../../../host/cli/machine/machine.js";
@@ -54,6 +54,17 @@ test("running it again keeps the key, the user's files and the lineage of the ma
   expect(execFileSync("git", unignored, { cwd: at("p"), encoding: "utf8" })).toBe("main/main.c\n");
   rmSync(at("p/sdkconfig.secrets"));
   expect(() => project.token("page")).toThrow("copy sdkconfig.secrets");
+});
+
+test("a project without the pins keeps its main/, and gets a new one once that is moved", patient, async () => {
+  const { at, run } = desk();
+  expect(await run("project", at("p"), "--wifi", "home", "--wifi-password", "")).not.toContain("main.old");
+  rmSync(at("p/main/pins.c"));
+  expect(await run("project", at("p"))).toContain("rename main to main.old");
+  expect(existsSync(at("p/main/pins.c"))).toBe(false);
+  renameSync(at("p/main"), at("p/main.old"));
+  await run("project", at("p"));
+  expect(existsSync(at("p/main/pins.c"))).toBe(true);
 });
 
 test.each([

@@ -6,6 +6,7 @@
 #include "kv_machine.h"
 #include "replica.h"
 #include "wasm_machine.h"
+#include "wasm_text.h"
 
 typedef char sizes_agree[METALRAFT_LINE_BYTES == MR_CONSOLE_LINE && METALRAFT_RESPONSE_BYTES == MR_CONSOLE_RESPONSE ? 1 : -1];
 
@@ -16,6 +17,7 @@ typedef struct request {
   const void *bytes;
   uint32_t length;
   const char *text;
+  metalraft_call_kind kind;
   metalraft_reply *reply;
   metalraft_outcome outcome;
 } request;
@@ -132,6 +134,36 @@ metalraft_outcome metalraft_replica_query(const void *input, uint32_t length, me
   clear(reply);
   query(request_of(&own.call, console));
   return METALRAFT_DONE;
+}
+
+static void run_catch_up(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  complete_if_refused(own, mr_node_read(own->node, METALRAFT_READ_KIND_INDEX, done, own));
+}
+
+metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply) { return perform((request){.call = {.run = run_catch_up}, .reply = reply}); }
+
+/* Returns NULL, or the problem. */
+static const char *encode(const metalraft_machine *machine, const char *text, metalraft_call_kind kind, metalraft_buffer *bytes) {
+  const char *signature = mr_wasm_signature(machine, text);
+  if (signature == NULL) return "the machine has no call of that name: help lists its calls";
+  if (kind == METALRAFT_CALL_COMMAND && mr_wasm_is_query(signature)) return "that is a query, and this needs a command";
+  if (kind != METALRAFT_CALL_COMMAND && !mr_wasm_is_query(signature)) return "that is a command, and this needs a query";
+  if (kind == METALRAFT_CALL_BOOL_QUERY && strstr(signature, "-> :bool") == NULL) return "that query returns no bool: add one that does";
+  return mr_wasm_encode(machine, text, bytes) ? NULL : "the arguments do not fit the call: help NAME shows its parameters";
+}
+
+static void run_encode(replica_call *call, mr_console *console) {
+  request *own = request_of(call, console);
+  metalraft_buffer bytes = {own->reply->result, own->reply->capacity, 0};
+  call->error = encode(own->node->options.machine, own->text, own->kind, &bytes);
+  if (call->error == NULL) own->reply->length = bytes.length;
+  own->outcome = METALRAFT_DONE;
+  mr_replica_complete(call);
+}
+
+metalraft_outcome metalraft_replica_encode(const char *text, metalraft_call_kind kind, metalraft_reply *reply) {
+  return perform((request){.call = {.run = run_encode}, .text = text, .kind = kind, .reply = reply});
 }
 
 static void run_join(replica_call *call, mr_console *console) {

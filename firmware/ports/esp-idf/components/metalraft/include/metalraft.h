@@ -53,9 +53,14 @@ typedef struct metalraft_replica_config {
    * and stop the member; other calls are refused there.
    */
 
-  /* The state has changed, up to this index. Several commands may make one call. */
+  /*
+   * This member's copy of the state has changed, up to this index. Several commands may make one call. It also reports old states:
+   * that of the last snapshot after a start, and each one on the way while the member catches up. So do not switch a relay here.
+   * Use a linearizable query and a timeout, as docs/guide/firmware.md shows.
+   */
   void (*on_change)(void *context, uint64_t index);
-  /* This member follows another leader: 0 if it knows none, its own id if it leads. */
+  /* This member follows another leader: 0 if it knows none, its own id if it leads. It starts without a leader, and this is not
+   * called with 0 then, nor when the member stops. */
   void (*on_leader)(void *context, uint32_t leader);
   /* The member has stopped by itself. If `is_transient`, starting it again may help; if not, the problem says what does. */
   void (*on_failure)(void *context, const char *problem, bool is_transient);
@@ -80,7 +85,7 @@ typedef struct metalraft_reply {
 typedef enum metalraft_consistency {
   /* The state has every command that was done before the call. It waits for a leader. */
   METALRAFT_LINEARIZABLE,
-  /* The state as this member has it. */
+  /* The state as this member has it, which may be of any age. */
   METALRAFT_LOCAL
 } metalraft_consistency;
 
@@ -106,6 +111,24 @@ metalraft_outcome metalraft_replica_propose(const void *command, uint32_t length
 /* Queries the machine. Returns DONE or NOT_DONE. */
 metalraft_outcome metalraft_replica_query(const void *query, uint32_t length, metalraft_consistency consistency,
                                           metalraft_reply *reply);
+
+/* Waits until this member has every command that was done before the call, so that several local queries can share one linearizable
+ * read. Returns DONE or NOT_DONE. */
+metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply);
+
+typedef enum metalraft_call_kind {
+  METALRAFT_CALL_COMMAND,
+  METALRAFT_CALL_QUERY,
+  /* A query whose result is a bool: one byte. */
+  METALRAFT_CALL_BOOL_QUERY
+} metalraft_call_kind;
+
+/*
+ * Encodes a call of a typed machine from its text on the console, such as "swipe 7". The reply's result gets the bytes for
+ * metalraft_replica_propose or metalraft_replica_query. Unlike the generated header, this knows the calls of deployed versions.
+ * Returns NOT_DONE if the running version has no such call of that kind, or if the arguments do not fit.
+ */
+metalraft_outcome metalraft_replica_encode(const char *text, metalraft_call_kind kind, metalraft_reply *reply);
 
 /* With the key-value store: sets and removes a key. A query is a key, and its result the value. */
 metalraft_outcome metalraft_store_put(const char *key, const void *value, uint32_t length, metalraft_reply *reply);

@@ -1,0 +1,213 @@
+/** The example's pins, on boards that run on the fakes of ESP-IDF. "!pin" responds with a pin's level and its number of changes. */
+
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { startBoardMember } from "../../../host/boards/board-member.js";
+import { buildMachine } from "../../../host/wasm-machine/compile.js";
+import { readMachineFile } from "../../../host/wasm-machine/file.js";
+import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+import { freePorts } from "../../support/processes/ports.js";
+import { buildOnFakes, FakeBoard } from "./fake-board.js";
+import { rootOf } from "./project.js";
+
+const KEY = "5e".repeat(32);
+const LAMP = `import { NEVER, now } from "metalraft/machine";
+let lit: bool = false;
+let count: u32 = 0;
+let offAt: i64 = NEVER;
+export function light(value: bool): void { lit = value; }
+export function lightFor(ms: u16): void { lit = true; offAt = now() + ms; }
+export function expire(): void { lit = false; offAt = NEVER; }
+/** @due expire */
+export function expiry(): i64 { return offAt; }
+export function press(): void { count++; }
+/** @query */
+export function presses(): u32 { return count; }
+/** @query */
+export function reached(least: u32): bool { return count >= least; }
+/** @query */
+export function isLit(): bool { return lit; }
+`;
+/** The readings of a button that bounces when it is pressed and when it is released. */
+const PRESS = "1111010010000101101111";
+const PATIENT = { timeout: 30_000 };
+
+let dir = "";
+
+async function startCluster(size: number): Promise<{ boards: FakeBoard[]; ports: number[] }> {
+  const [flash, ports] = [temporaryDirectory(), await freePorts(size)];
+  const members = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join();
+  const blank = (at: number) => new FakeBoard({ FAKE_FLASH: join(flash, `${at}`) }, join(dir, "build/example"));
+  const boards = await Promise.all(ports.map((port, at) => blank(at).setUp({ id: at + 1, port, members })));
+  for (const board of boards) await board.until("presses", /^value/);
+  return { boards, ports };
+}
+
+async function startThree() {
+  const { boards, ports } = await startCluster(3);
+  for (const board of boards) await bind(board, "output 4 isLit", "output low 5 reached 0", "input 9 press");
+  return { boards: boards as [FakeBoard, FakeBoard, FakeBoard], ports };
+}
+
+async function bind(board: FakeBoard, ...lines: string[]): Promise<void> {
+  for (const line of lines) expect(await board.type(line), line).toBe("ok");
+}
+
+/** Waits until the pins have the cluster's state, which pin 5 shows. */
+const untilFollowing = (board: FakeBoard) => board.until("!pin 5", /^0 /);
+const droppedOn = (board: FakeBoard) => board.log.split("the press is dropped").length - 1;
+const pressesOn = async (board: FakeBoard) => Number((await board.until("presses", /^value/)).split(" ")[1]);
+
+describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 180_000 }, () => {
+  beforeAll(async () => {
+    dir = mkdtempSync(join(tmpdir(), "metalraft-pins-"));
+    const source = join(dir, "lamp.ts");
+    writeFileSync(source, LAMP);
+    const { bytes } = await buildMachine(source);
+    writeFileSync(join(dir, "1.wasm"), bytes);
+    writeFileSync(source, LAMP.replace("isLit", "shines"));
+    writeFileSync(join(dir, "2.wasm"), (await buildMachine(source, readMachineFile(bytes))).bytes);
+    const machine = `"${join(dir, "1.wasm")}"`;
+    const settings = { METALRAFT_MACHINE_FILE: machine, METALRAFT_DATAGRAM_KEY: `"${KEY}"`, METALRAFT_LED_PIN: "8" };
+    buildOnFakes(join(dir, "build"), settings, "example");
+  }, 400_000);
+  afterAll(() => rm(dir, { recursive: true, force: true }));
+
+  it("refuse what cannot work, and keep their bindings until they are removed", async () => {
+    const [board] = (await startCluster(1)).boards as [FakeBoard];
+    await bind(board, "output low 4 reached 0", "input high 3 light true");
+    const refusals = {
+      "output 22 isLit": "no such GPIO",
+      "output 260 isLit": "no such GPIO",
+      "output 14 isLit": "flash",
+      "input 18 press": "console",
+      "output 21 isLit": "console",
+      "output 8 isLit": "status LED",
+      "output -1 isLit": "type output [low] PIN QUERY",
+      "input 2": "type input [high] PIN COMMAND",
+      "output 2 isDark": "no call of that name",
+      "input 2 restart": "no call of that name",
+      "output 2 presses": "no bool",
+      "output 2 press": "needs a query",
+      "input 2 isLit": "needs a command",
+      "input 2 light 7": "arguments do not fit",
+      [`output 2 reached ${"0".repeat(60)}`]: "at most 63 bytes",
+      "output 3 isLit": "pins remove",
+      "pins remove 2": "not bound",
+      "pins remove": "pins remove PIN",
+    };
+    for (const [line, hint] of Object.entries(refusals)) expect(await board.type(line), line).toContain(hint);
+    expect(await board.type("!pin 2")).toBe("-1 after 0");
+
+    const again = await board.powerCycle();
+    expect(await again.until("pins", /released.*\(on\)/)).toBe(
+      "input high 3 light true (released); output low 4 reached 0 (on)",
+    );
+    expect(await again.type("!pin 4")).toBe("0 after 1");
+    await bind(again, "pins remove 4", "pins remove 3");
+    expect(await again.type("!pin 4")).toBe("1 after 2");
+    expect(await (await again.powerCycle()).type("pins")).toMatch(/^no pins are bound/);
+  });
+
+  it("send one command for each press, and none without a leader", async () => {
+    const [board, other] = (await startThree()).boards;
+    await untilFollowing(board);
+    await board.type(`!drive 9 ${PRESS.repeat(3)}01100111`);
+    // A busy computer may drop a press.
+    await expect.poll(async () => (await pressesOn(other)) + droppedOn(board), PATIENT).toBe(3);
+
+    await board.type("!cut");
+    await board.until("!pin 5", /^1 /);
+    await board.type(`!drive 9 ${PRESS}`);
+    await expect.poll(async () => (await pressesOn(other)) + droppedOn(board), PATIENT).toBe(4);
+    const sent = await pressesOn(other);
+    await board.type("!mend");
+    await untilFollowing(board);
+    expect([await pressesOn(board), sent + droppedOn(board)]).toEqual([sent, 4]);
+    expect(sent).toBeGreaterThan(0);
+  });
+
+  it("keep a press out of the log of a leader that is alone", async () => {
+    const { boards } = await startThree();
+    const leader = boards[JSON.parse(await boards[0].until("status", /"leader":[1-3]/)).leader - 1] as FakeBoard;
+    await untilFollowing(leader);
+    const [follower] = await Promise.all(
+      boards.filter((board) => board !== leader).map((board) => board.powerOff().then(() => board)),
+    );
+    await leader.type(`!drive 9 ${PRESS}`);
+    await expect.poll(() => droppedOn(leader), PATIENT).toBe(1);
+    await follower?.powerCycle();
+    expect(await pressesOn(leader)).toBe(0);
+  });
+
+  it("go off in a partition, and show no old state during a catch-up or after a power cut", async () => {
+    const { boards } = await startThree();
+    const [first, second, third] = boards;
+    await first.until("light true", /^ok/);
+    for (const board of boards) await board.until("!pin 4", /^1 /);
+
+    await third.type("!cut");
+    const wentOff = await third.until("!pin 4", /^0 /);
+    expect(await third.type("local isLit")).toBe("value true");
+    // The snapshots have the lamp on.
+    while (JSON.parse(await first.type("status")).snapshots === 0) await first.until("light true", /^ok/);
+    await first.until("light false", /^ok/);
+    await third.type("!mend");
+    await untilFollowing(third);
+    expect(await third.type("!pin 4")).toBe(wentOff);
+
+    for (const board of boards) await board.powerOff();
+    const alone = await first.powerCycle();
+    expect(await alone.until("local isLit", /^value/)).toBe("value true");
+    expect(await alone.type("isLit")).toMatch(/^refused/);
+    expect([await alone.type("!pin 4"), await alone.type("!pin 5")]).toEqual(["0 after 0", "1 after 0"]);
+    for (const board of [alone, await second.powerCycle(), await third.powerCycle()]) {
+      await untilFollowing(board);
+      expect(await board.type("!pin 4")).toBe("0 after 0");
+    }
+  });
+
+  it("do not pulse if a timer has become due while all boards were off", async () => {
+    const { boards } = await startThree();
+    await boards[0].until("lightFor 2000", /^ok/);
+    await Promise.all(boards.map((board) => board.powerOff()));
+    await sleep(2000);
+    for (const board of await Promise.all(boards.map((each) => each.powerCycle()))) {
+      await untilFollowing(board);
+      expect(await board.type("!pin 4")).toBe("0 after 0");
+    }
+  });
+
+  it.each(["!hang", "!break"])("go off after %s of the member", async (fault) => {
+    const [board] = (await startCluster(1)).boards as [FakeBoard];
+    await bind(board, "output 4 reached 0");
+    await board.until("!pin 4", /^1 /);
+    await board.type(fault);
+    if (fault === "!break") await board.type("press");
+    expect(await board.until("!pin 4", /^0 /)).toMatch(/^0 /);
+  });
+
+  it("follow a deployment: a removed query goes off, and a new one can be bound", async () => {
+    const { boards, ports } = await startThree();
+    await boards[0].until("light true", /^ok/);
+    for (const board of boards) await board.until("!pin 4", /^1 /);
+    const keyFile = join(dir, "key");
+    writeFileSync(keyFile, KEY, { mode: 0o600 });
+    const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${ports[0]}` };
+    const options = { ...addresses, id: 4, data: temporaryDirectory(), keyFile, onNotice: () => undefined };
+    const member = await startBoardMember(await loadMachine(join(dir, "1.wasm")), options);
+    onTestFinished(() => member.stop());
+    await member.deploy(join(dir, "2.wasm"), { timeout: 120_000 });
+    for (const board of boards) {
+      await board.until("pins", /isLit \(the machine has no call of that name.*reached 0 \(on\)/);
+      await board.until("!pin 4", /^0 /);
+      await bind(board, "output 4 shines");
+      expect(await board.until("!pin 4", /^1 /)).toMatch(/^1 /);
+    }
+  });
+});
