@@ -94,6 +94,8 @@ const REPLICA_PROBES: readonly string[] = [
   "wrong previous versions healed",
   "notice: commands-withdrawn",
   "notice: clock-ahead",
+  "commands skipped on some members",
+  "notice: command-interrupted",
 ];
 
 /** Sums over runs. */

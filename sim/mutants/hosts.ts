@@ -6,6 +6,7 @@ import { NODE_MUTANTS } from "./hosts/node.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
+import { SKIP_MUTANTS } from "./hosts/skips.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
 import { WASM_MACHINE_MUTANTS } from "./hosts/wasm-machine.js";
@@ -21,4 +22,5 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...MEMBER_MUTANTS,
   ...WASM_MACHINE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...SKIP_MUTANTS,
 ];

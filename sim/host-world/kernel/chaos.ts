@@ -91,6 +91,7 @@ export interface ChaosOperator {
   move?(): void;
   /** Left out in a world whose program is fixed. */
   deploy?(): void;
+  skip?(): void;
 }
 
 export interface ChaosWorld {
@@ -249,6 +250,9 @@ export class Chaos {
         return;
       case "deploy":
         operator.deploy?.();
+        return;
+      case "skip":
+        operator.skip?.();
         return;
       case "move":
         operator.move?.();

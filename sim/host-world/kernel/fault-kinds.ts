@@ -67,8 +67,11 @@ export const SERVER_FAULTS = [
   /** The list of members of a cluster of one is edited to three. */
   "edited-list",
 ] as const;
-/** `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while. */
-export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile"] as const;
+/**
+ * `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while.
+ * `skip`: a command ends the process of every replica, and the operator skips it.
+ */
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile", "skip"] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
@@ -95,6 +98,7 @@ export const CHAOS = [
   "emfile",
   "mix-up",
   "edited-list",
+  "skip",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

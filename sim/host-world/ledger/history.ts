@@ -1,7 +1,7 @@
 /** The promises of one cluster. A recovery or a restore founds another cluster, with a history of its own. */
 
 import type { AppliedCommand } from "../../../host/replica/state/interpreter.js";
-import { MARK_PERIOD, REFUSE } from "./machine.js";
+import { MARK_PERIOD } from "./machine.js";
 
 /** A run is much shorter. */
 const DAY_MS = 86_400_000;
@@ -44,7 +44,7 @@ export class History {
     const length = "result" in outcome ? Number(outcome.result) : 0;
     if (name === "mark" && index > this.rewrittenUpTo && length % MARK_PERIOD !== 0)
       this.violate("timers", `the command at index ${index} was not due`);
-    this.#commands.set(index, { item: name === "mark" || name === REFUSE ? undefined : (input as number), text });
+    this.#commands.set(index, { item: name === "mark" || "error" in outcome ? undefined : (input as number), text });
   }
 
   /** @param least the length that the call had to see, by the calls that ended before it */

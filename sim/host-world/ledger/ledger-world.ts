@@ -6,6 +6,7 @@ import type { RunningReplica } from "../../../host/replica/replica.js";
 import type { Rng } from "../kernel/rng.js";
 import type { Script } from "../kernel/script.js";
 import type { WorldTotals } from "../kernel/world.js";
+import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
 import { CarelessCaller } from "./careless-caller.js";
 import { History } from "./history.js";
@@ -36,7 +37,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   ) {
     super(
       { ...settings, members: settings.nodes, keys: { maxBytes: settings.replicas.keyBytes } },
-      (process) => (this.hosts[process.id - 1] as LedgerHost).program(process),
+      (process) => this.#programOf(process),
       script,
     );
     for (const host of this.hosts) host.listed = this.hosts.map(memberOf);
@@ -83,6 +84,14 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   protected override createHost(id: number): LedgerHost {
     return new LedgerHost(this, id);
+  }
+
+  #programOf(process: MemberProcess): Program {
+    const host = this.hosts[process.id - 1] as LedgerHost;
+    const program = host.program(process);
+    if (!this.settings.faults.has("skip")) return program;
+    const crash = () => process.isAlive() && host.end("kill");
+    return { ...program, machine: this.operator.fatalCommands.infect(program.machine, crash) };
   }
 
   /** It also calls the members of an earlier cluster, which keep that cluster's promises. */

@@ -10,6 +10,7 @@ import { Deployments } from "./deployments.js";
 import { Disasters, takeBackup } from "./disasters.js";
 import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 import { plainLedger } from "./machine.js";
+import { FatalCommands } from "./skips.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -20,10 +21,12 @@ const YEAR_MS = 365 * 86_400_000;
 export class LedgerOperator extends ReplicaOperator {
   /** The task in progress. */
   task: string | undefined;
+  readonly fatalCommands: FatalCommands;
   #moves = 0;
 
   constructor(protected override readonly world: LedgerContext) {
     super(world);
+    this.fatalCommands = new FatalCommands(world);
   }
 
   override get isBusy(): boolean {
@@ -98,6 +101,10 @@ export class LedgerOperator extends ReplicaOperator {
 
   deploy(): void {
     this.#run("a deployment", (random) => new Deployments(this.world, random).runAny(this.#pick(random)));
+  }
+
+  skip(): void {
+    this.#run("a skip", (random) => this.fatalCommands.run(this.#pick(random), random));
   }
 
   /** The clock of one member is a year ahead for a while. */

@@ -58,5 +58,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   };
   // These draws come last, so that they change no other setting of a seed.
   if (random.oneIn(6)) faults.set("mix-up", 3);
-  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller: random.oneIn(4) } };
+  const hasCarelessCaller = random.oneIn(4);
+  if (random.oneIn(4)) faults.set("skip", 3);
+  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller } };
 }

@@ -185,8 +185,8 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
     const parts: ReplicaParts = {
       ...data,
       ...(id > members && { join: { address: addressOf(id), contact } }),
-      // Traced replays would spend a run's steps on writes to the disk.
-      progress: undefined,
+      // Traced replays spend a run's steps on writes to the disk.
+      progress: world.settings.faults.has("skip") ? data.progress : undefined,
       directory: async () => this.directory.open(),
       id,
       members: Array.from({ length: members }, (_, at) => memberOf(at + 1)),

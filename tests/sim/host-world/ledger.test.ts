@@ -35,6 +35,16 @@ describe("a world of replicas", () => {
     ],
     ["move", ["replicas moved", "clusters of replicas moved"]],
     ["mix-up", ["mix-ups refused"]],
+    [
+      "skip,kill,power,partition",
+      [
+        "notice: command-interrupted",
+        "wrong indexes refused",
+        "commands skipped",
+        "commands skipped on some members",
+        "retries of skipped commands refused",
+      ],
+    ],
     ["clock:10", ["notice: clock-ahead"]],
   ])("survives the fault %s", async (fault, probes) => {
     const missed = new Set(probes);

@@ -1,0 +1,24 @@
+/** Mutants of `metalraft skip`. Worlds of replicas with the fault `skip` find them. */
+
+import type { HostMutant } from "../mutant.js";
+
+const FOUND_BY_REPLICAS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
+
+export const SKIP_MUTANTS: readonly HostMutant[] = [
+  {
+    name: "replica-keeps-a-skip-to-itself",
+    rule: "A member takes over the skips of its peers.",
+    file: "host/replica/history/skip-exchange.ts",
+    text: "interpreter.skips.add({ [index]: seedLow });",
+    instead: "",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-skips-a-wrong-index",
+    rule: "A member whose last run has ended in one command refuses to skip another.",
+    file: "host/recovery/skip.ts",
+    text: "if (force === true || suspect === index)",
+    instead: "if (force === true || suspect > 0)",
+    ...FOUND_BY_REPLICAS,
+  },
+];
