@@ -153,6 +153,12 @@ export const COMMANDS: readonly Listing[] = [
   },
   {
     group: ADMINISTER,
+    name: "resync",
+    summary: "have the replicas whose state differs from one member's take a copy of it",
+    load: async () => (await import("./admin/resync.js")).resyncCommand(),
+  },
+  {
+    group: ADMINISTER,
     name: "user",
     summary: "add and delete users, and give them roles",
     load: async () => (await import("./users/user.js")).userCommand(),

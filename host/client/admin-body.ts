@@ -8,6 +8,7 @@
  *   DELETE /v1/members/<id>   removes it
  *   POST   /v1/transfer       {"to": id}: transfers the leadership; without "to", to the best member
  *   POST   /v1/snapshot       takes a snapshot on this node
+ *   POST   /v1/resync         {"from": id}: at a replica, has the members that differ from this one copy its state
  */
 
 import * as v from "#included/valibot";
@@ -23,6 +24,7 @@ export const MEMBER_STATUS_PREFIX = `${STATUS_PATH}/`;
 export const MEMBERS_PATH = "/v1/members";
 export const TRANSFER_PATH = "/v1/transfer";
 export const SNAPSHOT_PATH = "/v1/snapshot";
+export const RESYNC_PATH = "/v1/resync";
 /** A request with this header is carried out only by the cluster with that identity (cluster-check.ts). */
 export const IDENTITY_HEADER = "metalraft-identity";
 /** The status of a request that reached another cluster: Misdirected Request. Nothing has happened. */
@@ -88,6 +90,8 @@ export const wantedMembersSchema = v.strictObject({ members: v.pipe(v.array(want
 
 export const transferSchema = v.strictObject({ to: v.optional(id) });
 
+export const resyncSchema = v.strictObject({ from: id });
+
 /** A member, as the configuration contains it. */
 const memberSchema = v.object({
   id,
@@ -136,6 +140,9 @@ export type TransferredBody = v.InferOutput<typeof transferredSchema>;
 /** The response to `POST /v1/snapshot`, once it is durable. */
 export const snapshotTakenSchema = v.object({ id, index, term: index });
 export type SnapshotTakenBody = v.InferOutput<typeof snapshotTakenSchema>;
+
+/** The response to `POST /v1/resync`, once the order is given. `differing` are the members that copy the state. */
+export const resyncBegunSchema = v.object({ from: id, number: index, differing: v.array(id) });
 
 /** The body of an error; see host/http/http-error.ts. */
 export const errorSchema = v.object({ error: v.string(), message: v.string(), definite: v.boolean() });

@@ -35,6 +35,8 @@ export interface Isolation<Store> {
   view(store: Store): StoreView<Store> | undefined;
   isFirstState(store: Store): boolean;
   markMalformed(store: Store): Promise<void>;
+  keepAside(store: Store): void;
+  release(store: Store): string;
   /** Lends an empty directory inside that of the store. Both are undefined for a replica in memory. */
   withScratch(parent: string | undefined, use: (directory: string | undefined) => Promise<void>): Promise<void>;
 }
@@ -124,6 +126,8 @@ function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): Comm
     read: (query) => hooks.read(current(), query),
     isFirstState: () => hooks.isFirstState(current()),
     markMalformed: () => hooks.markMalformed(current()),
+    keepAside: () => hooks.keepAside(current()),
+    release: () => hooks.release(current()),
   };
 }
 

@@ -236,6 +236,10 @@ export interface CommandIsolation {
   isFirstState(): boolean;
   /** Has the next start rebuild the store, unless a restoration does so first. */
   markMalformed(): Promise<void>;
+  /** Has the next restoration keep the present contents in another file. */
+  keepAside(): void;
+  /** The database's name and release, such as "SQLite 3.53.0". */
+  release(): string;
 }
 
 /** Names are stored with a length of one byte. */

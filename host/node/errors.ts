@@ -164,7 +164,9 @@ export class SnapshotError extends RejectionError {
 export class CorruptError extends RejectionError {
   override readonly name = "CorruptError";
   constructor() {
-    super("this node's state differs from that of the other members: read from another one, and replace this one");
+    super(
+      "this node's state differs from that of the other members: read from another one. Mend a replica with metalraft resync, and replace any other node",
+    );
   }
 }
 

@@ -259,11 +259,20 @@ export class RaftNode<Result> {
 
   /**
    * Leads a comparison of the members' states now.
+   * @param onDigests gets the digests of the members that took part
    * @returns false if another attempt may reach more members
    * @internal
    */
-  async compareStates(): Promise<boolean> {
-    return (await this.#engine.repairs.comparison?.compareNow()) ?? true;
+  async compareStates(onDigests?: (digests: ReadonlyMap<NodeId, string>) => void): Promise<boolean> {
+    return (await this.#engine.repairs.comparison?.compareNow(onDigests)) ?? true;
+  }
+
+  /**
+   * Takes a snapshot, and drops all earlier snapshots and entries.
+   * @internal
+   */
+  renewSnapshot(): Promise<SnapshotInfo> {
+    return this.#engine.snapshots.renew();
   }
 
   /** The status, with the members and, on a leader, the progress of each. */

@@ -59,6 +59,7 @@ export type ReplicaNoticeKind =
   | "not-migrated"
   | "fields-missing"
   | "state-needed"
+  | "resynced"
   | "schema-differs"
   | "digest-failed"
   | "digest-missing"

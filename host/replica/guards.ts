@@ -4,8 +4,10 @@ import { ClusterClock } from "./cluster/cluster-clock.js";
 import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./history/earlier-programs.js";
 import { EditDetector } from "./history/edit-detector.js";
+import { platformOf } from "./history/platforms.js";
 import type { ProgressFile } from "./history/progress-file.js";
 import { ReplayTracer } from "./history/replay-tracer.js";
+import { Resync } from "./history/resync.js";
 import { SkipExchange } from "./history/skip-exchange.js";
 import { StateChecks } from "./history/state-checks.js";
 import { StateRecovery } from "./history/state-recovery.js";
@@ -36,6 +38,7 @@ export class ProgramGuards {
   readonly monitor: PeerMonitor;
   readonly upgrades: Upgrades;
   readonly recovery: StateRecovery;
+  readonly resync: Resync;
   readonly earlierPrograms: EarlierPrograms;
   readonly previous: PreviousGuard;
   readonly stateChecks: StateChecks;
@@ -50,14 +53,13 @@ export class ProgramGuards {
   #replayEnd = Number.POSITIVE_INFINITY;
 
   constructor(context: ProgramContext, options: GuardsOptions) {
-    const { interpreter, machine, node, record } = context;
+    const { interpreter, machine, record } = context;
     const clock = new ClusterClock(context);
     const edits = new EditDetector(context, () => this.previous);
-    const seesDifference = () =>
-      edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined;
+    const { platforms } = edits;
     const agrees = async () => {
       await this.monitor.compareAll();
-      return !seesDifference();
+      return !this.seesDifference;
     };
     this.schema = new SchemaGuard(context, options.schemas);
     this.missingNames = new MissingNames(context);
@@ -77,13 +79,20 @@ export class ProgramGuards {
       cannotMigrate: rehearsals.isBackingOff,
       deployedUpTo: this.previous.deployedUpTo,
       hasWrongState: this.previous.fault !== undefined,
-      seesDifference: seesDifference(),
+      seesDifference: this.seesDifference,
+      platform: platformOf(context),
+      resync: this.resync.order,
+      canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
     });
     const monitor: PeerMonitor = new PeerMonitor(context, {
       clock,
       edits,
       ownStatus,
-      onStatus: (peer, { skipped }) => skips.learn(peer, skipped),
+      onStatus: (peer, { platform, resync, skipped }) => {
+        skips.learn(peer, skipped);
+        this.resync.learn(resync);
+        platforms.learn(peer, platform);
+      },
       versionOf: options.versionOf,
     });
     const failedActivations = new FailedActivations(context, monitor, rehearsals);
@@ -94,10 +103,24 @@ export class ProgramGuards {
     this.stateChecks = new StateChecks(context);
     this.monitor = monitor;
     this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
-    this.recovery = new StateRecovery(context, (error) => failedActivations.cancel(error));
+    this.recovery = new StateRecovery(context, {
+      cancelActivation: (error) => failedActivations.cancel(error),
+      rescue: () => this.resync.rescue(),
+      platforms,
+    });
+    this.resync = new Resync(context, monitor, this.recovery, edits);
     this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
     // It comes last: a wrong state needs no other step before the first entry.
-    this.previous = new PreviousGuard(context, { ...options, monitor, recovery: this.recovery });
+    this.previous = new PreviousGuard(context, { ...options, monitor, platforms, recovery: this.recovery });
+  }
+
+  /** Why this member's state must not be used; undefined if it may. */
+  get fault(): string | undefined {
+    return this.previous.fault ?? this.resync.fault;
+  }
+
+  get seesDifference(): boolean {
+    return this.edits.hasDifference || this.#context.node.health.corruption !== undefined || this.fault !== undefined;
   }
 
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
@@ -109,10 +132,12 @@ export class ProgramGuards {
     this.#replayEnd = this.#context.node.status.lastIndex;
     this.#tracer?.start();
     this.previous.start();
+    this.resync.start();
     this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();
     void this.monitor.run(() => {
       this.previous.check();
+      this.resync.check();
       this.#clock.check();
       this.#rehearsals.forgetStale();
       this.upgrades.reportWait();

@@ -31,6 +31,7 @@ import type { ProgramContext } from "./context.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { ProgramGuards } from "./guards.js";
 import { saveState } from "./history/clean-stop.js";
+import { platformOf } from "./history/platforms.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { restoreIfNew } from "./operations/restore.js";
@@ -133,15 +134,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
 
     const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
-    this.operations = new Operations({
-      ...context,
-      parts,
-      snapshots,
-      version: () => this.version,
-      fault: () => this.#guards.previous.fault,
-      schemaFault: () => this.#guards.misfit,
-      onCaughtUp: () => this.#guards.caughtUp(),
-    });
+    this.operations = this.#createOperations(snapshots);
     this.calls = new Calls({
       machine,
       node,
@@ -331,6 +324,22 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     });
   }
 
+  #createOperations(snapshots: PinnedSnapshots): Operations {
+    return new Operations({
+      ...this.#context,
+      node: this.node,
+      parts: this.#parts,
+      snapshots,
+      version: () => this.version,
+      fault: () => this.#guards.fault,
+      resync: () => this.#guards.resync,
+      platform: () => platformOf(this.#context),
+      seesDifference: () => this.#guards.seesDifference,
+      schemaFault: () => this.#guards.misfit,
+      onCaughtUp: () => this.#guards.caughtUp(),
+    });
+  }
+
   #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
     return new ProgramGuards(this.#context, {
       schemas: this.#parts.schemas,
@@ -356,7 +365,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       comparison: {
         followsSnapshots: (bytes) => followsSnapshots(store, bytes, compare),
         explain: () => this.#guards.edits.explain(),
-        trusted: () => this.#guards.previous.deployedMembers(),
+        trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,
       },
       onNotice: (notice) => {
@@ -373,6 +382,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     if (error !== undefined) this.#shutdown.fail(error);
     this.#lifecycle.leaderChanged();
     this.#guards.previous.check();
+    this.#guards.resync.check();
     this.#leadership.changed();
     this.#identity.check();
     this.operations.leaderChanged();

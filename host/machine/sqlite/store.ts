@@ -4,7 +4,8 @@
  *   state.db            the database
  *   state.db.new        a snapshot that is being restored
  *   state.db.rebuild    marks a database that was found malformed while it ran
- *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state. It is never read
+ *   state.db.replaced   the last database that was malformed, or that gave way to the cluster's first state or to a resync. It is never read
+ *   state.db.replaced-2 a resync overwrites no such file, and takes the next free number
  *   scratch/            during a start, a database that shows which tables `initial` creates
  */
 
@@ -18,7 +19,7 @@ import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
 import { DatabaseFile } from "./database-file.js";
-import { type SqliteDatabase, storedIndexOf } from "./driver.js";
+import { type SqliteDatabase, selectValue, storedIndexOf } from "./driver.js";
 import { isFatal } from "./failures.js";
 
 export type { SqliteDatabase };
@@ -50,10 +51,13 @@ export function sqliteStore<Database extends SqliteDatabase>(
 ): SqliteStore<Database> {
   type Opened = { readonly file: DatabaseFile<Database>; readonly environment: DurableEnvironment };
   const opened = new WeakMap<Database, Opened>();
+  const keptAside = new WeakSet<Database>();
+  let release = "";
   const fileOf = (db: Database) => (opened.get(db) as Opened).file;
   const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean) => {
     const file = await DatabaseFile.open(path, connect, isChecked, environment.notice);
     opened.set(file.writer.db, { file, environment });
+    release = `SQLite ${selectValue(file.writer.raw, "SELECT sqlite_version()")}`;
     return file.writer.db;
   };
   const store: SqliteStore<Database> & { [ISOLATION]: Isolation<Database> } = {
@@ -82,7 +86,9 @@ export function sqliteStore<Database extends SqliteDatabase>(
       await writeDurably(`${path}.new`, snapshot);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
-      if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
+      if (keptAside.has(db))
+        await setAside(path, environment, "is replaced by a resync", unusedName(`${path}.replaced`));
+      else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
       // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
       else if (existsSync(`${path}-wal`)) await removeDatabase(path);
       fileSystem.rename(`${path}.new`, path);
@@ -106,6 +112,8 @@ export function sqliteStore<Database extends SqliteDatabase>(
       view: (db) => fileOf(db).view(),
       isFirstState: (db) => fileOf(db).isFirstState,
       markMalformed: (db) => writeFile(`${fileOf(db).path}.rebuild`, ""),
+      keepAside: (db) => void keptAside.add(db),
+      release: () => release,
       withScratch: (parent, use) =>
         parent === undefined ? use(undefined) : withDirectory(join(parent, "scratch"), use),
     },
@@ -120,8 +128,18 @@ async function withDirectory(directory: string, use: (directory: string) => Prom
   await use(directory).finally(remove);
 }
 
-async function setAside(path: string, { notice }: DurableEnvironment, reason: string): Promise<void> {
-  const kept = `${path}.replaced`;
+function unusedName(first: string): string {
+  let name = first;
+  for (let number = 2; existsSync(name); number++) name = `${first}-${number}`;
+  return name;
+}
+
+async function setAside(
+  path: string,
+  { notice }: DurableEnvironment,
+  reason: string,
+  kept = `${path}.replaced`,
+): Promise<void> {
   if (existsSync(path)) await removeDatabase(kept);
   for (const suffix of ["", "-wal"]) if (existsSync(path + suffix)) fileSystem.rename(path + suffix, kept + suffix);
   await removeDatabase(path);

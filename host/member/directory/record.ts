@@ -14,6 +14,19 @@ const FACTS_OF_FORMAT_2 = ["skipped"];
 /** By index, the low word of each entry's seed. It tells the entry from one that replaces it in the log. */
 export type SkippedCommands = Readonly<Record<number, number>>;
 
+/** See replica/history/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
+export interface ResyncOrder {
+  readonly term: number;
+  readonly number: number;
+  readonly from: NodeId;
+  /** The members that must copy the source's state. */
+  readonly differing: readonly NodeId[];
+  /** The members that have yet to take a snapshot of that state. */
+  readonly unsaved: readonly NodeId[];
+}
+
+export const NO_RESYNC: ResyncOrder = { term: 0, number: 0, from: 0, differing: [], unsaved: [] };
+
 export interface MemberFacts {
   /** Storage ids by member id (roster.ts). */
   readonly storages: Readonly<Record<NodeId, number>>;
@@ -33,6 +46,8 @@ export interface MemberFacts {
   readonly formerMembers?: readonly NodeId[];
   /** The commands that fail on a replica instead of running (replica/state/skips.ts). Never empty. */
   readonly skipped?: SkippedCommands | undefined;
+  /** The latest order that a replica knows. */
+  readonly resync?: ResyncOrder;
 }
 
 export class MemberRecord<Facts extends MemberFacts = MemberFacts> {

@@ -52,6 +52,8 @@ const NO_CORRUPTION: Corruption = { index: 0, outliers: [], disputed: [] };
 /** The state as of one moment, in pieces. If reading it fails, the node abstains from that round. */
 export type State = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
+type DigestListener = (digests: ReadonlyMap<NodeId, string>) => void;
+
 interface DigestRequest {
   readonly get: "digest";
   readonly index: number;
@@ -118,12 +120,12 @@ export class StateComparison {
 
   /** The storage is open. */
   load(): void {
-    const { context, note } = this.#options;
+    const { context, note, policy } = this.#options;
     this.#isNoted = note?.isOutlier === true;
     if (!this.#isNoted || this.isOutlier) return;
     this.result = { index: 0, outliers: [context.id], disputed: [] };
     const message = `the state of node ${context.id} differed from the others' before its start, so it serves no reads until it agrees`;
-    context.notice({ kind: "corrupt", message });
+    context.notice({ kind: "corrupt", message: policy === undefined ? message : `${message}: ${policy.explain()}` });
   }
 
   /** The machine is about to apply this command. */
@@ -164,13 +166,13 @@ export class StateComparison {
   }
 
   /** Leads a round that begins after this call. Resolves with whether all members have taken part. */
-  async compareNow(): Promise<boolean> {
+  async compareNow(onDigests?: DigestListener): Promise<boolean> {
     const { context, runtime } = this.#options;
     while (this.#isBusy && context.running) await new Promise<void>((resolve) => runtime.after(BUSY_POLL_MS, resolve));
     if (!context.running) return false;
     this.#isBusy = true;
     try {
-      return await this.#round();
+      return await this.#round(onDigests);
     } finally {
       this.#isBusy = false;
     }
@@ -225,7 +227,7 @@ export class StateComparison {
   }
 
   /** @returns whether all members that hold a state have taken part */
-  async #round(): Promise<boolean> {
+  async #round(onDigests?: DigestListener): Promise<boolean> {
     const { context } = this.#options;
     const { core, id } = context;
     const isLeader = core.role === Role.LEADER;
@@ -247,6 +249,7 @@ export class StateComparison {
     const responses = holders.flatMap((member, i) =>
       digests[i] !== "" && digests[i]?.startsWith(method) ? [[member, digests[i]] as const] : [],
     );
+    onDigests?.(new Map(responses));
     // The only state is the right one.
     const before = holders.length > 1 ? this.result : NO_CORRUPTION;
     const result = compareDigests(

@@ -1,12 +1,14 @@
 /** A clean stop leaves no command for the next program to replay, which may have other code. */
 
 import { sleep } from "../../base/runtime.js";
-import type { ProgramContext } from "../context.js";
+import { isResyncPending, type ProgramContext } from "../context.js";
 import type { EditDetector } from "./edit-detector.js";
 
 /** Takes a last snapshot, and seals the state there. A durable store has its state already. */
 export async function saveState(context: ProgramContext, edits: EditDetector): Promise<void> {
   const { electionTimeout, interpreter, node, queue, runtime, store } = context;
+  // The next start copies a state anyway.
+  if (isResyncPending(context)) return;
   await catchUp(context);
   // A wrong state is sealed already, and lacks the later entries.
   if (queue.isSealed) return;

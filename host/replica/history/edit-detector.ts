@@ -6,14 +6,15 @@
 import { hashOf } from "../../machine/equality.js";
 import type { Machine } from "../../machine/machine.js";
 import type { NodeId } from "../../traits/transport.js";
-import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
+import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
+import { Platforms } from "./platforms.js";
 
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;
 const HINT =
-  "Go back to the earlier program on all members, and deploy the edit with a higher version and previous. The members that never ran the " +
-  "edit have the right state";
+  `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit with a higher ` +
+  "version and previous";
 
 export interface CodeStatus {
   /** Of the machine that runs. */
@@ -41,6 +42,7 @@ export interface PreviousListener {
 }
 
 export class EditDetector {
+  readonly platforms: Platforms;
   readonly #context: ProgramContext;
   readonly #sources = new Map<Machine, CodeStatus["sources"]>();
   /** By peer, the index up to which the outcomes have been compared. */
@@ -58,6 +60,7 @@ export class EditDetector {
     private readonly previous: () => PreviousListener,
   ) {
     this.#context = context;
+    this.platforms = new Platforms(context);
   }
 
   get hasDifference(): boolean {
@@ -69,6 +72,17 @@ export class EditDetector {
   resumed(peer: NodeId, index: number): void {
     const isLoaded = (at: number) => at <= Math.max(index, this.#context.interpreter.resumedAt);
     if (isLoaded(this.#differences.get(peer) ?? 0)) this.#differences.delete(peer);
+  }
+
+  /** Whether two members are known to have had different outcomes. */
+  haveDiffered(one: NodeId, other: NodeId): boolean {
+    return this.#differences.get(one) !== this.#differences.get(other);
+  }
+
+  /** A resync makes the differences so far void. Any later one is news. */
+  forget(): void {
+    for (const each of [this.#differences, this.#edited, this.#reported]) each.clear();
+    this.platforms.forgetEarlier();
   }
 
   get hasSeenEdit(): boolean {
@@ -100,6 +114,7 @@ export class EditDetector {
     const first = Math.max(this.#compared.get(peer) ?? 0, Math.min(resumedAt, previousSince), journal.last - SLOTS) + 1;
     const last = Math.min(journal.last, theirs?.index ?? 0, endOfLap(first));
     if (last < first || this.#differences.has(peer) || fault !== undefined) return undefined;
+    if (isResyncPending(this.#context) || isResyncPending(this.#context, peer)) return undefined;
     return { first, last, hash: hashOf(journal.slots(first, last)).low };
   }
 
@@ -115,6 +130,7 @@ export class EditDetector {
    */
   lend(first: number): Uint8Array | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
+    if (isResyncPending(this.#context)) return undefined;
     // Outcomes of `previous` are no standard for others.
     const last = Math.min(Math.max(resumedAt, journal.lastAtStart), this.previous().deployedUpTo);
     return first > last ? undefined : journal.slots(first, Math.min(last, first + MAX_LENT - 1));
@@ -138,23 +154,30 @@ export class EditDetector {
     if (this.#reported.has(peer) || this.previous().fault !== undefined) return;
     this.#reported.add(peer);
     const hint = isUpgraded
-      ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}`
+      ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}${this.platforms.note()}`
       : this.explain();
     notice({ kind: "programs-differ", message: `${evidence}: ${hint}` });
   }
 
   /** The likely cause of a difference between members, with a hint. */
   explain(): string {
+    const { id, interpreter, node, record } = this.#context;
+    const { disputed = [], outliers = [] } = node.health.corruption ?? {};
+    const unmended = [...outliers, ...disputed].filter((member) => !isResyncPending(this.#context, member));
+    const from = record.facts.resync?.from;
+    if (outliers.length > 0 && unmended.length === 0) return `a resync from member ${from} is in progress`;
     if (this.hasSeenEdit) {
       const [members, names] = [[...this.#edited.keys()], [...new Set([...this.#edited.values()].flat())]];
-      return `the programs differ in ${nameCommands(names)}, between member ${this.#context.id} and ${nameMembers(members)}. ${HINT}`;
+      return `the programs differ in ${nameCommands(names)}, between member ${id} and ${nameMembers(members)}. ${HINT}${this.platforms.note()}`;
     }
-    if (this.#reported.size > 0)
-      return `the programs differ, unless a command is not deterministic or a state is damaged. ${HINT}`;
-    const isBuiltIn = Boolean(this.#context.interpreter.versions.machine.digest?.method);
-    const except = isBuiltIn
+    const except = interpreter.versions.machine.digest?.method
       ? " If a table may differ, as one with the times of migrations does, list it in strict.except."
       : "";
-    return `if the programs differ, go back to the earlier one.${except} Otherwise remove the member that is wrong, and let a new one join`;
+    const platforms = this.platforms.explain();
+    if (platforms !== undefined)
+      return `${platforms}, which can change the results of arithmetic and of SQL.${except} Give all members the same platform and program, and ${RESYNC_HINT}`;
+    if (this.#reported.size > 0)
+      return `the programs differ, unless a command is not deterministic or a state is damaged. ${HINT}`;
+    return `if the programs differ, go back to the earlier one.${except} Then ${RESYNC_HINT}`;
   }
 }

@@ -3,21 +3,30 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import { isMalformed } from "../../machine/store-errors.js";
-import type { ProgramContext } from "../context.js";
+import type { NodeId } from "../../traits/transport.js";
+import { type ProgramContext, RESYNC_HINT } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import { ChangedOutcomeError } from "../state/outcome-journal.js";
 import { ActivationError } from "../state/versions.js";
+import type { Platforms } from "./platforms.js";
 import { StateTransfer } from "./state-transfer.js";
+
+export interface StateRecoveryOptions {
+  /** Resolves with whether all members skip the entry (upgrades/failed-activations.ts). */
+  cancelActivation(error: ActivationError): Promise<boolean>;
+  /** See `Resync.rescue`. */
+  rescue(): Promise<boolean>;
+  readonly platforms: Platforms;
+}
 
 export class StateRecovery {
   readonly #transfer: StateTransfer;
   /** A read has found the database damaged, and it has not been replaced since. */
   #isMalformed = false;
 
-  /** @param cancelActivation resolves with whether all members skip the entry (upgrades/failed-activations.ts) */
   constructor(
     private readonly context: ProgramContext,
-    private readonly cancelActivation: (error: ActivationError) => Promise<boolean>,
+    private readonly options: StateRecoveryOptions,
   ) {
     this.#transfer = new StateTransfer(context);
   }
@@ -28,13 +37,14 @@ export class StateRecovery {
    */
   async applyFailed(cause: unknown): Promise<void> {
     if (cause instanceof ActivationError) {
-      if (await this.cancelActivation(cause)) return void this.snapshotSoon();
+      if (await this.options.cancelActivation(cause)) return void this.snapshotSoon();
       return this.applyFailed(new StateNeededError(cause.message, "start a member on which it has passed"));
     }
     const isBorrowed = cause instanceof ChangedOutcomeError && this.context.interpreter.journal.isBorrowed(cause.index);
+    if (cause instanceof ChangedOutcomeError && !isBorrowed) return this.#replayChanged(cause);
     const error = isBorrowed
       ? new StateNeededError(
-          `command "${cause.command}" at index ${cause.index} had another outcome under an earlier program`,
+          `command "${cause.command}" at index ${cause.index} had another outcome under an earlier program${this.options.platforms.note()}`,
           "start that program",
         )
       : cause;
@@ -70,11 +80,32 @@ export class StateRecovery {
     return true;
   }
 
+  /** Like {@link takeState}, with one attempt at one peer, and without a snapshot. */
+  async takeStateOf(peer: NodeId, index: number): Promise<boolean> {
+    const isTaken = await this.#transfer.receiveOnce(peer, index);
+    this.#isMalformed &&= !isTaken;
+    return isTaken;
+  }
+
   /** For a state that the log cannot rebuild: takes a snapshot as soon as the log has caught up with it. */
   async snapshotSoon(): Promise<void> {
-    const { heartbeat, interpreter, node, runtime, signal } = this.context;
-    while (interpreter.isAhead && !signal.aborted) await sleep(runtime, heartbeat, signal);
+    const { node, signal } = this.context;
+    await this.logCaughtUp();
     if (!signal.aborted) await node.snapshot().catch(() => undefined);
+  }
+
+  /** Resolves when the state is no longer ahead of the log, or the replica stops. */
+  async logCaughtUp(): Promise<void> {
+    const { heartbeat, interpreter, runtime, signal } = this.context;
+    while (interpreter.isAhead && !signal.aborted) await sleep(runtime, heartbeat, signal);
+  }
+
+  /** @throws the error, unless a resync replaces the state */
+  async #replayChanged(error: ChangedOutcomeError): Promise<void> {
+    if (this.context.peers().length === 0) throw error;
+    if (await this.options.rescue()) return;
+    error.message += `. To take another member's state instead, ${RESYNC_HINT}, and start this member again${this.options.platforms.note()}`;
+    throw error;
   }
 
   async #markIfMalformed(error: unknown): Promise<boolean> {

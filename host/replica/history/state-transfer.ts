@@ -11,7 +11,7 @@ import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { ProgramContext } from "../context.js";
+import { isResyncPending, type ProgramContext } from "../context.js";
 
 const PIECE_BYTES = 256 << 10;
 /** Election timeouts without a message after which either side gives a transfer up. */
@@ -72,6 +72,11 @@ export class StateTransfer {
     }
   }
 
+  /** Like {@link receive}, with one attempt at one peer. */
+  async receiveOnce(peer: NodeId, index: number): Promise<boolean> {
+    return (await this.#receiveFrom(peer, index)) === "end";
+  }
+
   async #receiveFrom(peer: NodeId, index: number): Promise<Response> {
     const transfer = this.#context.runtime.random();
     const fetch = (piece: number) => this.#fetch(peer, { transfer, piece, index });
@@ -111,8 +116,13 @@ export class StateTransfer {
   }
 
   async #respond({ index, piece, transfer }: Request, from: NodeId): Promise<Response> {
-    const { electionTimeout, interpreter, node, queue, runtime, signal } = this.#context;
-    if (this.#isReceiving || node.isCorrupt || interpreter.versions.isMigratedEarly) return "never";
+    const { electionTimeout, id, interpreter, node, peers, queue, record, runtime, signal } = this.#context;
+    // The operator's choice counts for more than the majority.
+    const { resync } = record.facts;
+    const isChosen = resync?.from === id && peers().some((peer) => isResyncPending(this.#context, peer));
+    const isWrong = isResyncPending(this.#context) || (node.isCorrupt && !isChosen);
+    if (this.#isReceiving || isWrong || interpreter.versions.isMigratedEarly) return "never";
+    if (isChosen && resync.unsaved.includes(id)) return "later";
     if (signal.aborted || node.roles(from) === 0 || interpreter.index < index || interpreter.isAhead) return "later";
     if (piece === 0 && this.#outgoing.get(from)?.transfer !== transfer) {
       // A store gives one snapshot at a time.

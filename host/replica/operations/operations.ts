@@ -4,11 +4,14 @@ import { expectText } from "../../base/checks.js";
 import { sleep } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
+import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness } from "../../member/readiness.js";
-import { CorruptError, StoppedError } from "../../node/errors.js";
+import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
+import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
+import type { Resync } from "../history/resync.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { CallMonitor } from "./call-monitor.js";
@@ -33,6 +36,9 @@ export interface OperationsOptions {
   fault(): string | undefined;
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
   schemaFault(): string | undefined;
+  resync(): Resync;
+  platform(): ProgramView["platform"];
+  seesDifference(): boolean;
   /** The member is not ready before this has resolved. */
   onCaughtUp(): Promise<void>;
   /** Aborted when the replica stops. */
@@ -56,11 +62,20 @@ export class Operations {
     this.machine = options.machine;
     this.parts = options.parts;
     this.calls = new CallMonitor(options.parts.runtime);
-    this.admin = new RemoteAdmin(options.node, () => this.#programView());
+    this.admin = new RemoteAdmin(
+      options.node,
+      () => this.#programView(),
+      (from, after) => options.resync().begin(from, after),
+    );
   }
 
   get hasStopped(): boolean {
     return this.#options.signal.aborted;
+  }
+
+  /** Whether this member knows of members that differ. No version is activated then. */
+  get seesDifference(): boolean {
+    return this.#options.seesDifference();
   }
 
   /** @returns why the replica is not ready; undefined if it is */
@@ -99,6 +114,22 @@ export class Operations {
     return this.backup((position, pieces) => writeBackup(file, position, pieces), options);
   }
 
+  /**
+   * Begins a resync. The leader gives the order, because only it can compare the states; without a leader, this member does.
+   * @param timeout in ms
+   * @throws {RaftError}
+   */
+  async resync(from: NodeId, timeout: number): Promise<ResyncOrder> {
+    const { id, leader } = this.#options.node.status;
+    const member = leader || id;
+    const after = (await this.admin.send(member, { kind: "view" }, timeout)).program?.resync?.number;
+    if (after === undefined)
+      throw new BadChangeError(`member ${member} runs an earlier release of metalraft: upgrade it`);
+    const order = (await this.admin.send(member, { kind: "resync", from, after }, timeout)).program?.resync;
+    if (order?.from !== from) throw new BadChangeError(`a resync from member ${order?.from} has come first`);
+    return order;
+  }
+
   #programView(): ProgramView {
     const { fault, schemaFault, snapshots } = this.#options;
     const { previous, version } = this.machine;
@@ -110,6 +141,10 @@ export class Operations {
       activeVersion: this.#options.version(),
       previous: previous === undefined ? "none" : use,
       fault: fault() ?? schemaFault(),
+      resync: this.#options.resync().order,
+      unreadyReason: this.checkReadiness(),
+      platform: this.#options.platform(),
+      seesDifference: this.seesDifference,
     };
   }
 

@@ -1,15 +1,18 @@
 /**
  * The administration of another member, by peer requests. Every replica handles them, so one member with HTTP is enough.
  *
- * A copy of a request may arrive at any later time. So a change names the configuration that it edits, and a transfer names the term.
+ * A copy of a request may arrive at any later time. So a change names the configuration that it edits, a transfer names the term, and a resync
+ * names the one before it.
  */
 
 import type { MemberInfo } from "../../core/configuration.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
+import type { ResyncOrder } from "../../member/directory/record.js";
 import { NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.js";
 import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
+import type { MemberPlatform } from "../history/platforms.js";
 
 export interface ProgramView {
   /** The version of the machine in this member's program, and the active one as far as it knows. */
@@ -19,6 +22,12 @@ export interface ProgramView {
   readonly previous: "none" | "needed" | "unneeded";
   /** Why this member serves no calls. */
   readonly fault?: string | undefined;
+  /** Releases before 0.6.0 leave out the following. */
+  readonly platform?: MemberPlatform | undefined;
+  readonly resync?: ResyncOrder;
+  readonly unreadyReason?: string | undefined;
+  /** Whether it knows of members that differ in an outcome or in their states. */
+  readonly seesDifference?: boolean;
 }
 
 /** A member's own view. */
@@ -32,6 +41,7 @@ export interface MemberView extends NodeReport {
 type Order =
   | { readonly kind: "view" }
   | { readonly kind: "transfer"; readonly to: NodeId; readonly term: number }
+  | { readonly kind: "resync"; readonly from: NodeId; readonly after: number }
   | {
       readonly kind: "reconfigure";
       readonly target: readonly MemberInfo[];
@@ -56,6 +66,7 @@ export class RemoteAdmin {
   constructor(
     private readonly node: RaftNode<void>,
     private readonly program: () => ProgramView,
+    private readonly resync: (from: NodeId, after: number) => Promise<void>,
   ) {
     node.requests.handle(RequestKind.ADMIN, async (order) =>
       encodeData(await this.#handle(decodeData(order) as Order)),
@@ -93,6 +104,7 @@ export class RemoteAdmin {
     const { node } = this;
     try {
       if (order.kind === "reconfigure") await node.reconfigure(order.target, order.options);
+      else if (order.kind === "resync") await this.resync(order.from, order.after);
       else if (order.kind === "transfer") {
         if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
         if (order.to !== node.status.id) await node.transfer(order.to);

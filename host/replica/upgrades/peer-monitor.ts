@@ -6,12 +6,14 @@
 import { sleep } from "../../base/runtime.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
+import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { ClusterClock } from "../cluster/cluster-clock.js";
 import type { ProgramContext } from "../context.js";
 import type { CodeStatus, EditDetector, OutcomeRange } from "../history/edit-detector.js";
+import type { MemberPlatform } from "../history/platforms.js";
 import type { MachineVersion } from "../state/versions.js";
 
 /** One poll for the status, and one for each of the two laps that the journal may span. */
@@ -37,6 +39,11 @@ export interface ProgramStatus {
   readonly hasWrongState?: boolean;
   /** It knows of members that differ in an outcome or in their states. */
   readonly seesDifference?: boolean;
+  readonly platform?: MemberPlatform | undefined;
+  /** The latest order that it knows. Releases before 0.6.0 follow none. */
+  readonly resync?: ResyncOrder;
+  /** Its state is of the active version, and follows the log. */
+  readonly canSendState?: boolean;
 }
 
 interface Request {

@@ -16,6 +16,7 @@ import { MemberRole } from "../../core/abi.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import { nameCommands, type ProgramContext } from "../context.js";
+import type { Platforms } from "../history/platforms.js";
 import type { StateRecovery } from "../history/state-recovery.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
@@ -27,6 +28,7 @@ const NEXT: Readonly<Record<State, State | undefined>> = { sound: "wrong", wrong
 export interface PreviousGuardOptions {
   readonly monitor: Pick<PeerMonitor, "compareAll" | "statuses">;
   readonly recovery: StateRecovery;
+  readonly platforms: Platforms;
   /** The member is wrong, and must refuse all calls for this reason. */
   onWrong(reason: string): void;
   onHealed(): void;
@@ -178,7 +180,7 @@ export class PreviousGuard {
     const message =
       `the previous of member ${id} is not version ${interpreter.versions.version} as it was deployed: ${evidence}. Member ${id} serves no ` +
       "calls, and no version is activated. Go back to the deployed program on this member, or give a previous with all that it imported " +
-      "then, such as its schema. After that restart, it copies the state of another member";
+      `then, such as its schema. After that restart, it copies the state of another member${this.options.platforms.note()}`;
     notice({ kind: "previous-differs", message });
     this.options.onWrong(this.fault ?? message);
   }

@@ -16,7 +16,7 @@ import { sleep } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
 import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
-import { nameCommands, nameMembers, type ProgramContext } from "../context.js";
+import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
@@ -122,7 +122,7 @@ export class Upgrades {
   #describeWait(active: MachineVersion, wanted: MachineVersion): string {
     const subject = `the activation of ${nameChange(active, wanted)} waits`;
     if (this.#isBarred(wanted))
-      return `${subject}, because members differ: go back to the deployed program, and replace each member that still differs then`;
+      return `${subject}, because members differ: go back to the deployed program, and if they still differ then, ${RESYNC_HINT}`;
     const members = this.#awaited(wanted);
     if (members.length === 0) return "";
     return `${subject} for ${nameMembers(members)}: each member must be up with the new program, or be removed`;

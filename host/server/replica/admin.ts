@@ -1,6 +1,6 @@
 /** The server's administration routes at a replica. Its members have no HTTP addresses, so peer requests reach them. */
 
-import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
+import { MEMBER_STATUS_PREFIX, RESYNC_PATH, resyncSchema, STATUS_PATH } from "../../client/admin-body.js";
 import { TIMEOUT_HEADER } from "../../client/headers.js";
 import { HttpError } from "../../http/http-error.js";
 import { type BufferedResponse, jsonResponse } from "../../http/response.js";
@@ -12,11 +12,11 @@ import type { MemberView } from "../../replica/operations/remote-admin.js";
 import { clusterOf } from "../../replica/parts.js";
 import type { RunningReplica } from "../../replica/replica.js";
 import { formatCluster, NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { adminRoutes } from "../api/v1/admin-routes.js";
+import { adminRoutes, readJson } from "../api/v1/admin-routes.js";
 import { BACKUP_PATH, sendBackup } from "../api/v1/backup-routes.js";
 import { membersIn } from "../cluster/admin-members.js";
 import { type RemoteLeader, refusing } from "../cluster/administration.js";
-import { ClusterError } from "../cluster/cluster-error.js";
+import { ClusterError, outcomeUnknown } from "../cluster/cluster-error.js";
 import { SERVER_CLUSTER } from "../cluster/cluster-kind.js";
 import { Forwarder } from "../cluster/forwarder.js";
 import { LeaderRouter } from "../cluster/leader-router.js";
@@ -37,6 +37,7 @@ export function replicaAdminRoutes(replica: RunningReplica): Route[] {
     { name: "status", path: STATUS_PATH, methods: { GET: ownStatus } },
     { name: "member status", path: MEMBER_STATUS_PREFIX, methods: { GET: memberStatus } },
     { name: "backup", path: BACKUP_PATH, methods: { GET: (context) => backup(replica, context) } },
+    { name: "resync", path: RESYNC_PATH, methods: { POST: (context) => resync(replica, context) } },
     ...adminRoutes({
       node,
       kind: SERVER_CLUSTER,
@@ -108,6 +109,21 @@ async function status(
     identity: identity === NO_IDENTITY ? undefined : formatCluster(identity),
     members: membersOf(view).members,
   });
+}
+
+async function resync({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {
+  const [{ from }] = await readJson(context, resyncSchema);
+  expectParameters(context.target.query, []);
+  try {
+    const { differing, number } = await refusing(() =>
+      operations.resync(from, context.deadline - SYSTEM_RUNTIME.now()),
+    );
+    return jsonResponse(200, { from, number, differing });
+  } catch (error) {
+    if (!(error instanceof RaftError)) throw error;
+    if (error.definite) throw new HttpError(501, "not implemented", error.message, true);
+    throw outcomeUnknown(error.message, "send it again");
+  }
 }
 
 async function backup({ operations }: RunningReplica, context: RequestContext): Promise<BufferedResponse> {

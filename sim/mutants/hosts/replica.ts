@@ -147,8 +147,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-activates-while-members-differ",
     rule: "No version is activated while members are known to differ.",
     file: "host/replica/guards.ts",
-    text: "edits.hasDifference || node.health.corruption !== undefined || this.previous.fault !== undefined",
-    instead: "edits.hasDifference && node.health.corruption !== undefined",
+    text: "this.edits.hasDifference || this.#context.node.health.corruption !== undefined || this.fault !== undefined",
+    instead: "this.edits.hasDifference && this.#context.node.health.corruption !== undefined",
     tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {

@@ -94,18 +94,18 @@ class AdminRoutes {
   }
 
   async add(context: RequestContext): Promise<BufferedResponse> {
-    const [wanted, body] = await this.#readJson(context, newMemberSchema);
+    const [wanted, body] = await readJson(context, newMemberSchema);
     return this.#change(context, body, (members) => withMember(members, wanted));
   }
 
   async put(context: RequestContext): Promise<BufferedResponse> {
-    const [wanted, body] = await this.#readJson(context, wantedMembersSchema);
+    const [wanted, body] = await readJson(context, wantedMembersSchema);
     return this.#change(context, body, (members) => exactly(members, wanted.members), ["force"]);
   }
 
   async patch(context: RequestContext): Promise<BufferedResponse> {
     const id = memberId(context.target.path.slice(MEMBER_PREFIX.length));
-    const [change, body] = await this.#readJson(context, memberChangeSchema);
+    const [change, body] = await readJson(context, memberChangeSchema);
     return this.#change(context, body, (members) => withChange(members, id, change));
   }
 
@@ -115,14 +115,14 @@ class AdminRoutes {
   }
 
   async transfer(context: RequestContext): Promise<BufferedResponse> {
-    const [{ to }, body] = await this.#readJson(context, transferSchema);
+    const [{ to }, body] = await readJson(context, transferSchema);
     expectParameters(context.target.query, []);
     return jsonResponse(200, await this.#administration.transfer(asked(context, body), to));
   }
 
   /** On this node, whether it leads or not. */
   async snapshot(context: RequestContext): Promise<BufferedResponse> {
-    await this.#readJson(context, v.strictObject({}));
+    await readJson(context, v.strictObject({}));
     const { node } = this.options;
     const { index, term } = await refusing(() => node.snapshot());
     return jsonResponse(200, { id: node.status.id, index, term } satisfies SnapshotTakenBody);
@@ -137,14 +137,14 @@ class AdminRoutes {
     expectParameters(context.target.query, parameters);
     return jsonResponse(200, await this.#administration.change(asked(context, body), edit, isForced(context)));
   }
+}
 
-  async #readJson<Output>(
-    context: RequestContext,
-    schema: v.GenericSchema<unknown, Output>,
-  ): Promise<readonly [Output, Buffer]> {
-    const body = await context.readBody({ what: "the JSON", maxBytes: MAX_BODY_BYTES });
-    return [parse(schema, body), body];
-  }
+export async function readJson<Output>(
+  context: RequestContext,
+  schema: v.GenericSchema<unknown, Output>,
+): Promise<readonly [Output, Buffer]> {
+  const body = await context.readBody({ what: "the JSON", maxBytes: MAX_BODY_BYTES });
+  return [parse(schema, body), body];
 }
 
 function asked(context: RequestContext, body: Uint8Array = new Uint8Array(0)): Asked {

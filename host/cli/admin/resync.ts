@@ -1,0 +1,105 @@
+/** `metalraft resync`: has the replicas that differ from one member copy its state, and waits until they have. */
+
+import { Command } from "#included/commander";
+import * as v from "#included/valibot";
+import { MEMBER_STATUS_PREFIX, RESYNC_PATH, resyncBegunSchema, STATUS_PATH } from "../../client/admin-body.js";
+import { AdminClient, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
+import { nameMembers } from "../../replica/context.js";
+import { describePlatforms } from "../../replica/history/platforms.js";
+import { obstacleOf, Retrier } from "../../server/desired-state/reconcile.js";
+import { nodeId } from "../flags/flags.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
+
+const EXAMPLES = `
+Example:
+  metalraft resync --from 1 --node 127.0.0.1:8201
+
+Choose the member whose state is right, even if the majority disagrees. Each replaced SQLite database is kept as state.db.replaced.
+Once the resync has begun, it continues without this command, and a member that is down takes its copy when it starts.
+Exit status 0: all members are ready, and none is known to differ.`;
+
+const statusSchema = v.looseObject({
+  members: v.array(v.looseObject({ id: v.number() })),
+  /** Only replicas have one. */
+  program: v.optional(
+    v.looseObject({
+      platform: v.optional(v.object({ runtime: v.string(), processor: v.string(), database: v.optional(v.string()) })),
+      resync: v.optional(v.looseObject({ number: v.number(), unsaved: v.array(v.number()) })),
+      unreadyReason: v.optional(v.string()),
+      seesDifference: v.optional(v.boolean()),
+    }),
+  ),
+});
+type Program = v.InferOutput<typeof statusSchema>["program"];
+
+export function resyncCommand(): Command {
+  const command = new Command("resync").requiredOption("--from <id>", "the member whose state is right", nodeId);
+  return addAdminFlags(command).addHelpText("after", EXAMPLES).action(runResync);
+}
+
+async function runResync(flags: AdminFlags & { readonly from: number }): Promise<void> {
+  const { from } = flags;
+  const client = new AdminClient(nodesOf(flags));
+  const reply = await client.send({ method: "GET", path: STATUS_PATH }, flags.timeout * 1000);
+  if (reply.kind !== "done") throw failureOf(reply);
+  const { members, program } = parseBody(statusSchema, reply.body);
+  if (program === undefined) throw new UsageError("resync is only for replicas: replace this node instead");
+  if (program.resync === undefined)
+    throw new UsageError("this member runs an earlier release of metalraft: upgrade it");
+  const attempts = new Retrier(flags.timeout, { report: tell });
+  const { differing, number } = await begin(client, from, attempts);
+  if (differing.length > 0) tell(`copying the state of member ${from} to ${nameMembers(differing)}`);
+
+  const ids = members.map(({ id }) => id);
+  const programs = await untilMended(client, ids, number, attempts);
+  const down = ids.filter((id) => !programs.has(id));
+  const platforms = describePlatforms(
+    new Map([...programs].flatMap(([id, each]) => (each?.platform === undefined ? [] : [[id, each.platform]]))),
+  );
+  if (platforms !== "") tell(`the platforms still differ (${platforms}), so the states may differ again`);
+  const copied = differing.filter((id) => programs.has(id));
+  if (flags.json === true) sayJson({ from, copied, down });
+  else if (down.length === 0 && copied.length === 0) say(`all members already have the state of member ${from}`);
+  else if (down.length === 0) say(`all members now have the state of member ${from}`);
+  else say(`no response from ${nameMembers(down)}: the resync ends by itself when all members run`);
+  if (down.length > 0) process.exitCode = 1;
+}
+
+async function begin(client: AdminClient, from: number, attempts: Retrier) {
+  for (;;) {
+    const request = { method: "POST", path: RESYNC_PATH, body: { from } } as const;
+    const reply = await client.send(request, attempts.remaining(MIN_WRITE_MS));
+    if (reply.kind === "done") return parseBody(resyncBegunSchema, reply.body);
+    await attempts.failed(obstacleOf(reply));
+  }
+}
+
+/** @returns the programs of the members that respond */
+async function untilMended(client: AdminClient, ids: readonly number[], number: number, attempts: Retrier) {
+  for (;;) {
+    const timeout = attempts.remaining();
+    const replies = await Promise.all(
+      ids.map((id) => client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + id }, timeout)),
+    );
+    const programs = new Map<number, Program>();
+    for (const [at, reply] of replies.entries())
+      if (reply.kind === "done") programs.set(ids[at] as number, parseBody(statusSchema, reply.body).program);
+    const [obstacle] = [...programs].flatMap(([id, program]) => {
+      const reason = checkMended(id, program, number, programs.size === ids.length);
+      return reason === undefined ? [] : `waiting for member ${id}: ${reason}`;
+    });
+    // Without a majority, no member can become ready.
+    if (obstacle === undefined || 2 * programs.size <= ids.length) return programs;
+    await attempts.wait(obstacle);
+  }
+}
+
+/** @param isAllUp the alarm goes on while a member that differs is down */
+function checkMended(id: number, program: Program, number: number, isAllUp: boolean): string | undefined {
+  if (program?.resync === undefined) return "it runs an earlier release of metalraft: upgrade it";
+  if (program.resync.number < number) return "it has not heard of the resync yet";
+  if (program.unreadyReason !== undefined) return program.unreadyReason;
+  if (program.resync.unsaved.includes(id)) return "it is taking a snapshot";
+  return isAllUp && program.seesDifference === true ? "it has not seen the states agree yet" : undefined;
+}

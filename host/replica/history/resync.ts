@@ -1,0 +1,265 @@
+/**
+ * `metalraft resync`: the members that differ from a chosen source copy its state.
+ *
+ * The order is a fact in each member's record, and spreads with the members' statuses. So it outlasts any crash, needs no leader, and reaches a
+ * member that is down at its next start. Only a member itself leaves the list `unsaved`, once no file of its own can bring another state back:
+ *
+ *   state     the member                                            next
+ *   done      is not in `unsaved`                                   copying if it differs, and otherwise saving
+ *   copying   applies nothing, and waits for the source             saving
+ *   saving    replaces its snapshots and its log by a new snapshot   done, or copying if a later order has another source
+ *
+ * The source saves too, before it sends anything: a replay, or a new member, might compute another state from its log.
+ * A member that differs is *pending* until it is done. It is not ready, passes no state or outcome on, and gives up the lead.
+ */
+
+import { sleep } from "../../base/runtime.js";
+import { MemberRole } from "../../core/abi.js";
+import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
+import { BadChangeError } from "../../node/errors.js";
+import type { NodeId } from "../../traits/transport.js";
+import { isResyncPending, type ProgramContext } from "../context.js";
+import { StateNeededError } from "../state/interpreter.js";
+import type { EditDetector } from "./edit-detector.js";
+import type { StateRecovery } from "./state-recovery.js";
+
+/** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
+const MAX_ROUNDS = 3;
+/** The longest pause after a failed snapshot, in election timeouts. */
+const MAX_BACKOFF = 16;
+
+/** See upgrades/peer-monitor.ts. */
+interface Peers {
+  compareAll(): Promise<void>;
+  round(): Promise<void>;
+  statuses(): [NodeId, { readonly resync?: ResyncOrder; readonly canSendState?: boolean } | undefined][];
+}
+
+/** The later of two orders, or the progress that either copy of one order knows. */
+export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
+  const lead = one.term - other.term || one.number - other.number || one.from - other.from;
+  if (lead !== 0) return lead > 0 ? one : other;
+  const unsaved = one.unsaved.filter((id) => other.unsaved.includes(id));
+  return unsaved.length === one.unsaved.length ? one : { ...one, unsaved };
+}
+
+export class Resync {
+  /** In the state "saving", the source of the copy, and the index at which it was loaded. */
+  #copy: { readonly from: NodeId; readonly index: number } | undefined;
+  #hasStarted = false;
+  #isFollowing = false;
+  #isComparing = false;
+  /** Comparisons that this member owes as the leader, so that the alarm ends with the difference. */
+  #roundsLeft = 0;
+  #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
+
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly monitor: Peers,
+    private readonly recovery: StateRecovery,
+    private readonly edits: EditDetector,
+  ) {}
+
+  get order(): ResyncOrder {
+    return this.context.record.facts.resync ?? NO_RESYNC;
+  }
+
+  /** Why this member is not ready; undefined if it is not pending. */
+  get fault(): string | undefined {
+    return this.#isPending ? `member ${this.context.id} is copying the state of member ${this.order.from}` : undefined;
+  }
+
+  /** The members whose state is right, while others are pending. Otherwise undefined. */
+  get trusted(): NodeId[] | undefined {
+    const { id, peers } = this.context;
+    const members = [id, ...peers()];
+    const sound = members.filter((member) => !isResyncPending(this.context, member));
+    return sound.length < members.length ? sound : undefined;
+  }
+
+  start(): void {
+    this.#hasStarted = true;
+    this.check();
+  }
+
+  /**
+   * Gives an order. A request may arrive twice, or much later.
+   * @param after the number of the order that the sender has seen here
+   * @throws {BadChangeError}
+   */
+  async begin(from: NodeId, after: number): Promise<void> {
+    if (after !== this.order.number) return;
+    this.#deciding ??= { from, done: this.#decide(from).finally(() => (this.#deciding = undefined)) };
+    if (this.#deciding.from !== from)
+      throw new BadChangeError(`a resync from member ${this.#deciding.from} is beginning`);
+    await this.#deciding.done;
+  }
+
+  learn(order: ResyncOrder | undefined): void {
+    const merged = mergeOrders(this.order, order ?? NO_RESYNC);
+    if (merged === this.order) return;
+    // A write that fails is made up for by the next one.
+    this.context.record.update({ resync: merged }).catch(() => undefined);
+    this.edits.forget();
+    this.#roundsLeft = MAX_ROUNDS;
+    this.check();
+  }
+
+  /** Call this regularly, and when the leader changes. */
+  check(): void {
+    if (!this.#hasStarted) return;
+    if (this.#hasWork && !this.#isFollowing) void this.#follow();
+    if (!this.context.node.isLeader) return;
+    if (this.#isPending) this.#handOver();
+    else if (this.#roundsLeft > 0 && !this.#isComparing) void this.#compare();
+  }
+
+  /**
+   * The last resort of a member that cannot apply an entry, and may have missed an order. Call it from the machine's queue.
+   * @returns whether it has copied a state
+   */
+  async rescue(): Promise<boolean> {
+    await this.monitor.round();
+    this.#copy = undefined;
+    return this.#takeCopy();
+  }
+
+  get #isPending(): boolean {
+    return isResyncPending(this.context);
+  }
+
+  /** A member with a wrong `previous` is sealed, and follows the order after its restart. */
+  get #hasWork(): boolean {
+    const { id, queue, signal } = this.context;
+    return this.order.unsaved.includes(id) && !queue.isSealed && !signal.aborted;
+  }
+
+  /** A snapshot from the leader, who may be pending too, spoils a copy. */
+  get #hasCopy(): boolean {
+    return this.#copy?.from === this.order.from && this.#copy.index === this.context.interpreter.resumedAt;
+  }
+
+  async #decide(from: NodeId): Promise<void> {
+    const { id, node, peers, record } = this.context;
+    await this.monitor.compareAll();
+    this.#expectSource(from);
+    const equal = await this.#membersEqualTo(from);
+    const unsaved = [id, ...peers()].sort((one, other) => one - other);
+    const differing = unsaved.filter((member) => member !== from && !equal.includes(member));
+    const { number, term } = this.order;
+    this.learn({ term: Math.max(term, node.term), number: number + 1, from, differing, unsaved });
+    await record.durable().catch(() => undefined);
+    await this.monitor.round();
+  }
+
+  #expectSource(from: NodeId): void {
+    const found = this.monitor.statuses().find(([member]) => member === from);
+    if (found === undefined) throw new BadChangeError(`the cluster has no member ${from}`);
+    const [, status] = found;
+    if (status === undefined) throw new BadChangeError(`member ${from} does not respond: start it, or choose another`);
+    if (status.resync === undefined)
+      throw new BadChangeError(`member ${from} runs an earlier release of metalraft: upgrade it`);
+    if (status.canSendState === true) return;
+    throw new BadChangeError(
+      `member ${from} cannot send its state, because it is stuck or runs the wrong program: choose another`,
+    );
+  }
+
+  /** Only a leader whose own machine responds can compare the states. A member that is not proven equal takes a copy. */
+  async #membersEqualTo(from: NodeId): Promise<NodeId[]> {
+    const { electionTimeout, node, queue, runtime, signal } = this.context;
+    const responds = await Promise.race([queue.drained().then(() => true), sleep(runtime, electionTimeout, signal)]);
+    let digests: ReadonlyMap<NodeId, string> = new Map();
+    for (let round = 0; round < MAX_ROUNDS && responds === true && node.isLeader && !digests.has(from); round++)
+      await node.compareStates((found) => (digests = found));
+    const isEqual = (member: NodeId) =>
+      digests.get(member) === digests.get(from) &&
+      !isResyncPending(this.context, member) &&
+      !this.edits.haveDiffered(member, from);
+    return [...digests.keys()].filter(isEqual);
+  }
+
+  async #follow(): Promise<void> {
+    const { electionTimeout, id, notice, queue, runtime, signal } = this.context;
+    this.#isFollowing = true;
+    for (let backoff = 1; this.#hasWork; ) {
+      const { from, number } = this.order;
+      if (this.#isPending) await queue.exclusively(async () => void (await this.#takeCopy()));
+      if (!(await succeeds(this.#save()))) {
+        await sleep(runtime, backoff * electionTimeout, signal);
+        backoff = Math.min(2 * backoff, MAX_BACKOFF);
+      } else if (number === this.order.number && (this.#hasCopy || !this.#isPending)) {
+        if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });
+        this.learn({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
+        void this.monitor.round();
+      }
+    }
+    this.#copy = undefined;
+    this.#isFollowing = false;
+  }
+
+  /**
+   * Runs in the machine's queue.
+   * @returns false if this member is not pending, or no longer
+   */
+  async #takeCopy(): Promise<boolean> {
+    const { heartbeat, id, interpreter, notice, peers, record, runtime, signal, store } = this.context;
+    const { journal } = interpreter;
+    const message = `member ${id} takes the state of member ${this.order.from}, because of metalraft resync`;
+    if (this.#isPending && !this.#hasCopy) notice({ kind: "state-needed", message });
+    for (; this.#isPending && !this.#hasCopy; await sleep(runtime, heartbeat, signal)) {
+      const { from } = this.order;
+      if (signal.aborted) throw new StateNeededError(`a resync from member ${from} is not done`, "start it again");
+      // A restart between the copy and its snapshot must find the order.
+      if (!(await succeeds(record.durable()))) continue;
+      store.durability?.isolation?.keepAside();
+      const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
+      // If the source has been removed, any other member stands in for it. Without one, this state is as good as any.
+      const isRemoved = !peers().includes(from);
+      const isCopied = await (isRemoved ? this.recovery.takeState(index) : this.recovery.takeStateOf(from, index));
+      if (!isCopied && (!isRemoved || signal.aborted)) continue;
+      journal.clear();
+      journal.flush();
+      this.#copy = { from, index: interpreter.resumedAt };
+      return isCopied;
+    }
+    return false;
+  }
+
+  /** A start falls back on the older snapshot if the newest is damaged, so none of the old state may stay. */
+  async #save(): Promise<void> {
+    const { interpreter, node, record } = this.context;
+    await this.recovery.logCaughtUp();
+    const { index } = await node.renewSnapshot();
+    // The operator has settled all differences up to here.
+    interpreter.journal.ignoreUpTo(index);
+    await record.update({ wrongUpTo: index });
+  }
+
+  /** A pending leader would send its snapshot to members that lag. */
+  #handOver(): void {
+    const { node } = this.context;
+    const isFit = ([member, status]: ReturnType<Peers["statuses"]>[number]) =>
+      status?.canSendState === true &&
+      !isResyncPending(this.context, member) &&
+      (node.roles(member) & MemberRole.VOTER) !== 0;
+    const [successor] = this.monitor.statuses().find(isFit) ?? [];
+    // The next check tries again.
+    if (successor !== undefined) node.transfer(successor).catch(() => undefined);
+  }
+
+  async #compare(): Promise<void> {
+    const { order } = this;
+    this.#isComparing = true;
+    this.#roundsLeft--;
+    if ((await this.context.node.compareStates()) && order === this.order) this.#roundsLeft = 0;
+    this.#isComparing = false;
+  }
+}
+
+function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,198 @@
+/** Members whose platforms compute other values, and the resync that mends them. */
+
+import { describe, expect, it } from "vitest";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import { describePlatforms } from "../../../../host/replica/history/platforms.js";
+import { mergeOrders } from "../../../../host/replica/history/resync.js";
+import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { durableJournal, ledgers } from "../machines.js";
+import { Deployment } from "../upgrades/deployment.js";
+
+type Notes = { lines: string[] };
+
+/** Each member computes `stamp` with its release of Node. */
+class Cluster extends Deployment {
+  readonly releases = new Map<number, number>();
+
+  programOf(id: number, more: { version?: number; previous?: Machine } = {}): Machine {
+    const stamp = ({ lines }: Notes, isReturned: boolean) => {
+      lines.push(`${this.releases.get(id)}`);
+      return isReturned ? lines.at(-1) : undefined;
+    };
+    return defineMachine({
+      name: "notes",
+      initial: (): Notes => ({ lines: [] }),
+      commands: { stamp, add: ({ lines }: Notes, line: string) => lines.push(line) },
+      queries: { lines: ({ lines }) => lines.join() },
+      ...more,
+    }) as Machine;
+  }
+
+  async run(id: number, release = this.releases.get(id) ?? 22, more: { contact?: number } = {}): Promise<void> {
+    this.releases.set(id, release);
+    const platform = { runtime: `Node ${release}`, processor: "x64" };
+    await this.start(this.programOf(id), id, { runtime: { ...this.runtime, platform }, ...more });
+  }
+
+  resync(from: number, through = from) {
+    return this.settle((this.member(through) as unknown as RunningReplica).operations.resync(from, 20_000));
+  }
+
+  async expectMended(lines: string): Promise<void> {
+    const isMended = (replica: unknown) => {
+      const { isReady, id, node, operations } = replica as RunningReplica;
+      return isReady && !node.health.corruption && !operations.parts.record.facts.resync?.unsaved.includes(id);
+    };
+    await this.until(() => [...this.running.values()].every(isMended));
+    expect(await this.queryAll("lines")).toEqual([...this.running.keys()].map(() => lines));
+  }
+}
+
+async function split(releases: readonly number[], isReturned = true): Promise<Cluster> {
+  const cluster = new Cluster(releases.length);
+  for (const [at, release] of releases.entries()) await cluster.run(at + 1, release);
+  await cluster.until(() => cluster.versions.every((version) => version === 1));
+  await cluster.command(1, "stamp", isReturned);
+  await cluster.until(() => cluster.ids.every((id) => cluster.member(id).node.health.corruption));
+  return cluster;
+}
+
+describe("a notice of a difference", () => {
+  it("names the platforms and the command, and does not blame the program", async () => {
+    const cluster = await split([22, 24, 24]);
+    expect(cluster.told).toContain("different outcomes");
+    for (const notice of cluster.notices)
+      expect(notice).toMatch(
+        /: the platforms differ \(Node 22 on member 1 and Node 24 on members 2, 3\).*resync --from/,
+      );
+  });
+
+  it("remembers them after the rolling upgrade has ended", async () => {
+    const cluster = await split([22, 22, 24], false);
+    for (const id of [1, 2]) await cluster.stop(id).then(() => cluster.run(id, 24));
+    await cluster.sleep(1000);
+    cluster.releases.set(3, 0);
+    await cluster.command(3, "stamp", true);
+    await cluster.until(() => cluster.told.includes("the platforms differed until a restart (Node 24 on members 1, 3"));
+  });
+
+  it("names only the parts that differ", () => {
+    const one = { runtime: "Node 24", processor: "x64", database: "SQLite 3.52" };
+    const describeBoth = (other: typeof one) => describePlatforms(new Map([[2, other]]).set(1, one));
+    expect(describeBoth(one)).toBe("");
+    expect(describeBoth({ ...one, processor: "arm64", database: "SQLite 3.53" })).toBe(
+      "x64 on member 1 and arm64 on member 2; SQLite 3.52 on member 1 and SQLite 3.53 on member 2",
+    );
+  });
+});
+
+describe("resync", () => {
+  it.each([
+    { releases: [22, 24, 24], differing: [2, 3] },
+    { releases: [22, 22, 24], differing: [3] },
+    { releases: [22, 24, 26], differing: [2, 3] },
+    { releases: [22, 24], differing: [2] },
+  ])("gives members with $releases the state of the first, for good", async ({ differing, releases }) => {
+    const cluster = await split(releases);
+    expect(await cluster.resync(1, 2)).toMatchObject({ differing });
+    await cluster.expectMended("22");
+    expect(cluster.told.match(/now has the state of member 1/g)).toHaveLength(differing.length);
+
+    cluster.notices.length = 0;
+    await cluster.command(2, "add", "a");
+    await cluster.crash(...cluster.ids);
+    for (const id of cluster.ids) await cluster.run(id, 30);
+    await cluster.run(9, 30, { contact: 1 });
+    await cluster.expectMended("22,a");
+    expect([cluster.told, cluster.failures]).toEqual(["", []]);
+  });
+
+  it("leaves no snapshot of the old state to fall back on", async () => {
+    const cluster = await split([22, 24, 24]);
+    await cluster.settle(cluster.member(2).node.snapshot());
+    await cluster.command(2, "add", "a");
+    await cluster.resync(1);
+    await cluster.expectMended("22,a");
+    expect(await cluster.disks.get(2)?.snapshots.open()).toHaveLength(1);
+  });
+
+  it("lets a version be activated that the difference has barred", async () => {
+    const cluster = await split([22, 22, 24]);
+    for (const id of cluster.ids)
+      await cluster.roll(cluster.programOf(id, { version: 2, previous: cluster.programOf(id) }), id);
+    await cluster.until(() => /waits, because members differ.*resync --from/.test(cluster.told));
+    await cluster.resync(1);
+    await cluster.crash(3);
+    await cluster.start(cluster.programOf(3, { version: 2, previous: cluster.programOf(3) }), 3);
+    await cluster.until(() => cluster.versions.every((version) => version === 2));
+    await cluster.expectMended("22");
+  });
+
+  it.each([0, 3, 8, 20, 50, 100, 200])("survives a crash of all members after %i ms", async (ms) => {
+    const cluster = await split([22, 24, 24]);
+    const { operations } = cluster.member(1) as unknown as RunningReplica;
+    operations.resync(1, 1000).catch(() => undefined);
+    await cluster.until(() => [...cluster.disks.values()].some(({ record }) => record?.includes('"resync"')));
+    await cluster.sleep(ms);
+    await cluster.crash(1, 2, 3);
+    for (const id of [3, 2, 1]) await cluster.run(id);
+    await cluster.expectMended("22");
+  });
+
+  it("mends a majority that stops at every start, because its replay has other outcomes", async () => {
+    const cluster = await split([22, 24, 24]);
+    await cluster.crash(2, 3);
+    for (const id of [2, 3]) {
+      await cluster.run(id, 26);
+      await cluster.until(() => cluster.failures.length === id - 1);
+    }
+    expect(cluster.failures[0]?.message).toMatch(/another outcome.*resync --from.*Node 26 on member 2/);
+    await cluster.until(() => cluster.member(1).leader === 0);
+    expect(await cluster.resync(1)).toMatchObject({ differing: [2, 3] });
+    for (const id of [2, 3]) await cluster.run(id);
+    await cluster.expectMended("22");
+    expect(cluster.failures).toHaveLength(2);
+  });
+
+  it("can be given another source when the first is lost", async () => {
+    const cluster = await split([22, 24, 26]);
+    cluster.drops = (from, _, bytes) => from === 1 && Buffer.from(bytes).includes("sessions");
+    await cluster.resync(1);
+    await cluster.crash(1);
+    await cluster.sleep(2000);
+    expect(cluster.member(2).unreadyReason).toBe("member 2 is copying the state of member 1");
+    await cluster.resync(3, 2);
+    await cluster.expectMended("26");
+    await cluster.run(1);
+    await cluster.expectMended("26");
+  });
+
+  it("refuses a source that is unknown or down, and changes nothing if all agree", async () => {
+    const cluster = await split([22, 22, 24]);
+    await expect(cluster.resync(7, 1)).rejects.toThrow("the cluster has no member 7");
+    await cluster.resync(1);
+    await cluster.expectMended("22");
+    expect(await cluster.resync(3)).toMatchObject({ differing: [] });
+    await cluster.stop(3);
+    await expect(cluster.resync(3, 1)).rejects.toThrow("member 3 does not respond");
+  });
+
+  it("copies a durable store without a digest to all other members, while commands go on", async () => {
+    const [cluster, ledgerOf] = [new Cluster(3), ledgers()];
+    await cluster.startAll(durableJournal(ledgerOf));
+    await cluster.command(1, "add", "a");
+    cluster.faults = 3;
+    ledgerOf(2).lines.unshift("stray");
+    const adding = Promise.all(["b", "c"].map((line) => cluster.member(3).commands["add"]?.(line)));
+    expect(await cluster.resync(2)).toMatchObject({ differing: [1, 3] });
+    await cluster.settle(adding);
+    await cluster.until(() => cluster.told.match(/now has the state/g)?.length === 2);
+    expect(await cluster.queryAll("lines")).toEqual(new Array(3).fill(["stray", "a", "b", "c"]));
+  });
+
+  it("spreads the later order, and the progress of equal ones", () => {
+    const order = { term: 2, number: 1, from: 1, unsaved: [1, 2, 3], differing: [2, 3] };
+    expect(mergeOrders(order, { ...order, term: 1, number: 5 })).toBe(order);
+    expect(mergeOrders({ ...order, unsaved: [2, 3] }, { ...order, unsaved: [1, 3] }).unsaved).toEqual([3]);
+  });
+});
