@@ -92,6 +92,7 @@ const REPLICA_PROBES: readonly string[] = [
   "migrations corrected",
   "canaries rolled back",
   "wrong previous versions healed",
+  "splits mended",
   "notice: commands-withdrawn",
   "notice: clock-ahead",
   "commands skipped on some members",

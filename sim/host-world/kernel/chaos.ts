@@ -91,6 +91,7 @@ export interface ChaosOperator {
   move?(): void;
   /** Left out in a world whose program is fixed. */
   deploy?(): void;
+  split?(): void;
   skip?(): void;
 }
 
@@ -247,6 +248,9 @@ export class Chaos {
         return;
       case "log-loss":
         operator.loseLog?.();
+        return;
+      case "split":
+        operator.split?.();
         return;
       case "deploy":
         operator.deploy?.();

@@ -70,8 +70,9 @@ export const SERVER_FAULTS = [
 /**
  * `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while.
  * `skip`: a command ends the process of every replica, and the operator skips it.
+ * `split`: some replicas compute other values, and a resync mends them.
  */
-export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile", "skip"] as const;
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile", "skip", "split"] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
@@ -99,6 +100,7 @@ export const CHAOS = [
   "mix-up",
   "edited-list",
   "skip",
+  "split",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

@@ -19,6 +19,9 @@ export class History {
   rewrittenUpTo = 0;
   /** The highest index at which a member has run a command. */
   lastIndex = 0;
+  /** Whether members may differ, and what all must have after an index otherwise (splits.ts). */
+  isSplit = false;
+  agreedDrift: { readonly value: number; readonly since: number } | undefined;
   #firstTime: number | undefined;
   readonly #commands = new Map<number, { readonly item: number | undefined; readonly text: string }>();
 
@@ -45,6 +48,12 @@ export class History {
     if (name === "mark" && index > this.rewrittenUpTo && length % MARK_PERIOD !== 0)
       this.violate("timers", `the command at index ${index} was not due`);
     this.#commands.set(index, { item: name === "mark" || "error" in outcome ? undefined : (input as number), text });
+  }
+
+  checkDrift(member: number, index: number, drift: number): void {
+    const { since = index, value } = this.agreedDrift ?? {};
+    if (index > since && drift !== value)
+      this.violate("resync", `at index ${index}, member ${member} has a state from before the resync`);
   }
 
   /** @param least the length that the call had to see, by the calls that ended before it */

@@ -6,13 +6,14 @@ import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
 import type { BackupContents, ReplicaParts } from "../../../host/replica/parts.js";
+import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program, ReplicaContext } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import type { History } from "./history.js";
-import { durableLedger, type LedgerCode, type LedgerFile, plainLedger } from "./machine.js";
+import { type Drift, durableLedger, type Ledger, type LedgerCode, type LedgerFile, plainLedger } from "./machine.js";
 import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
@@ -48,6 +49,10 @@ export class LedgerHost extends ReplicaHost {
   code: LedgerCode | undefined;
   /** Set while its code is edited: up to which index it had applied the log, and whether its stop may have left commands to replay. */
   edit: { readonly upTo: number; readonly mayReplay: boolean } | undefined;
+  /** They stay, so that a replay of the old log would bring the old state back. */
+  readonly drifts: Drift[] = [];
+  /** See {@link Ledger.drift}. */
+  drift = 0;
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
   #file: LedgerFile = { index: 0, items: [] };
@@ -62,6 +67,7 @@ export class LedgerHost extends ReplicaHost {
       ...(this.code ?? world.code),
       hasTimer: world.settings.replicas.isApplication === true,
       hasCallers: world.settings.replicas.hasCarelessCaller === true,
+      drifts: this.drifts,
       isEdited: (index: number) => index === this.#editedIndex,
       onSlowMigration: (runs: number) => {
         if (!isAlive()) return;
@@ -73,10 +79,15 @@ export class LedgerHost extends ReplicaHost {
     return {
       machine: world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code),
       observer: {
-        applied: (command) => {
+        replaced: (_, state) => {
+          if (isAlive()) this.drift = (state as Ledger).drift ?? 0;
+        },
+        applied: (command, state) => {
           if (!isAlive()) return;
           if (this.isEmptied) world.violate("lost data", `member ${id} has lost its data, and takes part again`);
           history.applied(id, command);
+          this.drift = (state as Ledger).drift ?? 0;
+          history.checkDrift(id, command.index, this.drift);
         },
       },
     };
@@ -127,6 +138,11 @@ export class LedgerHost extends ReplicaHost {
     }
     if (this.edit?.mayReplay === true && (error as Error).cause instanceof ChangedOutcomeError) {
       this.world.probe("edited replays stopped");
+      return true;
+    }
+    const { cause } = error as Error;
+    if (this.history.isSplit && (cause instanceof ChangedOutcomeError || cause instanceof StateNeededError)) {
+      this.world.probe("split members stopped");
       return true;
     }
     // With `restore` and a list that has changed since, it derives another identity.

@@ -16,6 +16,16 @@ const ANY_CALLER: InputSchema = { "~standard": { version: 1, vendor: "ledger", v
 
 export interface Ledger {
   items: number[];
+  /** The sum of the indexes at which a {@link Drift} was in effect. Clients never see it. */
+  drift?: number;
+}
+
+/** Between these indexes, a member computes another state than the others (splits.ts). */
+export interface Drift {
+  readonly first: number;
+  readonly last: number;
+  /** It also gives each length as text. */
+  readonly changesOutcomes: boolean;
 }
 
 /** A durable store that outlives its processes. It syncs each transaction, so it may be ahead of the log. */
@@ -42,6 +52,7 @@ export interface LedgerCode {
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
   readonly hasTimer?: boolean;
+  readonly drifts?: readonly Drift[];
   /** It declares `caller`, and has {@link REFUSE}. */
   readonly hasCallers?: boolean;
   /** Whether the command at an index has another result than with other releases. */
@@ -64,9 +75,11 @@ function withoutSources<Commands extends object>(commands: Commands): Commands {
 function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
   const { hasAdded, hasCallers, hasTimer, isEdited, isMigrationBroken, isMigrationFlaky, lacksPrevious, version } =
     code;
-  const append = ({ items }: Ledger, item: number, { index }: CommandContext) => {
-    const length = items.push(item) * (isEdited?.(index) ? -1 : 1);
-    return index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY) ? `${length}` : length;
+  const append = (ledger: Ledger, item: number, { index }: CommandContext) => {
+    const length = ledger.items.push(item) * (isEdited?.(index) ? -1 : 1);
+    const drift = code.drifts?.find(({ first, last }) => first <= index && index <= last);
+    if (drift !== undefined) ledger.drift = (ledger.drift ?? 0) + index;
+    return drift?.changesOutcomes || index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY) ? `${length}` : length;
   };
   const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
     append(ledger, -1 - ledger.items.length, context);
@@ -114,7 +127,8 @@ export function plainLedger(code: LedgerCode): Machine {
 
 /** @param isAlive whether the process can still write the file */
 export function durableLedger(code: LedgerCode, file: LedgerFile, isAlive: () => boolean): Machine {
-  const save = ({ index, items }: LedgerFile) => isAlive() && Object.assign(file, { index, items: [...items] });
+  const save = ({ drift, index, items }: LedgerFile) =>
+    isAlive() && Object.assign(file, { drift, index, items: [...items] });
   return defineDurableMachine({
     ...definitionOf(code, (earlier) => durableLedger(earlier, file, isAlive)),
     open: (): LedgerFile => structuredClone(file),
@@ -128,7 +142,7 @@ export function durableLedger(code: LedgerCode, file: LedgerFile, isAlive: () =>
     async restore(store: LedgerFile, snapshot) {
       const pieces: Uint8Array[] = [];
       for await (const piece of snapshot) pieces.push(piece);
-      save(Object.assign(store, decodeData(concat(pieces))));
+      save(Object.assign(store, { drift: undefined }, decodeData(concat(pieces))));
     },
   }) as Machine;
 }

@@ -11,6 +11,7 @@ import { Disasters, takeBackup } from "./disasters.js";
 import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 import { plainLedger } from "./machine.js";
 import { FatalCommands } from "./skips.js";
+import { Split } from "./splits.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -105,6 +106,10 @@ export class LedgerOperator extends ReplicaOperator {
 
   skip(): void {
     this.#run("a skip", (random) => this.fatalCommands.run(this.#pick(random), random));
+  }
+
+  split(): void {
+    this.#run("a split", (random) => new Split(this.world, random).run());
   }
 
   /** The clock of one member is a year ahead for a while. */

@@ -60,5 +60,6 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   if (random.oneIn(6)) faults.set("mix-up", 3);
   const hasCarelessCaller = random.oneIn(4);
   if (random.oneIn(4)) faults.set("skip", 3);
+  if (random.oneIn(4)) faults.set("split", 10);
   return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller } };
 }

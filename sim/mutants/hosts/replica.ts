@@ -176,6 +176,14 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-resync-takes-no-snapshot",
+    rule: "After a resync, no restart brings the old state back.",
+    file: "host/replica/history/resync.ts",
+    text: "await node.renewSnapshot()",
+    instead: "{ index: node.status.applied }",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
     name: "replica-leader-trusts-its-clock",
     rule: "A leader stamps no time far beyond the clocks of a majority.",
     file: "host/replica/cluster/cluster-clock.ts",

@@ -35,6 +35,7 @@ describe("a world of replicas", () => {
     ],
     ["move", ["replicas moved", "clusters of replicas moved"]],
     ["mix-up", ["mix-ups refused"]],
+    ["split:10,kill,power,snapshot,drop", ["splits mended", "split members stopped", "notice: resynced"]],
     [
       "skip,kill,power,partition",
       [
