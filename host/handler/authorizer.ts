@@ -3,9 +3,9 @@
 import { reasonOf } from "../base/fs-errors.js";
 import { HttpError, notLoggedIn } from "../http/http-error.js";
 import { isPromise } from "../machine/machine.js";
-import type { Runtime } from "../node/runtime.js";
 import { isSlowCheck, markSlowCheck, NotAppliedError } from "../replica/calls/limits.js";
 import type { CallContext } from "./call-context.js";
+import type { CallTarget } from "./call-target.js";
 import type { Notify } from "./notices.js";
 import type { Authorize, RequestedCall } from "./options.js";
 
@@ -14,7 +14,7 @@ class WithheldContextError extends Error {}
 export class Authorizer {
   constructor(
     private readonly authorize: Authorize,
-    private readonly runtime: Pick<Runtime, "after">,
+    private readonly target: Pick<CallTarget, "isStopping" | "runtime">,
     private readonly notice: Notify,
   ) {}
 
@@ -53,7 +53,9 @@ export class Authorizer {
     } catch (error) {
       if (error instanceof WithheldContextError) throw notLoggedIn(error.message);
       const subject = `${call.kind} "${call.name}"`;
-      this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
+      // A stop ends the queries that `authorize` makes, and the program may have closed its other resources too.
+      if (this.target.isStopping !== true)
+        this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
       const failure = new NotAppliedError(`${subject} could not be authorized: try again`);
       throw isSlowCheck(error) ? markSlowCheck(failure) : failure;
     }
@@ -62,7 +64,7 @@ export class Authorizer {
   #within(ms: number, verdict: PromiseLike<unknown>): Promise<unknown> {
     let cancel = () => {};
     return new Promise((resolve, reject) => {
-      cancel = this.runtime.after(ms, () =>
+      cancel = this.target.runtime.after(ms, () =>
         reject(markSlowCheck(new NotAppliedError(`it did not finish within ${ms} ms`))),
       );
       verdict.then(resolve, reject);
@@ -73,10 +75,9 @@ export class Authorizer {
 function withServerContext(call: RequestedCall, { origin, request, serverContext }: CallContext): RequestedCall {
   if (serverContext === undefined) return call;
   // Middleware has turned the cookies into a session, which a page that only "*" allows must not use.
-  if (!origin.allowsCookies && request.headers.cookie !== undefined)
-    return Object.defineProperty({ ...call }, "context", { get: withholdContext });
-  // Applications log the call as JSON, and a server's request has cycles and secrets.
-  return Object.defineProperty({ ...call, context: serverContext }, "toJSON", { value: () => call });
+  const isWithheld = !origin.allowsCookies && request.headers.cookie !== undefined;
+  // The field is not enumerable, because applications log the call, and a server's request has cycles and secrets.
+  return Object.defineProperty({ ...call }, "context", { get: isWithheld ? withholdContext : () => serverContext });
 }
 
 function withholdContext(): never {

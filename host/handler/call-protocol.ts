@@ -59,7 +59,7 @@ export class CallProtocol {
     const { authorize, pinConnection } = options;
     const { budget, runtime } = target;
     const notice = rateLimited(target);
-    this.#authorizer = authorize && new Authorizer(authorize, runtime, notice);
+    this.#authorizer = authorize && new Authorizer(authorize, target, notice);
     this.#live = new LiveQueries({ target, notice, pinConnection, renews: authorize !== undefined });
     this.#resources = { budget, runtime, notice, isClosing: () => this.#isClosed };
   }

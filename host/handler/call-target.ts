@@ -44,6 +44,8 @@ export interface CallTarget {
   readonly maxInputBytes: number;
   /** A member that is not ready ends its streams, so that their clients go to another. */
   readonly isReady: boolean;
+  /** Whether the member has begun to stop. */
+  readonly isStopping?: boolean;
   readonly runtime: MemberRuntime;
   /** The memory for bodies and results. All ports and handlers of a member share it. */
   readonly budget: MemoryBudget;

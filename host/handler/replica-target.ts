@@ -36,6 +36,9 @@ export function replicaTarget(replica: RunningReplica): CallTarget {
     get isReady() {
       return replica.isReady;
     },
+    get isStopping() {
+      return replica.operations.hasStopped;
+    },
     runtime,
     budget,
     command(name, input, { caller, encode, key, recipient, ticket, timeout }) {

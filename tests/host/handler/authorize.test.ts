@@ -1,3 +1,4 @@
+import { format } from "node:util";
 import { describe, expect, expectTypeOf, it } from "vitest";
 import type { Reply } from "../../../host/client/replica/protocol.js";
 import { type Authorize, callHandler, type RequestedCall } from "../../../host/index.js";
@@ -172,10 +173,20 @@ describe("callHandler", () => {
     expect(await ask({ ...ADA, origin })).toMatchObject({ status: 401 });
   });
 
-  it("leaves the context out of a call that is logged as JSON", async () => {
-    const { post } = await serve("handler.node", { authorize: (_, call) => ({ user: JSON.stringify(call) }) });
-    const call: RequestedCall = { kind: "query", name: "user" };
-    expect(await replyOf(post("queries/user"))).toEqual({ result: JSON.stringify(call) });
+  it("leaves the context out of a call that is logged or copied", async () => {
+    const log = (call: RequestedCall) => format("%s %O %o", JSON.stringify({ ...call }), call, { ...call });
+    const { post } = await serve("handler.node", { authorize: (_, call) => ({ user: log(call) }) });
+    const reply = await replyOf(post("queries/user", undefined, ADA));
+    expect(reply).toEqual({ result: log({ kind: "query", name: "user" }) });
+  });
+
+  it("does not blame authorize for a query that a stop has ended", async () => {
+    const { noticesOf, replica } = await serve("callHandler");
+    const handler = callHandler(replica, { calls: true, authorize: () => replica.queries.user().then(() => true) });
+    const ask = () => handler(new Request("http://app.example/v1/commands/write", { method: "POST", body: '"a"' }));
+    const [during] = await Promise.all([ask(), replica.stop()]);
+    expect([during.status, (await ask()).status]).toEqual([503, 503]);
+    expect(noticesOf("authorize-failed")).toEqual([]);
   });
 
   it("names a mistake in its arguments", async () => {
