@@ -16,6 +16,15 @@ const realTimeout = running.has(setTimeout)
   ? setTimeout
   : (task: () => void, ms: number) => AbortSignal.timeout(ms).addEventListener("abort", task);
 
+const firstNextTick = globalThis.process?.nextTick;
+
+/** Like `process.nextTick`. Jest fakes that function too, and each call then waits for a step of its clock. */
+export function realNextTick(task: () => void): void {
+  if (!("clock" in firstNextTick)) firstNextTick(task);
+  else if (!("clock" in process.nextTick)) process.nextTick(task);
+  else realTimeout(task, 0);
+}
+
 /** @returns undefined if the timers are known to run, and otherwise a promise that rejects if they do not */
 export function checkTimers(names = TICK_TIMERS): Promise<unknown> | undefined {
   return names.some(isUnknown) ? Promise.all(names.filter(isUnknown).map(probe)) : undefined;

@@ -87,3 +87,31 @@ it("in Jest it does so with the setting that the error names", async () => {
   reader.write("jest.config.json", JSON.stringify({ transform: {}, testTimeout: 60_000, watchman: false }));
   expect(await reader.type(`node --experimental-vm-modules "${installed("jest/bin/jest.js")}"`)).toContain("2 passed");
 });
+
+it.each([{}, { enableGlobally: true }])(
+  "Jest's fake timers %j do not slow asynchronous SQLite calls",
+  async (fakeTimers) => {
+    const reader = new Reader({ "better-sqlite3": installed("better-sqlite3") });
+    const test = `
+    import { jest } from "@jest/globals";
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft/replica";
+    test("steps of the fake clock", async () => {
+      jest.useFakeTimers({ advanceTimers: true });
+      const store = sqliteStore((file) => new Database(file));
+      const replica = await startReplica(defineDurableMachine({ name: "a", ...store, commands: { async wait() {} } }));
+      const fake = jest.spyOn(process.nextTick.clock, "nextTick");
+      await replica.commands.wait();
+      expect(fake.mock.calls.length).toBeLessThan(4);
+      await replica.stop();
+    });`;
+    reader.write("steps.test.js", test);
+    reader.write(
+      "jest.config.json",
+      JSON.stringify({ fakeTimers, transform: {}, testTimeout: 60_000, watchman: false }),
+    );
+    expect(await reader.type(`node --experimental-vm-modules "${installed("jest/bin/jest.js")}"`)).toContain(
+      "1 passed",
+    );
+  },
+);

@@ -6,6 +6,7 @@
  * all members. A whole tick of the event loop would put each command behind a time slice of any snapshot or digest.
  */
 
+import { realNextTick } from "../../base/fake-timers.js";
 import type { StoreNotice } from "../machine.js";
 import { outline } from "./sql-text.js";
 
@@ -25,7 +26,7 @@ export function lateStatements(connection: { readonly calls: number }, isAsync: 
     let { calls } = connection;
     let rounds = isAsync ? QUIET_ROUNDS : 1;
     // Called from a promise callback, `nextTick` waits for all others, including those that they add.
-    const enqueue = () => process.nextTick(check);
+    const enqueue = () => realNextTick(check);
     const check = () => {
       rounds = connection.calls === calls ? rounds - 1 : QUIET_ROUNDS;
       calls = connection.calls;
