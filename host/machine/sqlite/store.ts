@@ -13,8 +13,9 @@ import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, open, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { reasonOf } from "../../base/fs-errors.js";
+import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { IN_USE, isWindows } from "../../storage/fs/windows.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
 import { isMalformed } from "../store-errors.js";
@@ -71,7 +72,9 @@ export function sqliteStore<Database extends SqliteDatabase>(
         if (environment.hasLog !== true)
           throw new Error(`${path}: ${reasonOf(cause)}. No log can rebuild it: give an intact copy`, { cause });
       }
-      await setAside(path, environment, "is malformed, and is rebuilt from the snapshot and the log");
+      await replacing(path, () =>
+        setAside(path, environment, "is malformed, and is rebuilt from the snapshot and the log"),
+      );
       return openFile(path, environment, false);
     },
 
@@ -86,12 +89,14 @@ export function sqliteStore<Database extends SqliteDatabase>(
       await writeDurably(`${path}.new`, snapshot);
       const isKept = existsSync(`${path}.rebuild`) || file.isFirstState;
       await file.close();
-      if (keptAside.has(db))
-        await setAside(path, environment, "is replaced by a resync", unusedName(`${path}.replaced`));
-      else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
-      // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
-      else if (existsSync(`${path}-wal`)) await removeDatabase(path);
-      fileSystem.rename(`${path}.new`, path);
+      await replacing(path, async () => {
+        if (keptAside.has(db))
+          await setAside(path, environment, "is replaced by a resync", unusedName(`${path}.replaced`));
+        else if (isKept) await setAside(path, environment, "is replaced by the cluster's database");
+        // Another program's connection, or the driver, has left SQLite's log. Neither the old file without it nor the new one with it is valid.
+        else if (existsSync(`${path}-wal`)) await removeDatabase(path);
+        fileSystem.rename(`${path}.new`, path);
+      });
       await fileSystem.syncFolder(dirname(path));
       return openFile(path, environment, false);
     },
@@ -126,6 +131,19 @@ async function withDirectory(directory: string, use: (directory: string) => Prom
   await remove();
   await mkdir(directory);
   await use(directory).finally(remove);
+}
+
+/** Windows neither deletes nor renames a database that is open. */
+async function replacing(path: string, replace: () => Promise<void>): Promise<void> {
+  try {
+    await replace();
+  } catch (cause) {
+    if (!isWindows() || !IN_USE.includes(codeOf(cause) ?? "")) throw cause;
+    const hint = "Close that program, such as a database viewer, and start this member again";
+    throw new Error(`cannot replace ${path}, because another program has it open (${reasonOf(cause)}). ${hint}`, {
+      cause,
+    });
+  }
 }
 
 function unusedName(first: string): string {

@@ -8,7 +8,7 @@ import type { FileSystem } from "./file-system.js";
 /** The errors of a file system that cannot flush a directory, or of a path that may not be written. */
 const NO_FLUSH = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
 /** The errors while another handle is open on a file. */
-const IN_USE = ["EPERM", "EACCES", "EBUSY"];
+export const IN_USE = ["EPERM", "EACCES", "EBUSY"];
 /** ms between the attempts to rename. */
 const RENAME_PAUSES = [1, 4, 15, 60, 250, 1000];
 
