@@ -1,5 +1,7 @@
 /** Tells the errors that an engine raises from those that code throws on purpose, by their messages. In doubt, an error is deliberate. */
 
+import { isOfClosedConnection } from "./store-errors.js";
+
 const MESSAGES: Readonly<Record<string, RegExp>> = {
   ReferenceError: /is not defined|before initialization|super constructor/,
   TypeError: new RegExp(
@@ -44,7 +46,7 @@ export function hasEngineMessage(error: unknown): boolean {
     const { cause, code, constructor: kind, message } = error as Error & { readonly code?: unknown };
     if (cause instanceof WebAssembly.RuntimeError || code === "ERR_INVALID_ARG_TYPE") return true;
     // An ORM wraps the driver's error.
-    if (isBadSql(error) || isBadSql(cause)) return true;
+    if ([error, cause].some((each) => isBadSql(each) || isOfClosedConnection(each))) return true;
     return MESSAGES[kind.name]?.test(message) === true;
   } catch {
     return false;

@@ -172,7 +172,7 @@ export interface StoreEnvironment {
 }
 
 export interface StoreNotice {
-  readonly kind: "state-too-large" | "store-replaced" | "stray-write" | "vacuum-skipped";
+  readonly kind: "local-statistics" | "state-too-large" | "store-replaced" | "stray-write" | "vacuum-skipped";
   readonly message: string;
 }
 

@@ -45,6 +45,17 @@ interface CodedError {
 
 const origins = new WeakMap<object, "store" | "caller">();
 
+/** The application has called a connection that the store has closed. better-sqlite3 throws a `TypeError` for that too. */
+export class ClosedConnectionError extends TypeError {
+  constructor(options?: ErrorOptions) {
+    super(
+      "the program has used a SQLite connection that is closed, or one of its statements. A replica opens several connections, and " +
+        "replaces them. Use the db that the handler receives, and keep no statement, transaction function or ORM of another call",
+      options,
+    );
+  }
+}
+
 /** For an error that has come out of a call of the store. */
 export function markStoreError<Thrown>(error: Thrown): Thrown {
   if (isObject(error)) origins.set(error, "store");
@@ -59,7 +70,9 @@ export function markIfFromInput(error: unknown, input: Uint8Array): void {
   if (!isObject(error) || origins.has(error) || !isStoreFailure(error) || hasDriverClass(error)) return;
   const text = new TextDecoder().decode(input);
   const isInInput = (field: unknown) => typeof field !== "string" || text.includes(field);
-  if (attempt(error, ({ code, syscall }) => isInInput(code) && isInInput(syscall))) origins.set(error, "caller");
+  const fields = ({ code, message, syscall }: CodedError) =>
+    isOfClosedConnection(error) ? [message] : [code, syscall];
+  if (attempt(error, (value) => fields(value).every(isInInput))) origins.set(error, "caller");
 }
 
 /** By its code alone. Checksums of outcomes depend on this. */
@@ -68,7 +81,20 @@ export function isSqliteError(error: unknown): boolean {
 }
 
 export function isStoreFailure(error: unknown): boolean {
-  return hasOrigin(error, isOfSystemCall) || sqliteFailureOf(error) !== undefined;
+  return hasOrigin(error, isOfSystemCall) || sqliteFailureOf(error) !== undefined || isOfClosedConnection(error);
+}
+
+export function isOfClosedConnection(error: unknown): boolean {
+  return hasOrigin(error, (value) => value instanceof ClosedConnectionError) || isOfClosedDriver(error);
+}
+
+/** For calls that pass no wrapper, such as a function from `transaction()` of better-sqlite3. */
+export function isOfClosedDriver(error: unknown): boolean {
+  return hasOrigin(error, ({ code, constructor: kind, message }) =>
+    code === "ERR_INVALID_STATE"
+      ? message === "database is not open" || message === "statement has been finalized"
+      : kind.name === "TypeError" && message === "The database connection is not open",
+  );
 }
 
 export function isMalformed(error: unknown): boolean {

@@ -31,6 +31,29 @@ it.runIf(hasNamespaces).each([
   expect(await run(projectWithPrograms(PACKAGES), "unshare", args)).toMatch(/^# fail 0$/m);
 });
 
+it.runIf(hasNamespaces).each([
+  { volume: "16m", temporary: "64m", user: "the program's own database" },
+  { volume: "64m", temporary: "4m", user: "the replica" },
+])("temporary files of $user find room with a volume of $volume and a TMPDIR of $temporary", async (sizes) => {
+  const directory = projectWithPrograms(PACKAGES);
+  const source = `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const fill = (db, mib) => void db.exec(\`CREATE TABLE t AS WITH RECURSIVE n(i) AS
+      (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < \${mib * 10}) SELECT zeroblob(100000) AS body FROM n\`);
+    const commands = { fill, change: (db) => void db.exec("UPDATE t SET body = randomblob(100000)") };
+    const machine = defineDurableMachine({ name: "small", ...sqliteStore((file) => new Database(file)), commands });
+    const replica = await startReplica(machine, { data: "volume/data" });
+    if (process.argv[2] === "the replica") await replica.commands.fill(8).then(() => replica.commands.change());
+    else [(db) => fill(db, 40), (db) => db.exec("VACUUM")].forEach((step) => step(new Database("own.db")));
+    await replica.stop();
+    console.log("done");`;
+  writeFileSync(join(directory, "main.mjs"), source);
+  const script = `mkdir volume tmp; mount -t tmpfs -o size=${sizes.volume} tmpfs volume
+    mount -t tmpfs -o size=${sizes.temporary} tmpfs tmp; unset SQLITE_TMPDIR; TMPDIR="$PWD/tmp" exec "$0" main.mjs "$1"`;
+  expect(await run(directory, "unshare", [...UNSHARE, "sh", "-ec", script, process.execPath, sizes.user])).toBe("done");
+});
+
 it("the guide's steps erase a person from all files of all members", async () => {
   const directory = projectWithPrograms(PACKAGES);
   const steps = `

@@ -76,6 +76,23 @@ it.each([
   },
 );
 
+it("the reference's command gathers statistics, without a notice", async () => {
+  const directory = makeProject(installed("better-sqlite3"));
+  const source = `
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
+    const initial = (db) => db.exec("CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (1), (2)");
+    const commands = { ${snippet("reference/replicas", "ANALYZE")} };
+    const queries = { stat: (db) => db.prepare("SELECT stat FROM sqlite_stat1").pluck().get() };
+    const machine = defineDurableMachine({ name: "t", ...sqliteStore((file) => new Database(file)), initial, commands, queries });
+    const replica = await startReplica(machine, { onNotice: ({ kind }) => console.log(kind) });
+    await replica.commands.analyze();
+    console.log(await replica.queries.stat());
+    await replica.stop();`;
+  writeFileSync(join(directory, "analyze.mjs"), source);
+  expect(await run(directory, process.execPath, ["analyze.mjs"])).toBe("2 1");
+});
+
 it.each([true, false])("a directory of 0.2.0 opens whole, with its database: %s", async (keepsDatabase) => {
   const directory = makeProject(installed("better-sqlite3"));
   cpSync(join(ROOT, "tests/e2e/released/0.2.0/sqlite"), join(directory, "data"), { recursive: true });
@@ -163,4 +180,15 @@ it.each([
   const reached = JSON.parse(await run(projectWithPrograms(installed("better-sqlite3")), program, args));
   expect(reached.shared).toBeGreaterThan(300);
   expect(reached.repeated).toBeGreaterThan(5);
+});
+
+it.each([
+  { driver: "better-sqlite3", program: process.execPath, caches: true },
+  { driver: "node:sqlite", program: RUNTIMES["Node 22"], caches: true },
+  { driver: "node:sqlite", program: RUNTIMES["Node 24"], caches: true },
+  { driver: "bun:sqlite", program: RUNTIMES.Bun, caches: false },
+])("$driver: statements behave as on a connection without a cache", async ({ caches, driver, program }) => {
+  const args = ["sqlite-statements.mjs", driver];
+  const compiled = JSON.parse(await run(projectWithPrograms(installed("better-sqlite3")), program, args));
+  expect(compiled).toEqual({ repeated: caches ? 0 : 100, evicted: 1, long: 1 });
 });

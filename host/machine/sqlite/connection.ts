@@ -3,17 +3,31 @@
  * {@link Scope}, and no iterator outlasts it.
  */
 
+import { dirname, resolve, sep } from "node:path";
 import { isPromise, type StoreNotice } from "../machine.js";
+import { refuseClosedCall } from "./closed-calls.js";
 import type { Executable, SqliteDatabase, Statement } from "./driver.js";
 import { lateStatements, strayWriteNotice } from "./late-statements.js";
 import { BEGIN, COMMIT, nest, ROLLBACK, VACUUM_TABLE } from "./nesting.js";
+import { observeOpening } from "./opening.js";
 import { QueryScope } from "./query-scope.js";
 import type { Scope, Sql } from "./scope.js";
 import { outline, splitScript } from "./sql-text.js";
+import { canCacheStatements, StatementCache } from "./statement-cache.js";
+import { MENTIONS_STATISTICS, statisticsNotice } from "./statistics.js";
 
 /** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
-const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM)\b/i;
+const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE|pragma_optimize)\b/i;
+/** Methods of a connection that change how later statements are compiled. */
+const RECONFIGURING = [
+  "defaultSafeIntegers",
+  "setAuthorizer",
+  "loadExtension",
+  "table",
+  "unsafeMode",
+  "enableDefensive",
+];
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
 
 export class Connection<Database extends SqliteDatabase> {
@@ -23,8 +37,6 @@ export class Connection<Database extends SqliteDatabase> {
   scope: Scope | undefined;
   /** Whether SQL reaches the driver unchanged, as in 0.2.0. */
   isVerbatim = false;
-  /** Hears of the first write outside of a scope. */
-  onStrayWrite: ((notice: StoreNotice) => void) | undefined;
   /** The number of the application's calls, and of those with structural SQL. */
   calls = 0;
   structuralCalls = 0;
@@ -33,15 +45,26 @@ export class Connection<Database extends SqliteDatabase> {
   hasSeenRollback = false;
   /** Whether the statements that `connect` has prepared are wrapped too. */
   isTrackedFromStart = false;
+  /** That of the database, with a final separator. Empty unless the connection serves commands. */
+  directory = "";
   readonly #prepared = new Map<string, Statement>();
   readonly #iterators: Iterator<unknown>[] = [];
   /** Undefined if the application may have changed the pragma. */
   #isReadOnly: boolean | undefined = false;
+  #isClosed = false;
+  /** Whether SQLite may have loaded statistics that a rollback has taken out of the file. */
+  #hasAnalyzed = false;
+  readonly #canCache: boolean;
+  #cache: StatementCache | undefined;
+  #notice: ((notice: StoreNotice) => void) | undefined;
+  /** The first notice of each kind. */
+  readonly #notices = new Map<StoreNotice["kind"], StoreNotice>();
 
   constructor(readonly db: Database) {
     const prepare: (sql: string, ...rest: unknown[]) => Statement = db.prepare.bind(db);
     const exec: (sql: string, ...rest: unknown[]) => unknown = db.exec.bind(db);
     this.raw = { exec, prepare };
+    this.#canCache = canCacheStatements(db);
     db.exec = (text, ...rest) => {
       if (!this.#isWriting) return this.#runScript(text, (part) => exec(part, ...rest));
       const sql = this.#admit(text);
@@ -52,14 +75,15 @@ export class Connection<Database extends SqliteDatabase> {
     db.prepare = (text, ...rest) => {
       // Also in a query: a command may take the statement from a cache.
       const sql = this.#admit(text);
-      const statement = this.#runInScope(sql, () => prepare(sql.text, ...rest));
+      const cache = this.scope === undefined || sql.isStructural || rest.length > 0 ? undefined : this.#cache;
+      const statement = this.#runInScope(sql, () => cache?.prepare(sql.text) ?? prepare(sql.text, ...rest));
       if (WRAPPED in statement) return statement;
       this.#track(statement, sql);
       return sql.text === text ? statement : this.#trackSavepoint(statement, sql.text);
     };
     // These use neither `exec` nor `prepare`: the first is of better-sqlite3, the second of Bun.
-    this.#wrap("pragma", (text, call) => this.#guard(this.#describe(`PRAGMA ${text}`), () => call(text)));
-    this.#wrap("run", (text, call) =>
+    this.#wrapSql("pragma", (text, call) => this.#guard(this.#describe(`PRAGMA ${text}`), () => call(text)));
+    this.#wrapSql("run", (text, call) =>
       this.#isWriting ? this.#guard(this.#describe(text), () => call(text)) : this.#runScript(text, call),
     );
   }
@@ -79,31 +103,38 @@ export class Connection<Database extends SqliteDatabase> {
     }
   }
 
-  /**
-   * Opens another connection of the same driver, and also tracks the statements that `connect` prepares. No driver lists its statements,
-   * so the `prepare` of its class is wrapped during this synchronous call.
-   */
+  /** Opens another connection of the same driver, and also tracks the statements that `connect` prepares. */
   openSibling(connect: () => Database): Connection<Database> {
     const prototype: Partial<SqliteDatabase> = Object.getPrototypeOf(this.db) ?? {};
-    const { prepare } = prototype;
-    if (prepare === undefined) return new Connection(connect());
-    let prepared: [unknown, Statement, string][] | undefined = [];
-    Reflect.set(prototype, "prepare", function (this: unknown, ...args: [string]) {
-      const statement = prepare.apply(this, args);
-      prepared?.push([this, statement, args[0]]);
-      return statement;
-    });
-    try {
-      const sibling = new Connection(connect());
-      for (const [db, statement, text] of prepared)
-        if (db === sibling.db) sibling.#track(statement, sibling.#describe(text));
-      sibling.isTrackedFromStart = true;
-      return sibling;
-    } finally {
-      // The sibling has bound the wrapper, which must collect no more.
-      prepared = undefined;
-      Reflect.set(prototype, "prepare", prepare);
+    if (prototype.prepare === undefined) return new Connection(connect());
+    const [db, calls] = observeOpening(prototype, connect);
+    const sibling = new Connection(db);
+    for (const { method, result, text } of calls) {
+      if (method === "prepare") sibling.#track(result as Statement, sibling.#describe(text));
+      // A statement that is only prepared may be meant for a command.
+      sibling.#report(statisticsNotice(text, method === "prepare"));
     }
+    sibling.isTrackedFromStart = true;
+    return sibling;
+  }
+
+  /** Makes this the connection of commands and queries. Only this one sees each change of the schema, so only it may cache statements. */
+  serve(path: string, notice: (notice: StoreNotice) => void): void {
+    this.directory = resolve(dirname(path)) + sep;
+    this.#notice = notice;
+    for (const earlier of this.#notices.values()) notice(earlier);
+    if (!this.#canCache || !this.isTrackedFromStart) return;
+    this.#cache = new StatementCache((text) => this.#runInScope(this.#describe(text), () => this.raw.prepare(text)));
+    for (const method of RECONFIGURING)
+      this.#wrap(method, (args, call) => {
+        this.suspendCache();
+        return call(...args);
+      });
+  }
+
+  /** No statement is cached until the transaction or the query has ended. */
+  suspendCache(): void {
+    this.#cache?.suspend();
   }
 
   /** Changes the pragma only if necessary, because SQLite then compiles all statements again. */
@@ -157,6 +188,10 @@ export class Connection<Database extends SqliteDatabase> {
   reset(): void {
     this.closeIterators();
     if (this.isInTransaction) this.raw.exec("ROLLBACK");
+    // This reloads the schema with its statistics.
+    if (this.#hasAnalyzed) this.raw.exec("PRAGMA writable_schema = RESET");
+    this.#hasAnalyzed = false;
+    this.#cache?.resume();
   }
 
   closeIterators(): void {
@@ -165,7 +200,13 @@ export class Connection<Database extends SqliteDatabase> {
 
   close(): void {
     this.closeIterators();
-    this.db.close();
+    this.#cache = undefined;
+    try {
+      this.db.close();
+    } finally {
+      // Not earlier, because the application may have wrapped `close` with a last statement.
+      this.#isClosed = true;
+    }
   }
 
   get #isWriting(): boolean {
@@ -181,13 +222,26 @@ export class Connection<Database extends SqliteDatabase> {
     return statement;
   }
 
-  #wrap(method: string, wrapper: (text: string, call: (text: string) => unknown) => unknown): void {
+  #wrap(method: string, wrapper: (args: unknown[], call: (...args: unknown[]) => unknown) => unknown): void {
     const original: unknown = Reflect.get(this.db, method);
-    if (typeof original !== "function") return;
-    Reflect.set(this.db, method, (first: unknown, ...rest: unknown[]) => {
-      const call = (text: unknown) => original.call(this.db, text, ...rest);
-      return typeof first === "string" ? wrapper(first, call) : call(first);
-    });
+    if (typeof original === "function")
+      Reflect.set(this.db, method, (...args: unknown[]) => wrapper(args, original.bind(this.db)));
+  }
+
+  #wrapSql(method: string, wrapper: (text: string, call: (text: string) => unknown) => unknown): void {
+    this.#wrap(method, ([first, ...rest], call) =>
+      typeof first === "string" ? wrapper(first, (text) => call(text, ...rest)) : call(first, ...rest),
+    );
+  }
+
+  #refuse(): never {
+    return refuseClosedCall(this.scope === undefined ? this.directory : "");
+  }
+
+  #report(notice: StoreNotice | undefined): void {
+    if (notice === undefined || this.#notices.has(notice.kind)) return;
+    this.#notices.set(notice.kind, notice);
+    this.#notice?.(notice);
   }
 
   #admit(text: string): Sql {
@@ -213,18 +267,21 @@ export class Connection<Database extends SqliteDatabase> {
 
   /** Runs a call of the application that executes SQL. */
   #guard<Result>(sql: Sql, call: () => Result): Result {
-    const notice = this.scope === undefined && this.onStrayWrite && strayWriteNotice(sql.text);
-    if (notice) {
-      this.onStrayWrite?.(notice);
-      this.onStrayWrite = undefined;
+    if (this.#isClosed) this.#refuse();
+    if (this.scope === undefined && this.#notice !== undefined) this.#report(strayWriteNotice(sql.text));
+    if (sql.isStructural && MENTIONS_STATISTICS.test(sql.text)) {
+      this.#hasAnalyzed = true;
+      this.#report(statisticsNotice(sql.text, this.scope !== undefined));
     }
     return this.#runInScope(sql, call);
   }
 
   /** Runs a call of the application that compiles or executes SQL. */
   #runInScope<Result>(sql: Sql, call: () => Result): Result {
+    if (this.#isClosed) this.#refuse();
     this.calls++;
     if (sql.isStructural) {
+      this.suspendCache();
       this.structuralCalls++;
       if (/query_only/i.test(sql.text)) this.#isReadOnly = undefined;
       // It only reads this database, and `query_only` refuses it all the same.
@@ -240,7 +297,9 @@ export class Connection<Database extends SqliteDatabase> {
     if (all) statement.all = (...parameters) => this.#guard(sql, () => all.apply(statement, parameters));
     if (run) statement.run = (...parameters) => this.#guard(sql, () => run.apply(statement, parameters));
     if (values) statement.values = (...parameters) => this.#guard(sql, () => values.apply(statement, parameters));
-    if (iterate) statement.iterate = (...parameters) => this.#trackIterator(iterate.apply(statement, parameters), sql);
+    if (iterate)
+      statement.iterate = (...parameters) =>
+        this.#isClosed ? this.#refuse() : this.#trackIterator(iterate.apply(statement, parameters), sql);
   }
 
   #trackIterator(iterator: IterableIterator<unknown>, sql: Sql): IterableIterator<unknown> {

@@ -34,7 +34,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     notice: (notice: StoreNotice) => void,
   ) {
     this.transactions = new Transactions(writer, () => vacuumIfDue(writer.raw, path, notice));
-    writer.onStrayWrite = notice;
+    writer.serve(path, notice);
   }
 
   static async open<Database extends SqliteDatabase>(
@@ -47,7 +47,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     let writer = new Connection(connect(path));
     let reader: Connection<Database> | undefined;
     try {
-      if (claimTemporaryDirectory(writer.raw, path)) {
+      if (claimTemporaryDirectory(writer.raw, path, size)) {
         writer.close();
         writer = new Connection(connect(path));
       }

@@ -31,6 +31,8 @@ export async function migrate(
     settings.restore();
   };
   const attempt = async (scope: TransactionScope) => {
+    // Foreign keys decide whether some statements compile.
+    connection.suspendCache();
     connection.run("BEGIN IMMEDIATE");
     await scope.execute(apply);
     const orphans = check?.findNew();

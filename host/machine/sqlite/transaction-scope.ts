@@ -1,6 +1,8 @@
 /** The rules for the code of one entry. It cannot leave the replica's transaction, or hide a failure of the disk. */
 
 import type { MaybePromise, TransactionKind } from "../machine.js";
+import { ClosedConnectionError, isOfClosedDriver } from "../store-errors.js";
+import { watchClosedCalls } from "./closed-calls.js";
 import type { Connection } from "./connection.js";
 import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
 import { isFatalIfCaught } from "./failures.js";
@@ -39,10 +41,14 @@ export class TransactionScope implements Scope {
     this.#enter();
     connection.scope = this;
     connection.isVerbatim = this.kind === "verbatim";
+    const findClosedCall = watchClosedCalls();
     let applying: MaybePromise<void> | undefined;
     try {
       applying = apply();
+      this.failure ??= findClosedCall();
       if (applying !== undefined) await applying;
+    } catch (error) {
+      throw isOfClosedDriver(error) ? new ClosedConnectionError({ cause: error }) : error;
     } finally {
       // A rehearsal always returns a promise, and its migration must behave alike.
       await lateStatements(connection, applying !== undefined || this.#isMigration);
@@ -50,6 +56,7 @@ export class TransactionScope implements Scope {
       connection.isVerbatim = false;
       connection.closeIterators();
     }
+    this.failure ??= findClosedCall(connection.directory);
     if (this.failure !== undefined) throw this.failure;
     this.#rejoin();
     if (this.isUndone) this.#ifSavepoint(UNDO);

@@ -93,6 +93,7 @@ export class Transactions {
       this.#isSharing = false;
       connection.run("COMMIT");
       this.#uncommitted = [];
+      connection.reset();
     } catch (error) {
       connection.reset();
       if (!this.#endEarly()) throw error;

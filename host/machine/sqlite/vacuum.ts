@@ -3,17 +3,17 @@
  * If it would change none, the members need not agree: a member that lacks the disk space skips it.
  */
 
-import { statfsSync } from "node:fs";
 import type { StoreNotice } from "../machine.js";
 import { markStoreError, sqliteFailureOf } from "../store-errors.js";
-import { type Executable, hasTable, selectNumber, selectValue } from "./driver.js";
+import { type Executable, hasTable, selectNumber, selectRows } from "./driver.js";
 import { VACUUM_TABLE } from "./nesting.js";
 import { quoteName } from "./sql-text.js";
+import { freeBytes, temporaryDirectory } from "./temporary-files.js";
 
 /** VACUUM writes the used pages to a temporary file, and from there to SQLite's write-ahead log. */
 const COPIES = 2;
 /** SQLite keeps the rowids that a primary key or an index refers to. It numbers the rows of these tables from 1. */
-const UNINDEXED_TABLES = `SELECT json_group_array(name) FROM sqlite_master AS t
+const UNINDEXED_TABLES = `SELECT name FROM sqlite_master AS t
   WHERE CASE WHEN type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*' THEN
     NOT EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE pk) AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name)) END`;
 
@@ -21,10 +21,8 @@ const UNINDEXED_TABLES = `SELECT json_group_array(name) FROM sqlite_master AS t
 export function vacuumIfDue(db: Executable, path: string, notice: (notice: StoreNotice) => void): void {
   if (!hasTable(db, VACUUM_TABLE)) return;
   const usedPages = selectNumber(db, "PRAGMA page_count") - selectNumber(db, "PRAGMA freelist_count");
-  const needed = COPIES * usedPages * selectNumber(db, "PRAGMA page_size");
-  const { bavail, bsize } = statfsSync(path);
-  const free = bavail * bsize;
-  const shortage = `VACUUM of ${path} needs about ${inMib(needed)} of free disk space, and its volume has ${inMib(free)}`;
+  const { free, needed, place } = tightestPlace(db, path, usedPages * selectNumber(db, "PRAGMA page_size"));
+  const shortage = `VACUUM of ${path} needs about ${inMib(needed)} of free disk space, and ${place} has ${inMib(free)}`;
   const renumbered = findRenumberedTable(db);
   const skip = () =>
     notice({ kind: "vacuum-skipped", message: `${shortage}. This member has skipped it: add space, and run it again` });
@@ -44,6 +42,21 @@ export function vacuumIfDue(db: Executable, path: string, notice: (notice: Store
   db.exec(`DROP TABLE ${VACUUM_TABLE}`);
 }
 
+function tightestPlace(
+  db: Executable,
+  path: string,
+  usedBytes: number,
+): { place: string; needed: number; free: number } {
+  const volume = { place: "its volume", needed: COPIES * usedBytes, free: freeBytes(path) };
+  const directory = temporaryDirectory(db) ?? path;
+  const temporary = {
+    place: `SQLite's temporary directory ${directory}`,
+    needed: usedBytes,
+    free: freeBytes(directory),
+  };
+  return temporary.free - temporary.needed < volume.free - volume.needed ? temporary : volume;
+}
+
 /** The pages of a failed attempt stay in the write-ahead log. */
 function releaseSpace(db: Executable): void {
   try {
@@ -54,10 +67,10 @@ function releaseSpace(db: Executable): void {
 }
 
 function findRenumberedTable(db: Executable): string | undefined {
-  const tables: string[] = JSON.parse(String(selectValue(db, UNINDEXED_TABLES)));
+  const tables = selectRows<{ name: string }>(db, ["name"], `(${UNINDEXED_TABLES})`);
   const hasGaps = (table: string) =>
     selectNumber(db, `SELECT min(_rowid_) <> 1 OR max(_rowid_) <> count(*) FROM main.${table}`) === 1;
-  return tables.map(quoteName).find(hasGaps);
+  return tables.map(({ name }) => quoteName(name)).find(hasGaps);
 }
 
 function inMib(bytes: number): string {

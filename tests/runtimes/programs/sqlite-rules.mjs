@@ -417,6 +417,96 @@ test("a failure of the disk stops the member, although the command catches it", 
   assert.equal(await (await start(machine, data)).queries.count("orders"), 3);
 });
 
+const attempt = (call) => {
+  try {
+    call();
+  } catch {}
+};
+const ORDER = "INSERT INTO orders VALUES (1)";
+/** Each makes a function that is bound to one connection. */
+const KEPT = {
+  "a statement":
+    (db, statement = db.prepare(ORDER)) =>
+    () =>
+      void statement.run(),
+  "a connection whose error is caught": (db) => () => attempt(() => db.exec(ORDER)),
+  "a connection whose error is caught after an await": (db) => async () => attempt(await (() => db.exec(ORDER))),
+  ...(Database.prototype.transaction && { "a transaction function": (db) => db.transaction(() => exec(db, ORDER)) }),
+};
+for (const [name, bind] of Object.entries(KEPT)) {
+  test(`a command that keeps ${name} stops the member once that is closed, and runs again after a restart`, async () => {
+    let kept;
+    const useKept = (db) => {
+      kept ??= bind(db);
+      return kept();
+    };
+    const [machine, data] = [define({ commands: { exec, order: useKept } }), newDirectory()];
+    const first = await start(machine, data);
+    await first.commands.order();
+    await first.stop();
+    const second = await start(machine, data);
+    const failure = new Promise((resolve) => second.on("error", resolve));
+    const [, order] = await Promise.allSettled([second.commands.exec(ORDER), second.commands.order()]);
+    assert.match(order.reason?.message, /stopped/);
+    assert.match((await failure).message, /connection that is closed.*Use the db that the handler receives/);
+    kept = undefined;
+    assert.equal(await (await start(machine, data)).queries.count("orders"), 5);
+  });
+}
+
+test("a closed connection stops no member from a query, from another replica, or as a caller's text", async () => {
+  let kept;
+  await (await start(define({ ...sqliteStore((file) => (kept = new Database(file))) }))).stop();
+  const echo = (_, text) => Promise.reject(new TypeError(text));
+  const wait = () => sleep(0).then(() => attempt(() => kept.exec(ORDER)));
+  const { commands, queries } = await start(define({ commands: { echo, wait }, queries: { stale: () => leak(kept) } }));
+  await assert.rejects(queries.stale(), /connection that is closed/);
+  assert.match(noticeOf("query-failed"), /connection that is closed/);
+  await assert.rejects(commands.echo("The database connection is not open"), /not open$/);
+  await commands.wait();
+});
+
+test("statistics that one member may gather by itself are reported", async () => {
+  let kept;
+  const opening = (use) => () =>
+    start(
+      define(
+        sqliteStore((file) => {
+          kept = new Database(file);
+          use(kept);
+          return kept;
+        }),
+      ),
+    );
+  const inCommand = (sql) => async () => (await start(shop)).commands.exec(sql);
+  for (const [act, isReported] of [
+    [opening((db) => db.exec("PRAGMA foreign_keys = ON; PRAGMA optimize=0x10002")), true],
+    [opening((db) => (db.pragma ?? db.exec).call(db, db.pragma ? "optimize" : "PRAGMA optimize")), true],
+    [opening((db) => db.exec("ANALYZE")), true],
+    [opening((db) => db.prepare("ANALYZE")), false],
+    [() => attempt(() => kept.exec("analyze users")), true],
+    [inCommand("SELECT 1; /* weekly */ pragma main.optimize"), true],
+    [inCommand("SELECT * FROM pragma_optimize(2)"), true],
+    [inCommand("PRAGMA analysis_limit = 400; ANALYZE; SELECT 'PRAGMA optimize'"), false],
+  ]) {
+    notices.length = 0;
+    await act();
+    assert.equal(/run ANALYZE in a command/.test(noticeOf("local-statistics")), isReported, String(act));
+  }
+});
+
+test("an ANALYZE that is undone leaves no statistics in the connection", async () => {
+  const plan = (db) => db.prepare("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1").get().detail;
+  const { commands } = await start(define({ atomic: true, initial: undefined, commands: { exec, plan } }));
+  await commands.exec(`CREATE TABLE t (a, b); CREATE INDEX by_a ON t (a); CREATE INDEX by_b ON t (b); ANALYZE;
+    WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 100) INSERT INTO t SELECT i, 1 FROM n`);
+  const calls = [commands.plan(), commands.exec("ANALYZE; typo").catch(() => undefined), commands.plan()];
+  const [before, , after] = await Promise.all(calls);
+  assert.equal(after, before);
+  await commands.exec("ANALYZE");
+  assert.notEqual(await commands.plan(), before);
+});
+
 test("a database that turns out malformed in a command is rebuilt from a peer", async () => {
   const directories = [1, 2, 3].map(newDirectory);
   const replicas = await startAll(shop, directories);
