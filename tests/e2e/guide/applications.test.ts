@@ -2,7 +2,9 @@
 
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
+import { transformSync } from "esbuild";
 import { expect, test } from "vitest";
+import { checkTypes } from "../../runtimes/programs.js";
 import { ROOT } from "../../support/processes/example.js";
 import { Reader } from "./reader.js";
 import { snippet } from "./snippets.js";
@@ -34,7 +36,7 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
     expect(output).toContain(line);
 });
 
-test("applications.md: a logout ends the live queries of one session, and a ban those of all", async () => {
+test("handlers.md: a logout ends the live queries of one session, and a ban those of all", async () => {
   const reader = new Reader();
   symlinkSync(join(ROOT, "node_modules/valibot"), join(reader.directory, "node_modules/valibot"));
   const program = `
@@ -52,7 +54,7 @@ test("applications.md: a logout ends the live queries of one session, and a ban 
       await live.next().catch(({ code, message, stack }) => console.log(id, code, message, stack.includes("checkAccess")));
     }
     await replica.stop();`;
-  const output = await reader.run(snippet("applications", "checkAccess"), program);
+  const output = await reader.run(snippet("reference/handlers", "checkAccess"), program);
   for (const id of ["phone", "ada"]) expect(output).toContain(`${id} revoked Please log in again false`);
 });
 
@@ -72,7 +74,7 @@ test("applications.md: clients spread over the members, and follow a query with 
       console.log(room, ...(await live.next()).value);
       client.close();
     }
-    for (let room = 0; room < 100 && asked.size < 3; room++) { ${block("shuffled")} await visit(client, room); }
+    for (let room = 0; room < 100 && asked.size < 3; room++) { ${snippet("reference/calls", "shuffled")} await visit(client, room); }
     console.log(asked.size, "members");
     globalThis.document = Object.assign(new EventTarget(), { baseURI: urls[0] });
     ${block("pauseWhenHidden")}
@@ -80,4 +82,25 @@ test("applications.md: clients spread over the members, and follow a query with 
     await replica.stop();`;
   const output = await new Reader().run(block('name: "chat"'), program);
   for (const line of ["0 hello", "3 members", "tab hello"]) expect(output).toContain(line);
+});
+
+test("applications.md: a machine in two files keeps its types", async () => {
+  const reader = new Reader({
+    valibot: join(ROOT, "node_modules/valibot"),
+    "@types/node": join(ROOT, "node_modules/@types/node"),
+  });
+  const main = `
+    import { startReplica } from "metalraft/replica";
+    import office from "./machine.js";
+    const replica = await startReplica(office);
+    const held: number = await replica.commands.hold({ seat: "A1" }, { caller: "ada" });
+    // @ts-expect-error
+    console.log(held, await replica.commands.hold({ seat: 5 }).catch(({ name }) => name));
+    await replica.stop();`;
+  const [holds, machine] = [snippet("applications", "// holds.ts"), snippet("applications", "// machine.ts")];
+  reader.write("package.json", '{ "type": "module" }');
+  await checkTypes(reader.directory, { "holds.ts": holds, "machine.ts": machine, "main.ts": main });
+  reader.write("holds.js", transformSync(holds, { loader: "ts" }).code);
+  reader.write("machine.js", transformSync(machine, { loader: "ts" }).code);
+  expect(await reader.run(main)).toBe("1 InputError");
 });
