@@ -345,6 +345,14 @@ export class CoreNode {
   get lastHeard(): number {
     return this.#heardBefore ?? this.#electionClock();
   }
+  /** Follower: the index up to which its log is known to equal its leader's. */
+  get verified(): number {
+    return this.instance.u64(this.handle + Layout.verified);
+  }
+  /** The first entry that the next flush removes from storage; 0 for none. */
+  get truncateFrom(): number {
+    return this.instance.u64(this.handle + Layout.truncateFrom);
+  }
   /** Follower: whether a chunk of a snapshot waits for the next flush. */
   get holdsChunk(): boolean {
     return this.instance.u32(this.handle + Layout.chunkLength) !== 0;

@@ -3,7 +3,15 @@
  * (recovery).
  */
 
-import { expectFunction, expectNodeId, expectNumber, expectObject, expectTime, kindOf } from "../base/checks.js";
+import {
+  expectFunction,
+  expectNodeId,
+  expectNumber,
+  expectObject,
+  expectTime,
+  expectWhole,
+  kindOf,
+} from "../base/checks.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { MemberRole } from "../core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../core/configuration.js";
@@ -34,6 +42,7 @@ const OPTIONS: readonly string[] = [
   ...PARTS,
   ...TIMES,
   ...CALLBACKS,
+  "appliedIndex",
   "snapshot",
   "capacity",
   "comparison",
@@ -54,6 +63,7 @@ export function checkOptions<Result>(options: RaftNodeOptions<Result>): void {
   }
   for (const name of TIMES) expectTime(name, options[name]);
   for (const name of CALLBACKS) expectFunction(name, options[name]);
+  expectWhole("appliedIndex", options.appliedIndex ?? 0, 0, Number.MAX_SAFE_INTEGER);
   checkSnapshots(options);
   expectFields("capacity", options.capacity ?? {}, Object.keys(SERVER_CAPACITY));
   checkMembers(options);

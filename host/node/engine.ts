@@ -36,6 +36,7 @@ import { Changes } from "./membership/changes.js";
 import { PeerSync } from "./membership/peer-sync.js";
 import { Transfers } from "./membership/transfers.js";
 import { DiskMonitor } from "./monitors/disk-monitor.js";
+import { HistoryMonitor } from "./monitors/history-monitor.js";
 import { PromiseMonitor } from "./monitors/promise-monitor.js";
 import {
   DEFAULT_PROPOSAL_TIMEOUT,
@@ -100,6 +101,7 @@ export class Engine<Result> implements NodeContext {
   readonly #applier: Applier<Result>;
   readonly #barrier = new Barrier();
   readonly #log: CommittedLog;
+  readonly #history: HistoryMonitor;
   readonly #pending: PendingProposals<Result>;
   readonly #peerSync: PeerSync;
   readonly #batching: ProposalBatching;
@@ -153,6 +155,7 @@ export class Engine<Result> implements NodeContext {
     const terms = new TermReader(storage, plan.maxMessage);
     this.#batching = new ProposalBatching(this.core, runtime, () => this.#scheduleTick());
     this.#log = new CommittedLog(this.core, (index) => terms.termAt(index));
+    this.#history = new HistoryMonitor(this.core, terms, () => this.now());
     this.reads = new Reads(this);
     this.changes = new Changes(this, this.#log, runtime);
     this.transfers = new Transfers(this, options.transferTimeout ?? DEFAULT_TRANSFER_TIMEOUT, runtime, transport);
@@ -455,7 +458,11 @@ export class Engine<Result> implements NodeContext {
     // The core holds one chunk of a snapshot until its next flush, and would drop a second one.
     if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#tick();
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
-    this.input(() => core.receive(this.now(), bytes), isAboutEntries);
+    const receive = () =>
+      this.#history.contradictsSnapshot(bytes) ? StatusCode.CONTRADICTION : core.receive(this.now(), bytes);
+    const status = this.input(receive, isAboutEntries);
+    const conflict = this.#history.check(bytes, status);
+    if (conflict !== undefined) this.fail(`node ${this.id} stopped: ${conflict}`, undefined);
   }
 
   /** @param isAboutEntries whether it can only have to do with entries that are in flight */
@@ -553,7 +560,7 @@ export class Engine<Result> implements NodeContext {
 
   /** Restores the core and the state machine. */
   async #recover({ newest, recovered, stored }: Opened): Promise<void> {
-    const { joins = false, members, storage } = this.#options;
+    const { appliedIndex = 0, joins = false, members, storage } = this.#options;
     const notice = (what: NodeNotice) => this.notice(what);
     const isNew = newest === undefined && recovered.lastIndex === 0 && recovered.compacted === 0;
     if (isNew && !joins) this.#checkInitialMember(this.#initialMembers);
@@ -571,6 +578,7 @@ export class Engine<Result> implements NodeContext {
     if (this.core.configurationIndex === 0 || isSplit) expectFirst(first, given);
     this.snapshots.recovered(newest, stored, grown);
     newest?.adopt();
+    this.#history.restored(Math.max(appliedIndex, this.applied));
     const [latest = 0] = stored;
     if (latest > (newest?.index ?? 0)) this.repairs.skipped(latest);
   }

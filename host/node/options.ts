@@ -36,6 +36,9 @@ export interface RaftNodeOptions<Result> {
   readonly storage: Storage;
   readonly timers: Timers;
   readonly machine: StateMachine<Result>;
+  /** For a machine that keeps its state across restarts: the last entry that it has applied from this node's log. The node stops rather
+   * than let a leader replace the entries up to it. */
+  readonly appliedIndex?: number;
   /** Where snapshots are stored. Without it, the node neither takes nor receives any. */
   readonly snapshots?: SnapshotStore;
   /** When snapshots are taken automatically. */

@@ -26,7 +26,7 @@ import { monitorIdentity } from "./cluster/identity.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
-import { checkLeaderStore, checkRecoveredStore } from "./cluster/store-position.js";
+import { checkLeaderStore, checkRecoveredStore, recordCopiedStore } from "./cluster/store-position.js";
 import type { ProgramContext } from "./context.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { ProgramGuards } from "./guards.js";
@@ -119,7 +119,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const transport = new GatedTransport(parts.transport, runtime, listed);
     const snapshots = new PinnedSnapshots(parts.snapshots);
     const options: RaftNodeOptions<void> = {
-      ...nodeOptionsOf(machine, parts, this.#initial),
+      ...nodeOptionsOf(machine, parts, this.#initial, storedIndex),
       ...this.#nodeCallbacks(queue, store),
       machine: queue,
       transport,
@@ -294,6 +294,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       skips: new Skips(parts.record),
       onActivated: (before, index) => this.#guards.activated(before, index),
       onLoaded: (stateVersion) => this.#guards.stateChecks.loaded(stateVersion),
+      beforeCopy: (index) => recordCopiedStore(parts.record, index),
       observer: parts.stateObserver,
       onChange,
     });

@@ -33,6 +33,8 @@ export interface Facts extends MemberFacts {
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */
   readonly intactIndex?: number | undefined;
+  /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
+  readonly copiedIndex?: number;
 }
 
 export function initialFacts(machine: string, id: NodeId): Facts {

@@ -1,6 +1,7 @@
 /**
  * A durable store skips the entries up to its index. That is right only while the log has the entries that the store has applied. A
- * follower's store may be ahead of its log for a moment, because the leader sends the same entries again.
+ * follower's store may be ahead of its log for a moment, because the leader sends the same entries again. A follower's node stops if its
+ * leader sends other entries (node/monitors/history-monitor.ts).
  */
 
 import type { ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -41,4 +42,17 @@ export function checkLeaderStore({ interpreter, node, record }: ProgramContext):
   // Otherwise each restart would add an entry, until the log had passed the store.
   record.update({ intactIndex: lastIndex - 1 }).catch(() => undefined);
   return new StoreAheadError(storedIndex, lastIndex - 1);
+}
+
+/**
+ * The index up to which the store proves that the log is committed. A copied store proves nothing until it has applied a later entry: it
+ * may cover uncommitted entries of this log, which the leader is right to replace.
+ */
+export function appliedFromLog(record: ReplicaRecord, storedIndex: number): number {
+  return storedIndex > (record.facts.copiedIndex ?? 0) ? storedIndex : 0;
+}
+
+/** Call this before a copy replaces the store. A write that fails is made up for by the next one. */
+export async function recordCopiedStore(record: ReplicaRecord, index: number): Promise<void> {
+  if (index > (record.facts.copiedIndex ?? 0)) await record.update({ copiedIndex: index }).catch(() => undefined);
 }

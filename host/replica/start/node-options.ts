@@ -4,6 +4,7 @@ import type { Machine, StateStore } from "../../machine/machine.js";
 import { bootstrapMembers } from "../../member/lifecycle.js";
 import type { RaftNodeOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
+import { appliedFromLog } from "../cluster/store-position.js";
 import { addressBytesFor, clusterOf, type ReplicaParts, type ReplicaSettings } from "../parts.js";
 
 /** A larger state in memory is by default compared only after a snapshot. */
@@ -14,6 +15,7 @@ export function nodeOptionsOf(
   machine: Machine,
   parts: ReplicaParts,
   initial: readonly NodeId[] | undefined,
+  storedIndex: number,
 ): Omit<RaftNodeOptions<void>, "machine" | "timers" | "transport"> {
   const { capacity, cluster, core, id, join, members, observer, runtime, snapshot, standalone, storage } = parts;
   const optional = Object.entries({ core, observer, snapshot }).filter(([, value]) => value !== undefined);
@@ -26,6 +28,7 @@ export function nodeOptionsOf(
     joins: join !== undefined,
     standalone: standalone === true,
     storage,
+    appliedIndex: appliedFromLog(parts.record, storedIndex),
     runtime,
   };
 }

@@ -130,6 +130,8 @@ export interface InterpreterOptions {
   readonly skips?: Skips;
   /** An activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
+  /** A snapshot or a peer's state at this index is about to replace a durable store. */
+  beforeCopy?(index: number): Promise<void>;
   /** A snapshot has replaced the state. It had the shape of this version. */
   onLoaded?(stateVersion: number): void;
   /** Gets each entry that changes the version of the machine or of the cluster. */
@@ -389,6 +391,7 @@ export class Interpreter {
 
   async #restoreStore(index: number, state: AsyncIterable<Uint8Array>): Promise<void> {
     const { machine, store } = this.#options;
+    if (store.durability !== undefined) await this.#options.beforeCopy?.(index);
     await store.restore(state);
     this.resumedAt = index;
     this.hasFirstState = false;
