@@ -1,5 +1,6 @@
 /** The runs of one simulation: examples, solo runs and cluster runs. A test and a worker of the command line both use it. */
 
+import { noteCall } from "./checks/coverage.js";
 import { drawPlan, type Plan } from "./cluster/plan.js";
 import { runPlan } from "./cluster/run.js";
 import { explainCluster, reportCluster } from "./cluster/shrink.js";
@@ -136,6 +137,8 @@ export class Search {
       digest,
     });
     for (const { call, outcome } of history.commands) countOutcome(summary, call, outcome);
+    for (const { call } of [...history.commands, ...completions])
+      noteCall(this.simulation.coverage, call.kind, this.simulation.generated);
     // A plan that lists its faults is an example, and has been shrunk already.
     const explain = plan.injections === undefined ? explainCluster : reportCluster;
     return finding && explain(this.simulation, result);

@@ -7,6 +7,8 @@
 const MAX_WAIT = 60_000;
 
 export class RealWork {
+  /** The instances that wait now. Each has a real timer. */
+  static waiting = 0;
   /** The promises so far. */
   count = 0;
   readonly #pending = new Set<Promise<unknown>>();
@@ -31,6 +33,7 @@ export class RealWork {
    */
   async finish(): Promise<boolean> {
     const { promise: timeout, cancel } = deadline(MAX_WAIT);
+    RealWork.waiting++;
     try {
       while (this.isPending) {
         if ((await Promise.race([Promise.all(this.#pending), timeout])) === undefined) return false;
@@ -39,6 +42,7 @@ export class RealWork {
       }
       return true;
     } finally {
+      RealWork.waiting--;
       cancel();
     }
   }

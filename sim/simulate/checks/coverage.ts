@@ -1,7 +1,7 @@
 /** The goals that all runs together must reach, so that a green test means something. It is plain data, so a worker can send it. */
 
 import type { Machine } from "../../../host/machine/machine.js";
-import { adviceFor, CALLER } from "../calls.js";
+import { adviceFor, CALLER, type Call } from "../calls.js";
 import type { Finding } from "./finding.js";
 import { type InputPart, mergeParts } from "./input-parts.js";
 import type { UncheckedReads } from "./unchecked-reads.js";
@@ -20,6 +20,8 @@ export interface Coverage {
   readonly refusals: Map<string, string>;
   /** By call, and for {@link CALLER}, if all values come from the schema. */
   readonly parts: Map<string, InputPart>;
+  /** No handler has run yet. */
+  lacksCalls: boolean;
   /** A search with fewer was far too short. */
   minSoloCommands: number;
   readonly reads: UncheckedReads;
@@ -57,10 +59,16 @@ export function openGoals(sometimes: string[], sources: Sources, { due = {}, tag
     tags: new Map(Object.keys(tags).map((name) => [name, `no solo run has called it. ${adviceFor(name)}`])),
     refusals: new Map(),
     parts: new Map(),
+    lacksCalls: true,
     minSoloCommands: 0,
     reads: new Map(),
     warnings: new Map(withoutValue.map((text) => [text, { code: "missing-input", text }])),
   };
+}
+
+/** A query is not enough if the test generates commands. */
+export function noteCall(coverage: Coverage, kind: Call["kind"], generated: readonly Pick<Call, "kind">[]): void {
+  coverage.lacksCalls &&= kind === "query" && generated.some((call) => call.kind === "command");
 }
 
 /** Keeps the first warning of a code about a subject. */
@@ -79,13 +87,14 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
     tags: common("tags"),
     refusals: new Map([...one.refusals, ...other.refusals]),
     parts: mergeParts(one.parts, other.parts),
+    lacksCalls: one.lacksCalls && other.lacksCalls,
     minSoloCommands: Math.max(one.minSoloCommands, other.minSoloCommands),
     reads: new Map([...one.reads, ...other.reads]),
     warnings: new Map([...other.warnings, ...one.warnings]),
   };
 }
 
-export function checkCoverage({ sometimes, unmet }: Coverage): Finding | undefined {
+export function checkCoverage({ calls, lacksCalls, refusals, sometimes, unmet }: Coverage): Finding | undefined {
   const refused = [...unmet].flatMap(([name, reason]) => {
     const subject = name === CALLER ? name : `"${name}"`;
     return reason === ""
@@ -93,6 +102,13 @@ export function checkCoverage({ sometimes, unmet }: Coverage): Finding | undefin
       : `${subject} needs a generator: its schema has refused every draw.\n  ${reason}\n  ${adviceFor(name)}`;
   });
   if (refused.length > 0) return { rule: "schemas are met", text: refused.join("\n") };
+  if (lacksCalls) {
+    const causes = [...calls].map(([name, obstacle]) => {
+      return `\n  "${name}": ${refusals.has(name) ? `a schema ${refusals.get(name)}` : obstacle}`;
+    });
+    const cause = causes.join("") || "\n  No generator, example or program has made a call.";
+    return { rule: "calls are made", text: `no command has run, so nothing was tested.${cause}` };
+  }
   const [first] = sometimes.keys();
   if (first === undefined) return undefined;
   const names = new Intl.ListFormat("en-GB").format([...sometimes.keys()].map((name) => `"${name}"`));

@@ -4,6 +4,7 @@ import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { adviceFor, type Call, isRefusal, subjectOf } from "../calls.js";
 import { isEngineError } from "../environment/engine-errors.js";
 import { framesOf } from "../environment/frames.js";
+import { HangError } from "../environment/hangs.js";
 import { showOutcome } from "./agreement.js";
 import type { Coverage } from "./coverage.js";
 import { findStateDifference } from "./difference.js";
@@ -45,12 +46,19 @@ export function checkOutcome({ calls, refusals }: Coverage, call: Call, outcome:
       rule: "queries change nothing",
       text: `${subjectOf(call)} changes the state, which only a command may do.${framesOf(outcome.error)}`,
     };
-  if (!isEngineError(outcome.error)) return undefined;
+  if (!isEngineError(outcome.error)) return checkHang(call, outcome);
   const hint = "The engine raised this error. To refuse an input, check it and throw an error of your own.";
   return {
     rule: "errors are deliberate",
     text: `${subjectOf(call)} ${showOutcome(outcome)}.${framesOf(outcome.error)}\n  ${hint}`,
   };
+}
+
+export function checkHang(call: Call, outcome: Outcome): Finding | undefined {
+  if (!("error" in outcome && outcome.error instanceof HangError)) return undefined;
+  const hint =
+    "Look for an await of something that waits for this very call, such as a lock, or the outer object of an ORM inside a transaction.";
+  return { rule: "machines respond", text: `${subjectOf(call)} never settles, which freezes a member.\n  ${hint}` };
 }
 
 export function returnsPromise(call: Call): Finding {

@@ -6,12 +6,12 @@ import type { Coverage, Warning } from "./coverage.js";
 import { listRefusedParts } from "./input-parts.js";
 import { warningOfReads } from "./unchecked-reads.js";
 
-/** A command is rare below all three. One that can succeed only once in each run is not. */
-const RARE = { perCall: 0.01, perRun: 0.25, successes: 200 };
+/** A command is rare below both rates, however long the search. One that can succeed only once in each run is not. */
+const RARE = { perCall: 0.01, perRun: 0.25 };
 /** A part of an input counts as untested if its calls should have succeeded so often. */
 const MIN_EXPECTED_SUCCESSES = 25;
 const CALLER_ADVICE =
-  "\n  If it matters who calls, pick from one short list of users in the option caller and in every input that names a user";
+  '\n  If a caller must log in first, add the option { caller: (random, past) => past.result("login") }';
 
 export function warningsOf(coverage: Coverage, summary: SimulationSummary): Warning[] {
   const { calls, parts, reads, refusals, tags, warnings } = coverage;
@@ -26,7 +26,7 @@ export function warningsOf(coverage: Coverage, summary: SimulationSummary): Warn
   }
   for (const [name, { refused, succeeded }] of Object.entries(summary.outcomes)) {
     const total = refused + succeeded;
-    const enough = Math.min(Math.floor(total * RARE.perCall), summary.soloRuns * RARE.perRun, RARE.successes);
+    const enough = Math.min(Math.floor(total * RARE.perCall), summary.soloRuns * RARE.perRun);
     const text = `"${name}" succeeded in only ${succeeded} of ${total} calls, so it is hardly tested`;
     if (succeeded < enough && refusals.has(name) && !calls.has(name))
       add("rarely-succeeded", `${text}: ${explainRefusals(name)}`);

@@ -5,6 +5,7 @@ import type { Outcome } from "../../../host/replica/state/outcome.js";
 import { type Arguments, type Call, copyValue } from "../calls.js";
 import { settle } from "../maybe-async.js";
 import { type Environment, within, withinAsync } from "./environment.js";
+import { unlessHanging } from "./hangs.js";
 import { isConnection, overrideFunctions, setRowOrder } from "./sqlite.js";
 
 type Handler = (state: unknown, input: unknown, context?: CommandContext | QueryContext) => unknown;
@@ -39,7 +40,11 @@ export function invoke(
   if (db !== undefined) overrideFunctions(db);
   const resetRowOrder = db && setRowOrder(db, environment);
   return settle(
-    () => enterFor(handler)(environment, () => handler.apply(handlers, args)),
+    () =>
+      unlessHanging(
+        name,
+        enterFor(handler)(environment, () => handler.apply(handlers, args)),
+      ),
     (outcome) => {
       resetRowOrder?.();
       return outcome;
@@ -50,5 +55,5 @@ export function invoke(
 /** Runs `initial` or `migrate`. Rows keep their usual order, because a migration that rebuilds a table copies it in that order. */
 export function invokeSetup<Result>(environment: Environment, state: unknown, setup: () => Result): Result {
   if (isConnection(state)) overrideFunctions(state);
-  return within(environment, setup);
+  return unlessHanging("initial or migrate", within(environment, setup));
 }

@@ -8,6 +8,7 @@ import type { Random } from "../../base/random.js";
 import { patchDates } from "./dates.js";
 import { patchErrors } from "./engine-errors.js";
 import { currentEnvironment, stopFollowingAwaits } from "./environment.js";
+import { stopWatchingForHangs, watchForHangs } from "./hangs.js";
 import { patchLocale } from "./locale.js";
 import { Patches } from "./patches.js";
 import { suspendFakeTimers } from "./real-time.js";
@@ -28,11 +29,13 @@ export async function intercepted<Result>(work: () => Promise<Result>): Promise<
     for (const patch of [patchClocks, patchRandom, patchProcess, patchDates, patchLocale, patchTimers, patchErrors])
       patch(sources);
     syncBuiltinESMExports();
+    watchForHangs();
   }
   try {
     return await work();
   } finally {
     if (--users === 0) {
+      stopWatchingForHangs();
       stopFollowingAwaits();
       sources.undo();
       // Before the fake timers return: they would stay in the modules' exports for good.

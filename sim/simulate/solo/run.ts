@@ -11,10 +11,11 @@ import { type Arguments, CALLER, copyValue, subjectOf } from "../calls.js";
 import { checkAgreement, checkContents, lacksCommand } from "../checks/agreement.js";
 import { checkStoredReads } from "../checks/cause.js";
 import { brokenInvariant, checkConditions, Step } from "../checks/conditions.js";
+import { noteCall } from "../checks/coverage.js";
 import { checkDueTimes } from "../checks/due-times.js";
 import type { Finding } from "../checks/finding.js";
 import { checkInitial } from "../checks/initial-state.js";
-import { checkOutcome, noteEffect } from "../checks/outcomes.js";
+import { checkHang, checkOutcome, noteEffect } from "../checks/outcomes.js";
 import { checkBuiltIns, checkSharing } from "../checks/shared-objects.js";
 import { checkPlainData, checkUnchanged, copyState, noteChangeBeforeThrow, shownState } from "../checks/states.js";
 import { noteRead } from "../checks/unchecked-reads.js";
@@ -236,7 +237,8 @@ class SoloRun {
   }
 
   #call(call: SoloCall, given: Arguments): unknown {
-    const { coverage, machine } = this.simulation;
+    const { coverage, generated, machine } = this.simulation;
+    noteCall(coverage, call.kind, generated);
     if (call.kind === "command") this.#lastCommandTime = call.now;
     const last = this.#taken.at(-1) as Taken;
     const captured = this.#isSampled(call) && last.state === undefined ? this.#capture(last) : undefined;
@@ -250,7 +252,10 @@ class SoloRun {
         this.#inputs.completed(call, effect.outcome);
         // The errors of the machine before an upgrade are history.
         this.#finding ??=
-          effect.finding ?? (this.#first.code === machine ? checkOutcome(coverage, call, effect.outcome) : undefined);
+          effect.finding ??
+          (this.#first.code === machine
+            ? checkOutcome(coverage, call, effect.outcome)
+            : checkHang(call, effect.outcome));
         const recorded = this.#record(call, given, effect);
         return machine.tags === undefined ? recorded : andThen(recorded, () => this.#checkTags(call, given, effect));
       },

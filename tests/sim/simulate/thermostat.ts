@@ -1,8 +1,9 @@
 /** The firmware's example of a `.wasm` machine as a subject of `simulate`, and a variant with a bug. */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { removeTree } from "../../../host/base/file-tree.js";
 import { compileMachine } from "../../../host/wasm-machine/compile.js";
 import { type WasmMachine, type WasmState, wasmMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { simulate } from "../../../sim/index.js";
@@ -22,7 +23,7 @@ async function compile(hasBug: boolean): Promise<WasmMachine> {
     writeFileSync(join(directory, "thermostat.ts"), hasBug ? late : source);
     return wasmMachine(await compileMachine(join(directory, "thermostat.ts")));
   } finally {
-    rmSync(directory, { recursive: true });
+    removeTree(directory);
   }
 }
 

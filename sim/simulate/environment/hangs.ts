@@ -1,0 +1,70 @@
+/**
+ * Ends the wait for a handler that never settles. No time limit tells it from a slow one. So a handler hangs only if the process has been
+ * idle for a while, and waits for no timer, file, socket or child process that could wake the handler up.
+ */
+
+import { clearInterval, setInterval } from "node:timers";
+import { warn } from "../../../host/base/warning.js";
+import { isPromise } from "../../../host/machine/machine.js";
+import { RealWork } from "../../host-world/replicas/real-work.js";
+
+/** In ms. After a hang, shrinking repeats it many times. */
+const PATIENCE = { first: 5000, again: 20 };
+/** The part of that time in which an idle process may use the CPU, as its garbage collector does. */
+const IDLE_SHARE = 0.05;
+/** Test runners and isolated members keep these open. */
+const CHANNELS = /^(MessagePort|Worker|PipeWrap|TTYWrap)$/;
+
+export class HangError extends Error {}
+
+interface Wait {
+  readonly name: string;
+  readonly reject: (error: HangError) => void;
+  /** The looks that have found it pending. */
+  looks: number;
+}
+
+const waits = new Set<Wait>();
+let timer: NodeJS.Timeout | undefined;
+
+/** If the result is a promise, it rejects with a {@link HangError} instead of hanging. */
+export function unlessHanging<Result>(name: string, result: Result): Result {
+  if (!isPromise(result)) return result;
+  return new Promise((resolve, reject) => {
+    const wait = { name, reject, looks: 0 };
+    waits.add(wait);
+    void Promise.resolve(result)
+      .then(resolve, reject)
+      .then(() => waits.delete(wait));
+  }) as Result;
+}
+
+/** @param usualWork the work that the process had before, such as a test's time limit, and the watch's own timer */
+export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork().length + 1): void {
+  let usage = process.cpuUsage();
+  const look = () => {
+    const { system, user } = process.cpuUsage(usage);
+    usage = process.cpuUsage();
+    const work = pendingWork();
+    const isWaiting = work.length - RealWork.waiting > usualWork || work.includes("TCPSocketWrap");
+    const isIdle = !isWaiting && (system + user) / 1000 < IDLE_SHARE * PATIENCE.first;
+    for (const wait of waits) {
+      if (++wait.looks > 1 && isIdle) {
+        waits.delete(wait);
+        wait.reject(new HangError("its promise never settles"));
+        watchForHangs(PATIENCE.again, usualWork);
+      } else if (wait.looks === 3 && patience === PATIENCE.first)
+        warn("slow-call", `simulate is still waiting for the handler of ${wait.name}, after more than 10 s`);
+    }
+  };
+  stopWatchingForHangs();
+  timer = setInterval(look, patience);
+}
+
+export function stopWatchingForHangs(): void {
+  clearInterval(timer);
+}
+
+function pendingWork(): string[] {
+  return process.getActiveResourcesInfo().filter((kind) => !CHANNELS.test(kind));
+}
