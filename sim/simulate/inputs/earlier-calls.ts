@@ -3,6 +3,7 @@
 import type { Random } from "../../base/random.js";
 import type { Recipe } from "../calls.js";
 import { SkewedRandom } from "./skewed-random.js";
+import { SmallWorld } from "./small-world.js";
 
 /** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
 const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
@@ -40,6 +41,7 @@ export class Series {
   /** The id of a call. A skewed run stays with one for a while, so that one order goes through all its states. */
   choose(random: Random): number | undefined {
     const ids = this.#ids;
+    if (random instanceof SmallWorld) return random.pickLatest(ids);
     if (!(random instanceof SkewedRandom) || random.float() < 1 / LINKS_PER_EXCEPTION)
       return ids[ids.length - 1 - random.below(Math.min(ids.length, random.pick(REACHES)))];
     if (this.#hot === undefined || random.float() < 1 / LINKS_PER_MOVE) this.#hot = ids.at(-1);
@@ -73,7 +75,7 @@ class Place {
 export class EarlierCalls {
   readonly #calls = new Map<string, Record<Part, Place>>();
   readonly #series = new Map<string, Series>();
-  /** The series of texts and numbers, in three groups for each type: by their key, those that look like ids, and all. */
+  /** The series of texts and numbers, in groups for each type: by their key, the results by their key, those that look like ids, and all. */
   readonly #groups = new Map<string, Series[]>();
   #places = 0;
   /** The parts of the present value that may still be kept. */
@@ -104,18 +106,23 @@ export class EarlierCalls {
     if (this.keepsParts && !isRefused) this.#addParts(id, places[part], value, reused);
   }
 
-  /**
-   * Picks a series for a field: mostly one with the field's key, or with ids.
-   * @param donor the call that gave an earlier field of this input. A token must come from the same call as its id.
-   */
-  choose(type: string, key: string, random: Random, donor = -1): [Series | undefined, number | undefined] {
+  /** Picks a series for a field: mostly one with the field's key, or with ids. */
+  choose(type: string, key: string, random: Random): Series | undefined {
     const [alike, ids, all] = [`${type} .${key}`, `${type} ids`, type].map((group) => this.#groups.get(group));
-    const ofDonor = key === "" ? undefined : alike?.find((series) => series.of(donor) !== undefined);
-    if (ofDonor !== undefined && random.float() < 7 / 8) return [ofDonor, donor];
     const groups = key === "" || isIdKey(key) ? [ids, ids, ids, alike, all] : [alike, alike, alike, ids, all];
     const group = random.pick(groups) ?? all;
-    const series = group && random.pick(group);
-    return [series, series?.choose(random)];
+    return group && random.pick(group);
+  }
+
+  /** A series of results with this key, such as the tokens of `login`. */
+  returned(type: string, key: string, random: Random): Series | undefined {
+    const group = this.#groups.get(`${type} result .${key}`);
+    return group && random.pick(group);
+  }
+
+  /** A series with this key in which a call has a value. */
+  ofCall(type: string, key: string, id: number): Series | undefined {
+    return this.#groups.get(`${type} .${key}`)?.find((series) => series.of(id) !== undefined);
   }
 
   #addParts(id: number, place: Place | undefined, value: unknown, reused: Recipe["reused"] | undefined): void {
@@ -149,9 +156,10 @@ export class EarlierCalls {
     const series = new Series(`${path} ${type}`);
     known[type] = series;
     this.#series.set(series.path, series);
-    const isId = isResult && (key === "" || isIdKey(key));
-    for (const group of [`${type} .${key}`, type, ...(isId ? [`${type} ids`] : [])])
-      this.#groups.set(group, [...(this.#groups.get(group) ?? []), series]);
+    const groups = [`${type} .${key}`, type];
+    if (isResult) groups.push(`${type} result .${key}`);
+    if (isResult && (key === "" || isIdKey(key))) groups.push(`${type} ids`);
+    for (const group of groups) this.#groups.set(group, [...(this.#groups.get(group) ?? []), series]);
     return series;
   }
 }

@@ -24,6 +24,9 @@ const NOTHING_YET = Symbol("nothing yet");
 const NO_RECIPE: Recipe = { draws: [], links: [], reused: [], isOpen: true };
 const NO_LINK = -1;
 const INITIAL_STATE = -2;
+/** The origins of a value, besides the path of an earlier call. */
+const INITIAL = "the initial state";
+const FRESH = "a new value";
 /** Each run takes one of these shares of its reused values from the initial state. */
 const INITIAL_SHARES = [0.05, 0.25, 0.5, 0.8];
 /** An earlier value may not fit the field's pattern or range. */
@@ -51,8 +54,11 @@ class Drawing {
   shrinks: Recipe["shrinks"];
   isOpen = false;
   isRefused = false;
+  /** The input is drawn, and the caller is next. */
+  isCaller = false;
 
   constructor(
+    readonly name: string,
     readonly now: number,
     readonly planned: Recipe,
   ) {}
@@ -71,7 +77,7 @@ export class Inputs {
   /** The commands that were refused since the last one that succeeded. */
   refusalsInARow = 0;
   #initialShare: number | undefined;
-  #drawing = new Drawing(0, NO_RECIPE);
+  #drawing = new Drawing("", 0, NO_RECIPE);
 
   constructor(private readonly simulation: Simulation) {
     const { calls, caller } = simulation.sources;
@@ -105,6 +111,7 @@ export class Inputs {
     const { caller, id, input, name, recipe } = call;
     const isRefused = isRefusal(call, outcome);
     if (call.kind === "command") this.refusalsInARow = isRefused ? this.refusalsInARow + 1 : 0;
+    this.#random.world?.completed(name, isRefused);
     const parts = this.#pending.get(recipe);
     if (parts !== undefined) {
       // A machine may refuse a kind of caller by design.
@@ -134,25 +141,29 @@ export class Inputs {
   /** Draws before the run. An input that depends on the past stays open. */
   plan(name: string, random: Random, now: number): Drawn {
     const isOpen = this.simulation.sources.calls.get(name)?.schema !== undefined;
-    return (isOpen ? undefined : this.draw(name, random, now)) ?? { input: undefined, recipe: NO_RECIPE };
+    return (
+      (isOpen ? undefined : this.draw(name, random, now, NO_RECIPE, true)) ?? { input: undefined, recipe: NO_RECIPE }
+    );
   }
 
   /**
    * @param random for the choices that the recipe lacks
+   * @param isEarly whether the run has yet to begin
    * @returns copies, so that a generator may return the same object twice
    * @throws {GeneratorError} also if a generator reads a clock, or any randomness but its own
    */
-  draw(name: string, random: Random, now: number, planned = NO_RECIPE): Drawn | undefined {
+  draw(name: string, random: Random, now: number, planned = NO_RECIPE, isEarly = false): Drawn | undefined {
     const { machine, sources } = this.simulation;
     for (let tries = planned.draws.length === 0 ? MAX_TRIES : 1; tries > 0; tries--) {
-      const drawing = new Drawing(now, planned);
+      const drawing = new Drawing(name, now, planned);
       this.#drawing = drawing;
       this.#random.begin(random, planned.draws);
       try {
         const input = this.#drawFrom(sources.calls.get(name) ?? {}, name, machine.inputs?.[name]);
         const inputParts = drawing.parts;
         drawing.parts = [];
-        const caller = sources.caller && this.#drawCaller(sources.caller);
+        drawing.isCaller = true;
+        const caller = sources.caller && this.#drawCaller(sources.caller, tries === 1 && !isEarly);
         const { isOpen, isRefused, links, reused, shrinks } = drawing;
         // The run itself skips a refused call, and notes the reason.
         if (isRefused && tries > 1) continue;
@@ -162,19 +173,29 @@ export class Inputs {
         return { input, caller, recipe };
       } catch (error) {
         if (error !== NOTHING_YET) throw error;
-        if (!drawing.isRefused) break;
+        if (!drawing.isRefused && (!drawing.isCaller || isEarly)) break;
       }
     }
     return undefined;
   }
 
-  /** A generator has the last word, because a test may count on its callers. */
-  #drawCaller(source: Source): unknown {
-    const { owner } = this.#drawing;
-    const prefersOwner = source.schema !== undefined && this.#random.below(CALLS_PER_STRANGER) < CALLS_PER_STRANGER - 1;
-    return prefersOwner && owner
-      ? copyValue(owner.caller)
-      : this.#drawFrom(source, CALLER, this.simulation.machine.caller);
+  /**
+   * A generator has the last word, because a test may count on its callers.
+   * @param mayLack whether the call goes without a caller if the generator waits for an earlier call. The first login has none
+   */
+  #drawCaller(source: Source, mayLack: boolean): unknown {
+    const { name, owner } = this.#drawing;
+    const random = this.#random;
+    const stranger = random.world?.isOpenToAll(name) === true ? CALLS_PER_STRANGER - 1 : undefined;
+    if (source.schema !== undefined && random.suggest(CALLS_PER_STRANGER, stranger) < CALLS_PER_STRANGER - 1 && owner)
+      return copyValue(owner.caller);
+    try {
+      return this.#drawFrom(source, CALLER, this.simulation.machine.caller);
+    } catch (error) {
+      if (error !== NOTHING_YET || !mayLack || source.schema !== undefined) throw error;
+      this.#drawing.isOpen = true;
+      return undefined;
+    }
   }
 
   /** The first id of an input decides, or else its first reused text. */
@@ -271,7 +292,11 @@ export class Inputs {
   #reuse<Value>(fresh: Value, key: string, fits: ((value: Value) => boolean) | undefined): Value {
     const { links, planned, reused } = this.#drawing;
     const [link, before] = [planned.links[links.length], planned.reused[links.length]];
-    for (let tries = link === undefined ? MAX_REUSE_TRIES : 1; fits !== undefined && tries > 0; tries--) {
+    for (
+      let tries = link === undefined && this.#random.world === undefined ? MAX_REUSE_TRIES : 1;
+      fits !== undefined && tries > 0;
+      tries--
+    ) {
       const [series, id = NO_LINK, fallback] =
         link === undefined
           ? this.#chooseOrigin(typeof fresh, key)
@@ -292,16 +317,31 @@ export class Inputs {
   }
 
   #chooseOrigin(type: string, key: string): [Series | undefined, link: number | undefined, initial?: unknown] {
-    const random = this.#random.source;
+    const { source: random, world } = this.#random;
+    const { isCaller, links, name } = this.#drawing;
+    // A token must come from the same call as its id.
+    const donor = key === "" ? undefined : links.findLast((link) => link >= 0);
+    const ofDonor = donor === undefined ? undefined : this.#earlier.ofCall(type, key, donor);
+    if (ofDonor !== undefined && !random.oneIn(world === undefined ? 8 : 2)) return [ofDonor, donor];
+    const drawInitial = () => this.simulation.initialValues.choose(type, key, random);
     this.#initialShare ??= random.pick(INITIAL_SHARES);
-    const initial =
-      random.float() < this.#initialShare ? this.simulation.initialValues.choose(type, key, random) : undefined;
-    if (initial !== undefined) return [undefined, INITIAL_STATE, initial];
-    return this.#earlier.choose(
-      type,
-      key,
-      random,
-      this.#drawing.links.findLast((link) => link >= 0),
-    );
+    const initial = random.float() < this.#initialShare ? drawInitial() : undefined;
+    const choose = () => (initial === undefined ? this.#choosePath(type, key) : INITIAL);
+    const path = world?.originOf(`${isCaller ? CALLER : name} ${key}`, choose) ?? choose();
+    if (path === INITIAL) return [undefined, INITIAL_STATE, initial ?? drawInitial()];
+    const series = this.#earlier.at(path);
+    return [series, series?.choose(random)];
+  }
+
+  /** @returns the path of a series, or {@link FRESH} */
+  #choosePath(type: string, key: string): string {
+    const { source: random, world } = this.#random;
+    if (world !== undefined) {
+      const returned = this.#earlier.returned(type, key, world);
+      if (returned !== undefined && !world.oneIn(4)) return returned.path;
+      const isUser = this.#drawing.isCaller || this.simulation.sources.caller?.schema?.properties?.[key] !== undefined;
+      if (isUser ? world.isSmall(key) : world.oneIn(isIdKey(key) ? 4 : 2)) return FRESH;
+    }
+    return this.#earlier.choose(type, key, random)?.path ?? FRESH;
   }
 }

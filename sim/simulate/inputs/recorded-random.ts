@@ -1,6 +1,7 @@
 /** The randomness of generators. Their choices are recorded, and a lower choice means a simpler input. */
 
 import { Random } from "../../base/random.js";
+import { SmallWorld } from "./small-world.js";
 
 const WORD = 2 ** 32;
 
@@ -12,6 +13,10 @@ export class RecordedRandom extends Random {
 
   constructor() {
     super(0);
+  }
+
+  get world(): SmallWorld | undefined {
+    return this.source instanceof SmallWorld ? this.source : undefined;
   }
 
   /** Repeats the planned choices, and takes further ones from the source. */
@@ -31,10 +36,22 @@ export class RecordedRandom extends Random {
     return #draws in this ? this.below(WORD) : 0;
   }
 
+  /** Like `pick`. But a field that is small in this run gets one of the first `few` items. */
+  pickFor<Item>(key: string, items: readonly Item[], few: number): Item {
+    return items[this.suggest(items.length, this.world?.isSmall(key) ? this.source.below(few) : undefined)] as Item;
+  }
+
   override below(bound: number): number {
+    return this.suggest(bound, undefined);
+  }
+
+  /** Like `below`, with a choice that takes the place of the source's. */
+  suggest(bound: number, suggestion: number | undefined): number {
     const planned = this.#planned[this.#count];
     const choice =
-      planned === undefined || !(bound > 0) ? this.source.below(bound) : Math.min(planned, Math.ceil(bound) - 1);
+      planned === undefined || !(bound > 0)
+        ? (suggestion ?? this.source.below(bound))
+        : Math.min(planned, Math.ceil(bound) - 1);
     this.#draws[this.#count++] = choice;
     return choice;
   }

@@ -3,14 +3,14 @@
  * bounds or odd texts. A lower choice gives a simpler value, which is how shrinking works.
  */
 
-import type { Random } from "../../base/random.js";
 import type { InputPart } from "../checks/input-parts.js";
 import { isIdKey } from "./earlier-calls.js";
 import { type FlatSchema, flatten, type JsonSchema, merge } from "./json-schema.js";
 import { drawMatch, matches, usualMatch } from "./patterns.js";
+import type { RecordedRandom } from "./recorded-random.js";
 
 export interface DrawContext {
-  readonly random: Random;
+  readonly random: RecordedRandom;
   now(): number;
   /** Notes that the value has a part of its schema, and returns that part. */
   readonly enter: (parent: Pick<InputPart, "children"> | undefined, step: string) => Part;
@@ -43,7 +43,9 @@ const [HOUR, DAY, YEAR] = [36e5, 864e5, 365 * 864e5];
 const TIME_STEPS = [1000, 6e4, HOUR, DAY, 1, -1000, "far"] as const;
 const FAR_TIME_STEPS = [7 * DAY, -DAY, YEAR, -5 * YEAR];
 
-const WORDS = ["a", "b", "c"];
+const WORDS = ["a", "b", "c", "d"];
+/** Only some small worlds have more. */
+const USUAL_WORDS = 3;
 /** Texts that a comparison may confuse with those. */
 const SIMILAR_WORDS = ["A", "B", "ab", "a "];
 const TEXT_KINDS = [
@@ -173,8 +175,8 @@ export function drawValue(root: JsonSchema, context: DrawContext, whole: Part): 
   return draw(root, "", 0, whole);
 }
 
-function sizeOf(random: Random, min = 0, max = Number.POSITIVE_INFINITY, isFull = false): number {
-  const extra = isFull ? 0 : random.pick(EXTRA_ITEMS);
+function sizeOf(random: RecordedRandom, min = 0, max = Number.POSITIVE_INFINITY, isFull = false): number {
+  const extra = isFull ? 0 : random.pickFor("[]", EXTRA_ITEMS, 4);
   if (extra === "bound") return max <= MAX_VALUES ? max : min + random.below(12);
   return Math.min(min + extra, max);
 }
@@ -234,7 +236,7 @@ function drawNumber(schema: FlatSchema, key: string, isWhole: boolean, context: 
   if (!isAllowed(inUnits(low))) low++;
   if (!isAllowed(inUnits(high))) high--;
   const origin = Math.max(low, Math.min(0, high));
-  const span = origin === high ? "below" : random.pick(SPANS);
+  const span = origin === high ? "below" : random.pickFor(key, SPANS, 1);
   let units = origin;
   if (span === "bound") units = random.pick([low, high, Math.min(low + 1, high), Math.max(low, high - 1)]);
   else if (span === "below") units -= random.below(Math.min(origin - low + 1, hasLow ? Infinity : 10));
@@ -245,8 +247,17 @@ function drawNumber(schema: FlatSchema, key: string, isWhole: boolean, context: 
   const fits = (value: number) =>
     isAllowed(value) && Number.isInteger(value / unit) && (isId || (value >= from && value <= to));
   const isId = isIdKey(key);
-  const isReused = random.below(4) > (isId || key === "" ? 0 : 2) && (isId || high - low > 20);
+  const isLinked = isId || key === "";
+  const isReused = drawsReuse(random, isLinked ? 3 : 1, isLinked) && (isId || high - low > 20);
   return context.reuse(isTime ? drawTime(context) : inUnits(units), key, isReused ? fits : undefined);
+}
+
+/**
+ * @param quarters the chance of reusing an earlier value
+ * @param isLearned whether a small world always asks for one. It then finds out itself whether new values work better
+ */
+function drawsReuse(random: RecordedRandom, quarters: number, isLearned: boolean): boolean {
+  return random.suggest(4, isLearned && random.world !== undefined ? 3 : undefined) >= 4 - quarters;
 }
 
 function drawText(schema: FlatSchema, key: string, context: DrawContext, part: Part): string {
@@ -254,9 +265,10 @@ function drawText(schema: FlatSchema, key: string, context: DrawContext, part: P
   const { format = "", minLength = 0, maxLength = Number.POSITIVE_INFINITY, patterns } = schema;
   const fits = (text: string) =>
     text.length >= minLength && text.length <= maxLength && patterns.every((pattern) => matches(pattern, text));
-  const kind = random.pick(TEXT_KINDS);
+  const kind = random.pickFor(key, TEXT_KINDS, 1);
   const words = kind === "usual" ? WORDS : kind === "similar" ? SIMILAR_WORDS : ODD_WORDS;
-  const n = random.below(kind === "new" ? 1000 : words.length);
+  const usual = kind === "usual" ? random.source.below(random.world?.size ?? USUAL_WORDS) : undefined;
+  const n = random.suggest(kind === "new" ? 1000 : words.length, usual);
   const length = maxLength <= MAX_TEXT.bound ? Math.max(0, maxLength - (n % 2)) : n * 8;
   const word = kind === "new" ? `k${n}` : kind === "long" ? "x".repeat(length) : (words[n] as string);
   const padded = word.padEnd(minLength, "x");
@@ -273,7 +285,7 @@ function drawText(schema: FlatSchema, key: string, context: DrawContext, part: P
     return [...filled, filled.join(""), ...parts].find(fits) ?? parts.join("");
   };
   const fresh = texts.find(fits) ?? (patterns.length > 0 ? matching() : fitted);
-  const isReused = random.below(4) > (isIdKey(key) || key === "" ? 0 : 1);
+  const isReused = drawsReuse(random, isIdKey(key) || key === "" ? 3 : 2, true);
   const drawn = context.reuse(
     fresh,
     key,

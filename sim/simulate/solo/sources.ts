@@ -9,6 +9,7 @@ import { Random } from "../../base/random.js";
 import { noteWarning } from "../checks/coverage.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { SkewedRandom } from "../inputs/skewed-random.js";
+import { SmallWorld } from "../inputs/small-world.js";
 import { andThen } from "../maybe-async.js";
 import type { Simulation } from "../options.js";
 import type { SoloMember } from "./member.js";
@@ -87,6 +88,7 @@ function timerStep({ name }: DueCommand, id: number, seed: number, now: number, 
 
 /** The choices of a run, each as likely as it is frequent here. A run has up to twice its length. */
 const LENGTHS = [30, 30, 30, 30, 30, 30, 30, 30, 60, 60, 60, 60, 120, 120, 120, 300, 300, 300, 800, 2500];
+const SMALL_LENGTHS = [60, 120, 240];
 const WEIGHTS = [0, 1, 1, 1, 3, 10];
 /** A run ends after so many refusals in a row, as when all is sold out. But some bugs need many refusals, or a long wait. */
 const MAX_REFUSALS = [40, 40, 40, 40, 40, 120, 120, Number.POSITIVE_INFINITY];
@@ -107,6 +109,7 @@ export class DrawnSteps implements StepSource {
   readonly #random: Random;
   /** For the generators. */
   readonly #skewed: SkewedRandom | undefined;
+  readonly #world: SmallWorld | undefined;
   readonly #length: number;
   readonly #maxRefusals: number;
   readonly #phaseLength: number;
@@ -133,7 +136,10 @@ export class DrawnSteps implements StepSource {
   ) {
     const random = new Random(seed).fork().fork().fork();
     this.#random = random;
-    this.#length = Math.floor(random.pick(LENGTHS) * (1 + random.float()));
+    // Generators have their own ranges, which a world cannot narrow.
+    const hasSchemas = [...simulation.sources.calls.values()].some(({ schema }) => schema !== undefined);
+    this.#world = hasSchemas && random.oneIn(2) ? new SmallWorld(random.next()) : undefined;
+    this.#length = Math.floor(random.pick(this.#world === undefined ? LENGTHS : SMALL_LENGTHS) * (1 + random.float()));
     this.#maxRefusals = new Random(seed).pick(MAX_REFUSALS);
     this.#phaseLength = Math.ceil(this.#length / random.pick(PHASES));
     this.hasUpgrade = simulation.previous !== undefined && !random.oneIn(5);
@@ -206,9 +212,9 @@ export class DrawnSteps implements StepSource {
     this.#timersInARow = 0;
     this.#now = now;
     if (this.#mix.length === 0) return undefined;
-    const { kind, name } = random.pick(this.#mix);
+    const { kind, name } = this.#world?.pickCall(this.#mix) ?? random.pick(this.#mix);
     this.#skewed?.beginInput();
-    const drawn = inputs.draw(name, this.#skewed ?? random, now);
+    const drawn = inputs.draw(name, this.#world ?? this.#skewed ?? random, now);
     if (drawn === undefined) return undefined;
     const { caller, input, recipe } = drawn;
     return { kind, id, name, input, caller, seed: random.next(), recipe, now, index: this.#index };
@@ -217,7 +223,7 @@ export class DrawnSteps implements StepSource {
   #drawMix(): Simulation["generated"] {
     const { generated } = this.simulation;
     const mix = generated.flatMap((call) => {
-      const weight = this.#random.pick(WEIGHTS);
+      const weight = this.#world === undefined ? this.#random.pick(WEIGHTS) : 1;
       return Array<typeof call>(call.kind === "command" ? 2 * weight : Math.min(1, weight)).fill(call);
     });
     return mix.some(({ kind }) => kind === "command") ? mix : generated;

@@ -2,9 +2,13 @@
 
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
-import { defineMachine } from "../../../host/index.js";
+import { defineMachine, type Machine } from "../../../host/index.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
-import { simulate } from "../../../sim/index.js";
+import { type Past, type Random, simulate } from "../../../sim/index.js";
+import { warningsOf as listWarnings } from "../../../sim/simulate/checks/warnings.js";
+import { checkSimulation } from "../../../sim/simulate/options.js";
+import { emptySummary } from "../../../sim/simulate/summary.js";
+import { IN_MEMORY } from "../../bench/simulate/bugs/in-memory.js";
 import { BRIEF, failureOf, none, warningsOf } from "./support.js";
 
 const taking = <Input>(schema: InputSchema<unknown, Input>, take: (input: Input) => unknown = none, state = {}) =>
@@ -98,7 +102,63 @@ describe("warnings", () => {
   });
 });
 
+describe("an honest pass", () => {
+  const rooms = defineMachine({
+    name: "rooms",
+    caller: v.object({ session: v.number() }),
+    initial: () => ({ sessions: 0, bookings: 0 }),
+    commands: {
+      login: (state) => ({ session: ++state.sessions }),
+      book: (state, _, { caller }) => caller !== undefined && ++state.bookings,
+    },
+    queries: { count: ({ bookings }) => bookings },
+  });
+
+  it("takes callers from earlier logins, in both kinds of runs", async () => {
+    let isCluster = false;
+    const { warnings } = await simulate(rooms, {
+      ...BRIEF,
+      caller: (_, past) => past.result("login"),
+      outside: () => (isCluster = true),
+      sometimes: { alone: ({ bookings }) => bookings > 0, together: ({ bookings }) => isCluster && bookings > 0 },
+    });
+    expect(warnings).toEqual([]);
+  });
+
+  it("keeps a generator's callers as long as it has any", async () => {
+    await simulate(rooms, {
+      ...BRIEF,
+      caller: (random, past) => (random.oneIn(2) ? { session: 0 } : past.result("login")),
+      invariants: { known: (_, step) => step === undefined || step.caller !== undefined },
+    });
+  });
+
+  it.each<[object, RegExp]>([
+    [{ generate: { count: none, book: (_: Random, past: Past) => past.input("book") } }, /"book": no earlier call/],
+    [{ caller: () => "ada" }, /"login": a schema throws .*Expected Object/s],
+  ])("fails if no command has run, and names the cause", async (options, cause) => {
+    const failure = await failureOf(simulate(rooms, { ...BRIEF, ...options }));
+    expect(failure).toMatchObject({ rule: "calls are made", message: expect.stringMatching(cause) });
+  });
+
+  it.each([1, 1000])("warns of a rare command after a search of %i times the length", (times) => {
+    const { coverage } = checkSimulation(rooms as Machine, {});
+    coverage.calls.clear();
+    coverage.refusals.set("book", "returns false");
+    const outcomes = { book: { succeeded: 20 * times, refused: 50_000 * times } };
+    const warnings = listWarnings(coverage, { ...emptySummary(), outcomes, soloRuns: 500 * times });
+    expect(warnings.map(({ code }) => code)).toEqual(["rarely-succeeded"]);
+  });
+});
+
 describe("the search", () => {
+  it("lets a few users take turns on one thing", async () => {
+    const { holds, machine } = IN_MEMORY["blocked friend"](true);
+    const { message, seed } = await failureOf(simulate(machine, { invariants: { holds } }));
+    expect(message).toContain("It takes 5 commands");
+    expect((await failureOf(simulate(machine, { invariants: { holds }, seed, runs: 1 }))).message).toBe(message);
+  });
+
   it.each([
     { accounts: new Map([["treasury", 1000]]) },
     { accounts: { treasury: { balance: 1000 } }, next: 1 },
