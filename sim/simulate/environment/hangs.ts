@@ -7,6 +7,8 @@ import { clearInterval, setInterval } from "node:timers";
 import { warn } from "../../../host/base/warning.js";
 import { isPromise } from "../../../host/machine/machine.js";
 import { RealWork } from "../../host-world/replicas/real-work.js";
+import { within } from "./environment.js";
+import { realTime } from "./real-time.js";
 
 /** In ms. After a hang, shrinking repeats it many times. */
 const PATIENCE = { first: 5000, again: 20 };
@@ -26,6 +28,14 @@ interface Wait {
 
 const waits = new Set<Wait>();
 let timer: NodeJS.Timeout | undefined;
+/** The real time at which the last timer of simulated code fires. */
+let wakeTime = 0;
+
+/** Counting timers is not enough, because one of the test runner's may end while one of a handler begins. */
+export function noteTimer(ms: number): void {
+  const time = within(undefined, realTime) + ms;
+  if (time > wakeTime) wakeTime = time;
+}
 
 /** If the result is a promise, it rejects with a {@link HangError} instead of hanging. */
 export function unlessHanging<Result>(name: string, result: Result): Result {
@@ -47,7 +57,8 @@ export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork
     usage = process.cpuUsage();
     const work = pendingWork();
     const isWaiting = work.length - RealWork.waiting > usualWork || work.includes("TCPSocketWrap");
-    const isIdle = !isWaiting && (system + user) / 1000 < IDLE_SHARE * PATIENCE.first;
+    const isAsleep = patience !== PATIENCE.again && realTime() < wakeTime + patience;
+    const isIdle = !isWaiting && !isAsleep && (system + user) / 1000 < IDLE_SHARE * PATIENCE.first;
     for (const wait of waits) {
       if (++wait.looks > 1 && isIdle) {
         waits.delete(wait);
@@ -57,12 +68,13 @@ export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork
         warn("slow-call", `simulate is still waiting for the handler of ${wait.name}, after more than 10 s`);
     }
   };
-  stopWatchingForHangs();
-  timer = setInterval(look, patience);
+  clearInterval(timer);
+  timer = within(undefined, () => setInterval(look, patience));
 }
 
 export function stopWatchingForHangs(): void {
   clearInterval(timer);
+  wakeTime = 0;
 }
 
 function pendingWork(): string[] {

@@ -3,6 +3,7 @@
 import timers from "node:timers";
 import promises from "node:timers/promises";
 import type { Environment } from "./environment.js";
+import { noteTimer } from "./hangs.js";
 import type { Patches } from "./patches.js";
 
 type After = NonNullable<Environment["after"]>;
@@ -47,9 +48,11 @@ export function patchTimers(patches: Patches): void {
     name: string,
     start: (after: After, ...args: Args) => unknown,
   ) =>
-    patches.method(owner, name, (environment, args, real) =>
-      environment.after === undefined ? real(...args) : start(environment.after.bind(environment), ...(args as Args)),
-    );
+    patches.method(owner, name, (environment, args, real) => {
+      if (environment.after !== undefined) return start(environment.after.bind(environment), ...(args as Args));
+      noteTimer(args.find((arg) => typeof arg === "number") ?? 0);
+      return real(...args);
+    });
   for (const owner of [globalThis, timers]) {
     for (const kind of ["Timeout", "Interval", "Immediate"]) {
       patch(owner, `set${kind}`, (after, task: (...args: unknown[]) => void, ...args: unknown[]) => {

@@ -2,14 +2,10 @@
 
 import type { Random } from "../../base/random.js";
 import type { Recipe } from "../calls.js";
-import { SkewedRandom } from "./skewed-random.js";
 import { SmallWorld } from "./small-world.js";
 
 /** A link goes to one of so many latest calls. Old ids must come up, but recent ones are more often still valid. */
 const REACHES = [1, 2, 4, 8, Number.POSITIVE_INFINITY];
-/** A skewed run moves on to a newer call at one link in so many, and takes another call at one in so many. */
-const LINKS_PER_MOVE = 100;
-const LINKS_PER_EXCEPTION = 10;
 /** Bounds on the parts of one value that are kept, and on the places of a run. A record may have new keys for ever. */
 const MAX_PARTS = 32;
 const MAX_PLACES = 256;
@@ -23,7 +19,6 @@ type Part = "input" | "result" | "caller";
 export class Series {
   readonly #ids: number[] = [];
   readonly #values: unknown[] = [];
-  #hot: number | undefined;
 
   constructor(readonly path: string) {}
 
@@ -38,14 +33,11 @@ export class Series {
     return at < 0 ? undefined : this.#values[at];
   }
 
-  /** The id of a call. A skewed run stays with one for a while, so that one order goes through all its states. */
+  /** The id of a call. */
   choose(random: Random): number | undefined {
     const ids = this.#ids;
     if (random instanceof SmallWorld) return random.pickLatest(ids);
-    if (!(random instanceof SkewedRandom) || random.float() < 1 / LINKS_PER_EXCEPTION)
-      return ids[ids.length - 1 - random.below(Math.min(ids.length, random.pick(REACHES)))];
-    if (this.#hot === undefined || random.float() < 1 / LINKS_PER_MOVE) this.#hot = ids.at(-1);
-    return this.#hot;
+    return ids[ids.length - 1 - random.below(Math.min(ids.length, random.pick(REACHES)))];
   }
 }
 
@@ -118,11 +110,6 @@ export class EarlierCalls {
   returned(type: string, key: string, random: Random): Series | undefined {
     const group = this.#groups.get(`${type} result .${key}`);
     return group && random.pick(group);
-  }
-
-  /** A series with this key in which a call has a value. */
-  ofCall(type: string, key: string, id: number): Series | undefined {
-    return this.#groups.get(`${type} .${key}`)?.find((series) => series.of(id) !== undefined);
   }
 
   #addParts(id: number, place: Place | undefined, value: unknown, reused: Recipe["reused"] | undefined): void {

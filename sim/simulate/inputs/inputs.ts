@@ -318,11 +318,7 @@ export class Inputs {
 
   #chooseOrigin(type: string, key: string): [Series | undefined, link: number | undefined, initial?: unknown] {
     const { source: random, world } = this.#random;
-    const { isCaller, links, name } = this.#drawing;
-    // A token must come from the same call as its id.
-    const donor = key === "" ? undefined : links.findLast((link) => link >= 0);
-    const ofDonor = donor === undefined ? undefined : this.#earlier.ofCall(type, key, donor);
-    if (ofDonor !== undefined && !random.oneIn(world === undefined ? 8 : 2)) return [ofDonor, donor];
+    const { isCaller, name } = this.#drawing;
     const drawInitial = () => this.simulation.initialValues.choose(type, key, random);
     this.#initialShare ??= random.pick(INITIAL_SHARES);
     const initial = random.float() < this.#initialShare ? drawInitial() : undefined;

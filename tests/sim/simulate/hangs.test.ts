@@ -1,21 +1,20 @@
 /** Handlers that never settle, and slow ones. The watch gets little patience here. */
 
-import { setTimeout as sleep } from "node:timers/promises";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { defineDurableMachine } from "../../../host/index.js";
-import { simulate } from "../../../sim/index.js";
-import { stopWatchingForHangs, unlessHanging, watchForHangs } from "../../../sim/simulate/environment/hangs.js";
+import { type Random, simulate } from "../../../sim/index.js";
+import { watchForHangs } from "../../../sim/simulate/environment/hangs.js";
 import { BRIEF, exampleOf, failureOf, none } from "./support.js";
 
 const PATIENCE = 10;
 
-it.each(["checkout", "preview"])("a call of %s that never settles is reported and shrunk", async (name) => {
+function shop(wait: () => Promise<unknown>) {
   const handler = async (_: object, coupon: number) => {
     if (coupon === 0) return;
     watchForHangs(PATIENCE);
-    await new Promise(none);
+    await wait();
   };
-  const machine = defineDurableMachine({
+  return defineDurableMachine({
     name: "shop",
     open: () => ({}),
     appliedIndex: () => 0,
@@ -25,14 +24,22 @@ it.each(["checkout", "preview"])("a call of %s that never settles is reported an
     commands: { checkout: handler, idle: none },
     queries: { preview: handler },
   });
-  const generate = { idle: none, [name]: (random: { below(bound: number): number }) => random.below(2) };
+}
+
+it.each(["checkout", "preview"])("a call of %s that never settles is reported and shrunk", async (name) => {
+  const machine = shop(() => new Promise(none));
+  const generate = { idle: none, [name]: (random: Random) => random.below(2) };
   const failure = await failureOf(simulate(machine, { ...BRIEF, generate }));
   expect(failure.message).toContain(`"${name}" never settles`);
   expect(exampleOf(failure)).toEqual([{ name, input: 1 }]);
 });
 
 it("a handler that waits for a timer is not aborted", async () => {
-  watchForHangs(PATIENCE);
-  onTestFinished(stopWatchingForHangs);
-  expect(await unlessHanging("slow", sleep(10 * PATIENCE, "done"))).toBe("done");
+  const machine = shop(() => new Promise((resolve) => setTimeout(resolve, 10 * PATIENCE)));
+  const simulation = simulate(machine, {
+    generate: {},
+    examples: [[{ name: "checkout", input: 1 }]],
+    invariants: { unfinished: (_, step) => step === undefined },
+  });
+  expect((await failureOf(simulation)).rule).toBe('invariant "unfinished"');
 });

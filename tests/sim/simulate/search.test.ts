@@ -9,6 +9,7 @@ import { warningsOf as listWarnings } from "../../../sim/simulate/checks/warning
 import { checkSimulation } from "../../../sim/simulate/options.js";
 import { emptySummary } from "../../../sim/simulate/summary.js";
 import { IN_MEMORY } from "../../bench/simulate/bugs/in-memory.js";
+import { longTest } from "../../support/extent.js";
 import { BRIEF, failureOf, none, warningsOf } from "./support.js";
 
 const taking = <Input>(schema: InputSchema<unknown, Input>, take: (input: Input) => unknown = none, state = {}) =>
@@ -152,7 +153,7 @@ describe("an honest pass", () => {
 });
 
 describe("the search", () => {
-  it("lets a few users take turns on one thing", async () => {
+  longTest("lets a few users take turns on one thing", async () => {
     const { holds, machine } = IN_MEMORY["blocked friend"](true);
     const { message, seed } = await failureOf(simulate(machine, { invariants: { holds } }));
     expect(message).toContain("It takes 5 commands");
