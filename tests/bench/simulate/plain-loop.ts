@@ -26,7 +26,7 @@ function arbitraryOf(schema: JsonSchema): fc.Arbitrary<unknown> {
   if (type === "integer")
     return fc.oneof({ weight: 4, arbitrary: fc.integer({ min, max: min + 4 }) }, fc.integer({ min, max }));
   const fields = Object.entries(properties).map(([key, field]) => [key, arbitraryOf(field)]);
-  return fc.record(Object.fromEntries(fields), { requiredKeys: [...required] });
+  return fc.record<Fields, string>(Object.fromEntries(fields), { requiredKeys: [...required] });
 }
 
 function openCached(): Database {

@@ -72,7 +72,11 @@ function definitionOf<State>(list: Commands<State>) {
   return { name: "planted", caller: v.object({ userId: text }), inputs, commands: Object.fromEntries(commands) };
 }
 
-export function inMemory<State>(initial: () => State, commands: Commands<State>, holds: (state: State) => boolean) {
+export function inMemory<State>(
+  initial: () => State,
+  commands: Commands<State>,
+  holds: (state: State) => boolean,
+): Subject {
   return { machine: defineMachine({ ...definitionOf(commands), initial }) as unknown as Machine, holds };
 }
 
