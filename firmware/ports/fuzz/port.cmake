@@ -32,6 +32,7 @@ function(metalraft_port)
   target_include_directories(example PRIVATE ports/fuzz ${esp}/test/fuzz ${esp}/test/stubs ${esp}/main ${esp}/components/metalraft
     ${esp}/components/metalraft/include)
   target_compile_definitions(example PRIVATE _GNU_SOURCE)
-  set_property(SOURCE ${esp}/test/fuzz/example.c APPEND PROPERTY COMPILE_OPTIONS -Wno-unused-parameter)
+  set_property(SOURCE ${esp}/test/fuzz/example.c APPEND PROPERTY COMPILE_OPTIONS -Wno-unused-parameter
+    -Wno-gnu-zero-variadic-macro-arguments)
   target_link_libraries(example PRIVATE fuzz_support)
 endfunction()

@@ -2,6 +2,8 @@
  * A target of ports/fuzz/: typed lines at the example's console, on a board that is alone. It runs on one thread, so it includes pins.c
  * to call its timer and its rounds. No line may stop the board, or touch a pin that the chip needs.
  */
+#include <pthread.h>
+
 #include "commands.h"
 #include "esp_random.h"
 #include "esp_system.h"
@@ -12,6 +14,7 @@
 #include "wifi.h"
 
 #define pthread_create(thread, attributes, run, argument) ((void)(thread), (void)(run), 0)
+#define PINS_STACK 262144
 #include "pins.c"
 
 #define COUNT(array) (sizeof(array) / sizeof(array)[0])
