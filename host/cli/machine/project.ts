@@ -54,8 +54,7 @@ Examples:
   metalraft machine project door.ts door      asks for the Wi-Fi network
   metalraft machine project door.ts door --wifi "My Network" --wifi-password "my password"
 
-Running it again updates components/metalraft, and keeps the key and your own files. If main/ is missing, it writes a new one.
-docs/guide/firmware.md has the next steps.`;
+Running it again updates components/metalraft, and keeps the key and your own files. docs/guide/firmware.md has the next steps.`;
 
 interface ProjectFlags {
   readonly wifi?: string;
