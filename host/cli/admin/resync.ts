@@ -19,6 +19,9 @@ Choose the member whose state is right, even if the majority disagrees. Each rep
 Once the resync has begun, it continues without this command, and a member that is down takes its copy when it starts.
 Exit status 0: all members are ready, and none is known to differ.`;
 
+/** A member that loads a large state may be silent for a moment. */
+const MAX_SILENCE_MS = 5000;
+
 const statusSchema = v.looseObject({
   members: v.array(v.looseObject({ id: v.number() })),
   /** Only replicas have one. */
@@ -49,7 +52,7 @@ async function runResync(flags: AdminFlags & { readonly from: number }): Promise
     throw new UsageError("this member runs an earlier release of metalraft: upgrade it");
   const attempts = new Retrier(flags.timeout, { report: tell });
   const { differing, number } = await begin(client, from, attempts);
-  if (differing.length > 0) tell(`copying the state of member ${from} to ${nameMembers(differing)}`);
+  if (differing.length > 0) attempts.begins(`copying the state of member ${from} to ${nameMembers(differing)}`);
 
   const ids = members.map(({ id }) => id);
   const programs = await untilMended(client, ids, number, attempts);
@@ -77,7 +80,7 @@ async function begin(client: AdminClient, from: number, attempts: Retrier) {
 
 /** @returns the programs of the members that respond */
 async function untilMended(client: AdminClient, ids: readonly number[], number: number, attempts: Retrier) {
-  for (;;) {
+  for (let allRespondedAt = performance.now(); ; ) {
     const timeout = attempts.remaining();
     const replies = await Promise.all(
       ids.map((id) => client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + id }, timeout)),
@@ -85,13 +88,16 @@ async function untilMended(client: AdminClient, ids: readonly number[], number: 
     const programs = new Map<number, Program>();
     for (const [at, reply] of replies.entries())
       if (reply.kind === "done") programs.set(ids[at] as number, parseBody(statusSchema, reply.body).program);
+    const isAllUp = programs.size === ids.length;
     const [obstacle] = [...programs].flatMap(([id, program]) => {
-      const reason = checkMended(id, program, number, programs.size === ids.length);
+      const reason = checkMended(id, program, number, isAllUp);
       return reason === undefined ? [] : `waiting for member ${id}: ${reason}`;
     });
+    if (isAllUp) allRespondedAt = performance.now();
+    const isSettled = isAllUp || performance.now() - allRespondedAt > MAX_SILENCE_MS;
     // Without a majority, no member can become ready.
-    if (obstacle === undefined || 2 * programs.size <= ids.length) return programs;
-    await attempts.wait(obstacle);
+    if (isSettled && (obstacle === undefined || 2 * programs.size <= ids.length)) return programs;
+    await attempts.wait(obstacle ?? `waiting for ${nameMembers(ids.filter((id) => !programs.has(id)))} to respond`);
   }
 }
 
