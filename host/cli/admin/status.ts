@@ -4,6 +4,7 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
+import { RESYNC_HINT } from "../../replica/context.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson } from "../process/output.js";
@@ -134,9 +135,10 @@ function healthText(status: Asked["status"]): string[] {
     ? `node ${id} has a damaged disk, and takes no part until that is repaired: its log names the members or entries that it needs`
     : `node ${id} has a damaged disk, and repairs it`;
   if (program?.fault !== undefined) return [program.fault];
+  const remedy = program === undefined ? "replace it" : RESYNC_HINT;
   return [
     ...(diskDamaged === true ? [damage] : []),
-    ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': replace it`] : []),
+    ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': ${remedy}`] : []),
   ];
 }
 
