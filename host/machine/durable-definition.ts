@@ -5,7 +5,7 @@ import type { InputSchema, NoInputs } from "./schema.js";
 
 type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "notice"> {
+export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "isTransient" | "notice"> {
   /** The member's id. */
   readonly id: number;
   /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */

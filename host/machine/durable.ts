@@ -82,10 +82,10 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     strict,
     digest,
     initialColumns: (directory) => initialColumnsOf(definition, directory),
-    openStore: async ({ directory, hasLog, id, notice }) =>
+    openStore: async ({ directory, hasLog, id, isTransient, notice }) =>
       storeOf(
         definition,
-        await definition.open({ id, directory: await directory(), hasLog, notice }),
+        await definition.open({ id, directory: await directory(), hasLog, isTransient, notice }),
         newestDigestOf(machine),
       ),
   };

@@ -168,6 +168,8 @@ export interface StoreEnvironment {
   readonly slicer: TimeSlicer;
   /** Whether the member has a log, which can fill an empty store again. */
   readonly hasLog?: boolean | undefined;
+  /** Set by `simulate` for a store that is never reopened, copied or compared, so it need not write files. */
+  readonly isTransient?: boolean | undefined;
   readonly notice?: ((notice: StoreNotice) => void) | undefined;
 }
 

@@ -13,7 +13,11 @@ export class LoneStore {
   isSqlite = false;
   #store: StateStore | undefined;
 
-  constructor(private readonly id: number) {}
+  /** @param isTransient whether SQLite keeps its database in memory. The store can then be opened only once, and has no snapshots */
+  constructor(
+    private readonly id: number,
+    readonly isTransient = false,
+  ) {}
 
   get state(): unknown {
     return this.#store?.state;
@@ -24,7 +28,8 @@ export class LoneStore {
     await this.#close();
     // With a clock that stands still, there is always time.
     const slicer = new TimeSlicer(setImmediate, () => 0);
-    this.#store = await machine.openStore({ id: this.id, directory: async () => this.directory.open(), slicer });
+    const { id, isTransient } = this;
+    this.#store = await machine.openStore({ id, directory: async () => this.directory.open(), slicer, isTransient });
     this.isDurable = this.#store.durability !== undefined;
     this.isSqlite = this.#store.durability?.isolation !== undefined;
     // No power fails here, so nothing needs to wait for the disk.

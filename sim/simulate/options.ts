@@ -53,6 +53,8 @@ export interface Simulation extends Variation {
   readonly keys: SimulateOptions["keys"];
   readonly machineFile: MachineFile | undefined;
   readonly harmlessReads: readonly string[];
+  /** In fast solo runs: SQLite keeps its database in memory. */
+  readonly isTransient?: boolean;
   /** In replays: an object that no state may hold; see shared-objects.ts. */
   readonly sharedObject?: object;
 }

@@ -75,7 +75,8 @@ export class Connection<Database extends SqliteDatabase> {
     db.prepare = (text, ...rest) => {
       // Also in a query: a command may take the statement from a cache.
       const sql = this.#admit(text);
-      const cache = this.scope === undefined || sql.isStructural || rest.length > 0 ? undefined : this.#cache;
+      const isStray = this.scope === undefined && this.#notice !== undefined;
+      const cache = isStray || sql.isStructural || rest.length > 0 ? undefined : this.#cache;
       const statement = this.#runInScope(sql, () => cache?.prepare(sql.text) ?? prepare(sql.text, ...rest));
       if (WRAPPED in statement) return statement;
       this.#track(statement, sql);
@@ -118,11 +119,14 @@ export class Connection<Database extends SqliteDatabase> {
     return sibling;
   }
 
-  /** Makes this the connection of commands and queries. Only this one sees each change of the schema, so only it may cache statements. */
-  serve(path: string, notice: (notice: StoreNotice) => void): void {
+  /**
+   * Makes this the connection of commands and queries. Only this one sees each change of the schema, so only it may cache statements.
+   * @param notice undefined in a simulation, whose invariants run outside of any scope. Their statements are cached too
+   */
+  serve(path: string, notice: ((notice: StoreNotice) => void) | undefined): void {
     this.directory = resolve(dirname(path)) + sep;
     this.#notice = notice;
-    for (const earlier of this.#notices.values()) notice(earlier);
+    for (const earlier of this.#notices.values()) notice?.(earlier);
     if (!this.#canCache || !this.isTrackedFromStart) return;
     this.#cache = new StatementCache((text) => this.#runInScope(this.#describe(text), () => this.raw.prepare(text)));
     for (const method of RECONFIGURING)

@@ -24,17 +24,17 @@ export class DatabaseFile<Database extends SqliteDatabase> {
 
   /**
    * @param reader undefined if the application locks the database exclusively
-   * @param handle open as long as the connections: closing any descriptor of the file would release SQLite's locks
+   * @param handle open as long as the connections: closing any descriptor of the file would release SQLite's locks. Undefined in memory
    */
   private constructor(
     readonly path: string,
     readonly writer: Connection<Database>,
     private readonly reader: Connection<Database> | undefined,
-    private readonly handle: FileHandle,
+    private readonly handle: FileHandle | undefined,
     notice: (notice: StoreNotice) => void,
   ) {
     this.transactions = new Transactions(writer, () => vacuumIfDue(writer.raw, path, notice));
-    writer.serve(path, notice);
+    writer.serve(path, handle && notice);
   }
 
   static async open<Database extends SqliteDatabase>(
@@ -68,20 +68,36 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     }
   }
 
+  /** A database for `simulate`. It has no file, and so no snapshots. */
+  static inMemory<Database extends SqliteDatabase>(
+    path: string,
+    connect: (file: string) => Database,
+  ): DatabaseFile<Database> {
+    const first = new Connection(connect(":memory:"));
+    try {
+      const writer = first.openSibling(() => connect(":memory:"));
+      addIndexTable(writer.db, false);
+      return new DatabaseFile(path, writer, undefined, undefined, () => undefined);
+    } finally {
+      first.close();
+    }
+  }
+
   /** Whether the database was there before the replica, and no entry has been applied to it. */
   get isFirstState(): boolean {
     return selectNumber(this.writer.db, `SELECT entry FROM ${INDEX_TABLE}`) === 0;
   }
 
   async *snapshot(resume: () => void): AsyncGenerator<Uint8Array> {
-    const { reader, writer } = this;
+    const { handle, reader, writer } = this;
+    if (handle === undefined) throw new Error("a database in memory has no snapshots");
     writer.setReadOnly(false);
     this.#pin();
     try {
       const image = captureImage(writer.raw);
       if (reader !== undefined) resume();
       await checkIntegrity((reader ?? writer).db);
-      yield* readImage(this.handle, `${this.path}-wal`, image);
+      yield* readImage(handle, `${this.path}-wal`, image);
     } finally {
       this.#unpin();
     }
@@ -109,7 +125,7 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     releaseTemporaryDirectory(this.writer.raw, this.path);
     this.reader?.close();
     this.writer.close();
-    await this.handle.close();
+    await this.handle?.close();
   }
 
   /** A read transaction keeps later changes out of the file, whichever program checkpoints. */

@@ -56,7 +56,10 @@ export function sqliteStore<Database extends SqliteDatabase>(
   let release = "";
   const fileOf = (db: Database) => (opened.get(db) as Opened).file;
   const openFile = async (path: string, environment: DurableEnvironment, isChecked: boolean) => {
-    const file = await DatabaseFile.open(path, connect, isChecked, environment.notice);
+    const file =
+      environment.isTransient === true
+        ? DatabaseFile.inMemory(path, connect)
+        : await DatabaseFile.open(path, connect, isChecked, environment.notice);
     opened.set(file.writer.db, { file, environment });
     release = `SQLite ${selectValue(file.writer.raw, "SELECT sqlite_version()")}`;
     return file.writer.db;

@@ -69,7 +69,7 @@ export function watchForHangs(patience = PATIENCE.first, usualWork = pendingWork
     }
   };
   clearInterval(timer);
-  timer = within(undefined, () => setInterval(look, patience));
+  timer = within(undefined, () => setInterval(() => within(undefined, look), patience));
 }
 
 export function stopWatchingForHangs(): void {

@@ -65,6 +65,8 @@ const ORIGINS: Readonly<Record<number, Omit<Runner, "name">>> = {
   },
 };
 
+/** After a query that cannot write, SQLite compiles all statements again. So a transient store guards only one query in so many. */
+const QUERIES_PER_GUARD = 4;
 const NO_OUTCOME: Outcome = { result: undefined };
 
 /** The versions of a machine, oldest first. */
@@ -78,14 +80,14 @@ export class SoloMember {
 
   /** @param isTraced whether its reads get stack traces */
   constructor(
-    private readonly simulation: Pick<Simulation, "alike" | "machine" | "varies" | "view">,
+    private readonly simulation: Pick<Simulation, "alike" | "isTransient" | "machine" | "varies" | "view">,
     readonly id: number,
     public code: Machine,
     private readonly isTraced: boolean,
     private readonly onRead?: ReadListener,
   ) {
     this.runner = { ...runnerOf(id), ...ORIGINS[id] };
-    this.store = new LoneStore(id);
+    this.store = new LoneStore(id, simulation.isTransient);
   }
 
   async start(): Promise<Effect> {
@@ -135,7 +137,10 @@ export class SoloMember {
       if (store.isDurable || !isPromise(ending)) return andThen(ending, (outcome) => this.#keep(call, outcome, effect));
       effect.finding = returnsPromise(call);
     };
-    if (kind === "query") return andThen(store.read(run), () => effect);
+    if (kind === "query") {
+      const isGuarded = !store.isTransient || seed % QUERIES_PER_GUARD === 0;
+      return andThen(isGuarded ? store.read(run) : run(), () => effect);
+    }
     return andThen(store.change(index, run), (refusal) => (refusal ? { ...effect, outcome: refusal } : effect));
   }
 

@@ -70,7 +70,13 @@ const QUERIES_PER_CHECK = 64;
 /** Its clock is so far ahead that no other time in a store equals one that it has read. */
 const FUTURE_MEMBER = 3;
 const NO_ARGUMENTS: Arguments = { input: undefined };
-const COSTS = { inMemory: { start: 5, step: 1 }, durable: { start: 300, step: 10 }, copy: 5, word: 0.1 };
+const COSTS = {
+  inMemory: { start: 5, step: 1 },
+  transient: { start: 60, step: 4 },
+  durable: { start: 300, step: 10 },
+  copy: 5,
+  word: 0.1,
+};
 
 /** @param watched the ids of calls around which the state is copied in any case */
 export function runSolo(
@@ -79,7 +85,9 @@ export function runSolo(
   mode: Mode,
   watched?: ReadonlySet<number>,
 ): Promise<SoloResult> {
-  return new SoloRun(simulation, source, mode, watched).execute();
+  // An upgrade opens the store again.
+  const isTransient = simulation.isTransient === true && mode === "fast" && !source.hasUpgrade;
+  return new SoloRun({ ...simulation, isTransient }, source, mode, watched).execute();
 }
 
 /** Such as `command "push"`. */
@@ -156,7 +164,7 @@ class SoloRun {
       const what = this.#inFlight?.kind === "upgrade" ? "the migration throws" : "the machine throws outside a command";
       this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
     } finally {
-      const { start, step } = store.isDurable ? COSTS.durable : COSTS.inMemory;
+      const { start, step } = COSTS[store.isTransient ? "transient" : store.isDurable ? "durable" : "inMemory"];
       this.#cost += start + step * (this.#taken.length + (member === this.#first ? this.#liveQueries.reruns : 0));
       if (!store.isDurable) this.#liveStates.push(store.state);
       await store.discard();

@@ -1,5 +1,6 @@
 /** Draws solo runs within a budget, and decides which of them are worth a comparison of members. */
 
+import { type Queryable, selectNumber } from "../../../host/machine/sqlite/driver.js";
 import { Random } from "../../base/random.js";
 import { showOutcome } from "../checks/agreement.js";
 import { noteRead } from "../checks/unchecked-reads.js";
@@ -31,6 +32,8 @@ const WATCHED_ERRORS = 4;
 /** With more kinds, the messages probably differ only in their inputs. */
 const MAX_ERROR_KINDS = 16;
 
+const ATTACHED_DATABASES = "SELECT count(*) FROM pragma_database_list WHERE seq > 1";
+
 export class SoloSearch {
   /** Known after {@link prepare}. */
   isSqlite = false;
@@ -38,7 +41,7 @@ export class SoloSearch {
   readonly #knownReads = new Set<string>();
   /** How often each kind of error was thrown. */
   readonly #errors = new Map<string, number>();
-  /** A fast run has raised a false alarm, because a condition changes the state that it gets. */
+  /** A fast run with real files has raised a false alarm, because a condition changes the state that it gets. */
   #needsAudits = false;
   readonly #isolated: IsolatedMembers | undefined;
   #isEarly = true;
@@ -46,7 +49,7 @@ export class SoloSearch {
   #cost = 0;
   #comparedCost = 0;
 
-  constructor(private readonly simulation: Simulation) {
+  constructor(private simulation: Simulation) {
     this.#isolated = simulation.machineFile && new IsolatedMembers(simulation, simulation.machineFile);
   }
 
@@ -54,6 +57,7 @@ export class SoloSearch {
   async prepare(): Promise<void> {
     const { simulation } = this;
     const { initialValues, machine, previous } = simulation;
+    let isTransient = false;
     for (const code of (machine.inputs ?? machine.caller ?? machine.isDurable)
       ? new Set([previous ?? machine, machine])
       : []) {
@@ -61,6 +65,8 @@ export class SoloSearch {
       try {
         await member.start();
         this.isSqlite = member.store.isSqlite;
+        // The application may derive the names of further files from that of the database.
+        isTransient = this.isSqlite && selectNumber(member.store.state as Queryable, ATTACHED_DATABASES) === 0;
         initialValues.add(await (isConnection(member.store.state) ? member.contents() : member.view()));
       } catch {
         // The first run meets the same error, and explains it.
@@ -68,6 +74,7 @@ export class SoloSearch {
         await member.store.discard();
       }
     }
+    this.simulation = { ...simulation, isTransient };
   }
 
   async runExample(steps: readonly SoloStep[], seed: number): Promise<FailedRun | undefined> {
@@ -131,7 +138,8 @@ export class SoloSearch {
     }
     if (result.finding === undefined) return undefined;
     const failed = await explainSolo(simulation, result, mode);
-    this.#needsAudits = true;
+    if (simulation.isTransient === true) this.simulation = { ...simulation, isTransient: false };
+    else this.#needsAudits = true;
     return failed;
   }
 

@@ -148,7 +148,12 @@ describe("a correct machine", () => {
   });
 
   longTest("does not wait for a fault that cannot occur", async () => {
-    const summary = await simulate(counter, { program: none, members: 1, faults: "torn-page,drop" });
+    const summary = await simulate(counter, {
+      generate: { add: () => 1 },
+      program: none,
+      members: 1,
+      faults: "torn-page,drop",
+    });
     expect(summary).toMatchObject({ runs: 20, counts: {} });
   });
 
