@@ -2,12 +2,13 @@
 
 import { UsageError } from "../base/usage-error.js";
 import { DirectoryReader } from "../member/directory/reader.js";
-import { MemberRecord } from "../member/directory/record.js";
-import { initialFacts, RECORD_FILE } from "../member/directory/replica-record.js";
+import { type MemberFacts, MemberRecord, NO_FACTS } from "../member/directory/record.js";
+import { RECORD_FILE } from "../member/directory/replica-record.js";
 import { ProgressFile } from "../replica/history/progress-file.js";
 import { decodeEntry, type Entry, isEntry } from "../replica/state/entry.js";
 import { OutcomeFile } from "../replica/state/outcome-file.js";
 import { SKIPPED } from "../replica/state/outcome-journal.js";
+import type { SkipFacts } from "../replica/state/skips.js";
 import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import { kindsIn } from "../storage/fs/directory-kind.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
@@ -43,8 +44,11 @@ export async function skipCommand(request: SkipRequest, show?: (stored: Director
     show?.(stored);
     if (skipped?.[index] === entry.seedLow) return "unchanged";
     const result = check(stored, entry, request);
-    const record = new MemberRecord(new OwnerFile(directory, fileSystem, RECORD_FILE), initialFacts("", 0)).load();
-    await record.update({ skipped: { ...skipped, [index]: entry.seedLow } });
+    const file = new OwnerFile(directory, fileSystem, RECORD_FILE);
+    const record = new MemberRecord<MemberFacts & SkipFacts>(file, NO_FACTS).load();
+    if (record.isDamaged) throw new UsageError(`${directory}/${RECORD_FILE} cannot be read: check the disk`);
+    const uncheckedSkips = [...(record.facts.uncheckedSkips ?? []), index];
+    await record.update({ skipped: { ...skipped, [index]: entry.seedLow }, uncheckedSkips });
     return result;
   } finally {
     await stored?.close();

@@ -15,7 +15,17 @@ export class SkipExchange {
     private readonly context: ProgramContext,
     private readonly stuck: StuckHandlers,
     private readonly tracer: ReplayTracer | undefined,
-  ) {}
+  ) {
+    const { journal, skips, storedIndex } = context.interpreter;
+    const hasRun = (index: number, seedLow: number) => journal.find({ seedLow }, index) !== SKIPPED;
+    for (const index of skips.dropApplied((index, seedLow) => index <= storedIndex && hasRun(index, seedLow))) {
+      const hint = 'If other members have skipped it, run "metalraft resync --from ID" with one of those';
+      this.#tell(
+        "skip-differs",
+        `member ${context.id} cannot skip index ${index}, which its store has applied. ${hint}`,
+      );
+    }
+  }
 
   learn(peer: NodeId, theirs: SkippedCommands = {}): void {
     for (const [index, seedLow] of Object.entries(theirs))

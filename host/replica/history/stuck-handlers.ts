@@ -2,7 +2,10 @@
 
 import { sleep } from "../../base/runtime.js";
 import { shellWord } from "../../base/text.js";
+import type { Machine } from "../../machine/machine.js";
+import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import type { ProgramContext } from "../context.js";
+import type { Events } from "../events.js";
 import { describeStall, type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
 import type { ProgressFile } from "./progress-file.js";
 
@@ -10,6 +13,17 @@ const CAUSE = "It may wait for itself, as when it uses an ORM's outer object ins
 
 export function skipHint(index: number, { directory }: ProgressFile): string {
   return `To let it fail instead, stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
+}
+
+/** For the run of `initial` in a scratch database, which comes before there is a replica. */
+export function watchInitial<Result>({ version }: Machine, events: Events, running: Promise<Result>): Promise<Result> {
+  const stalled = (handler: Handler) =>
+    events.notice({
+      kind: "handler-stalled",
+      message: `${describeStall(handler)}, and the start waits for it. ${CAUSE}`,
+    });
+  const stalls = new StallMonitor(PROCESS_RUNTIME, { stalled });
+  return stalls.watch({ kind: "initial", version }, running).finally(() => stalls.close());
 }
 
 export class StuckHandlers {

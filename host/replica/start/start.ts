@@ -17,6 +17,7 @@ import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
 import { Events, type ReplicaNotice } from "../events.js";
+import { watchInitial } from "../history/stuck-handlers.js";
 import {
   COMPARE_MODES,
   clusterOf,
@@ -137,7 +138,11 @@ async function assemble(
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, machine, options);
   const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id, options);
-  const schemas = await ExpectedSchemas.read(machine, async () => parts.directory?.());
+  const schemas = await watchInitial(
+    machine,
+    events,
+    ExpectedSchemas.read(machine, async () => parts.directory?.()),
+  );
   let connection: Connection;
   try {
     const request = { machine, id, members, options, record: parts.record, events };

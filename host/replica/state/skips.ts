@@ -7,11 +7,14 @@
 import type { MemberFacts, SkippedCommands } from "../../member/directory/record.js";
 import type { Entry } from "./entry.js";
 
-type Facts = Pick<MemberFacts, "skipped">;
+export interface SkipFacts extends Pick<MemberFacts, "skipped"> {
+  /** The indexes that `metalraft skip` has added since the last start. It cannot read a durable store, which may hold them already. */
+  readonly uncheckedSkips?: readonly number[] | undefined;
+}
 
 export class Skips {
   /** @param record without `update`, it is only read */
-  constructor(private readonly record: { readonly facts: Facts; update?(change: Facts): Promise<void> }) {}
+  constructor(private readonly record: { readonly facts: SkipFacts; update?(change: SkipFacts): Promise<void> }) {}
 
   get all(): SkippedCommands | undefined {
     return this.record.facts.skipped;
@@ -25,14 +28,27 @@ export class Skips {
     this.#keep({ ...this.all, ...commands });
   }
 
+  /**
+   * Call this at the start.
+   * @returns the new decisions that came too late, and are dropped
+   */
+  dropApplied(isApplied: (index: number, seedLow: number) => boolean): number[] {
+    const { uncheckedSkips } = this.record.facts;
+    if (uncheckedSkips === undefined) return [];
+    const late = uncheckedSkips.filter((index) => isApplied(index, this.all?.[index] ?? 0));
+    const skipped = select(this.all, (index) => !late.includes(index));
+    this.record.update?.({ skipped, uncheckedSkips: undefined }).catch(() => undefined);
+    return late;
+  }
+
   /** The field for the head of a snapshot. */
-  save(last: number): Facts {
+  save(last: number): SkipFacts {
     const skipped = select(this.all, (index) => index <= last);
     return skipped === undefined ? {} : { skipped };
   }
 
   /** A state may come from a member that has run a command which this member has skipped, or the reverse. */
-  load(last: number, { skipped }: Facts): void {
+  load(last: number, { skipped }: SkipFacts): void {
     this.#keep({ ...skipped, ...select(this.all, (index) => index > last) });
   }
 

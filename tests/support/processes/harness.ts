@@ -158,7 +158,7 @@ export async function runProcess(args: readonly string[], options: CliOptions = 
 
 /** Commands that end by themselves and leave nothing behind in the process that runs them. */
 const HARMLESS = new Set([
-  ...["sim", "check", "inspect"],
+  ...["sim", "check", "inspect", "skip"],
   ...["status", "members", "add", "remove", "replace", "promote", "transfer", "snapshot"],
   ...["get", "put", "del", "lease", "txn"],
   ...["user", "role", "auth", "backup", "restore"],

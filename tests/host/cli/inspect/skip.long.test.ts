@@ -1,7 +1,7 @@
 /** Commands that end the process at every start, and `metalraft skip`, with real processes. */
 
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { defineMachine, startReplica } from "../../../../host/index.js";
@@ -115,13 +115,23 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
   it("refuses a command that was applied, unless it is forced on a machine in memory", async () => {
     for (const kind of ["memory", "durable"] as const) {
       const { start, type } = project(kind);
-      start("a", "late");
+      start("a", kind === "memory" ? "late" : "b");
       const { commands } = JSON.parse((await type("metalraft inspect data/1 --json")).stdout);
       const line = `metalraft skip ${commands.at(-1).index} --data data/1`;
       expect((await type(line)).stderr).toMatch(/has already applied.*metalraft resync/);
       expect((await type(`${line} --force`)).code).toBe(kind === "memory" ? 0 : 1);
       expect(start()).toBe(`count ${kind === "memory" ? 1 : 2}\n`);
     }
+  });
+
+  it("is dropped at the start if only the store knows that the command was applied", async () => {
+    const { cwd, record, start, type } = project("durable");
+    start("a");
+    unlinkSync(join(cwd, "data/1/outcomes"));
+    const { commands } = JSON.parse((await type("metalraft inspect data/1 --json")).stdout);
+    expect((await type(`metalraft skip ${commands[0].index} --data data/1`)).code).toBe(0);
+    expect(start()).toMatch(/cannot skip index \d+, .*metalraft resync.*\ncount 1\n$/);
+    expect(record().format).toBe(1);
   });
 
   it("refuses a running replica, and any other directory", async () => {
