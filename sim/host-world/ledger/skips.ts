@@ -40,7 +40,7 @@ export class FatalCommands {
     const { world } = this;
     const item = FATAL_ITEMS + world.queue.now;
     // A client over HTTP needs all the memory for keys.
-    const key = world.settings.replicas.isApplication === true ? undefined : `fatal ${item}`;
+    const key = world.settings.replicas.isApplication === true ? undefined : `fatal-${item}`;
     const call = () => world.within(CALL_MS, async () => caller.up?.commands["append"]?.(item, { key }));
     world.faults.count("skip", () => `member ${caller.id} takes a command that ends the process`);
     this.#indexes.set(item, 0);
