@@ -54,12 +54,12 @@ it.runIf(hasNamespaces).each([
   expect(await run(directory, "unshare", [...UNSHARE, "sh", "-ec", script, process.execPath, sizes.user])).toBe("done");
 });
 
-it("the guide's steps erase a person from all files of all members", async () => {
+it("the manual's steps erase a person from all files of all members", async () => {
   const directory = projectWithPrograms(PACKAGES);
   const steps = `
-    export const commands = { ${snippet("operating-replicas", "DELETE FROM users")} };
+    export const commands = { ${snippet("../reference/replica-admin", "DELETE FROM users")} };
     export async function purge(startReplica, app, options) {
-      ${snippet("operating-replicas", "keepEntries")}
+      ${snippet("../reference/replica-admin", "keepEntries")}
       return replica;
     }`;
   writeFileSync(join(directory, "steps.mjs"), steps);
