@@ -57,6 +57,12 @@ export const COMMANDS: readonly Listing[] = [
   },
   {
     group: RUN,
+    name: "bundle",
+    summary: "build a replica's machine with all its imports, so that a release is a rolling restart",
+    load: async () => (await import("./bundle.js")).bundleCommand(),
+  },
+  {
+    group: RUN,
     name: "certs",
     summary: "make certificates, with which nodes and clients speak TLS",
     load: async () => (await import("./admin/certs.js")).certsCommand(),

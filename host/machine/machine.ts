@@ -122,6 +122,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly fingerprint?: string;
   /** Names the exact code of this version. Neither other code of the version nor a later version may then stand in for it. */
   readonly codeDigest?: string;
+  /** The digest of the bundle from which it was loaded. */
+  readonly bundle?: string;
   /** Whether its state is in a store of its own. */
   readonly isDurable?: boolean;
   /** Whether a command that throws changes nothing. Its store has `CommandIsolation`. */
@@ -201,6 +203,8 @@ export interface StateStore<State = unknown> {
   rehearse?(migrate: (state: unknown) => unknown): Promise<Undo | undefined>;
   /** Replaces the state. If the stream throws, the state must stay as it was. */
   restore(snapshot: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Closes a durable store, and opens it with the code of another bundle. Snapshots and digests that are being read fail. */
+  reopen?(machine: Machine): Promise<void>;
   close?(): MaybePromise<void>;
 }
 

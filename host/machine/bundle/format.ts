@@ -1,0 +1,111 @@
+/**
+ * A bundle: the built code of a machine, in a directory. Format 1:
+ *
+ *   bundle.json       the sha256 of each other file, and the digest of that list. It is written last
+ *   machine.cjs       the machine and all that it imports, as one function (load.ts)
+ *   machine.cjs.map   its source map
+ *   files/            the included files, in their places within the project
+ */
+
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { removeTree } from "../../base/file-tree.js";
+import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { CheckedFileSystem } from "../../storage/fs/checked-file-system.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { replaceFileWith } from "../../storage/fs/replace-file.js";
+
+export const MANIFEST = "bundle.json";
+export const CODE = "machine.cjs";
+export const INCLUDED = "files";
+
+const FORMAT = 1;
+/** A digest tells one application's builds apart. It is no signature. */
+const DIGEST_LENGTH = 16;
+
+export interface Bundle {
+  readonly digest: string;
+  /** By their paths within the bundle, with forward slashes. */
+  readonly files: ReadonlyMap<string, Uint8Array>;
+}
+
+interface Manifest {
+  readonly format: number;
+  readonly digest: string;
+  readonly files: Readonly<Record<string, string>>;
+}
+
+/** A bundle cannot be built, read or run. */
+export class BundleError extends Error {
+  override readonly name = "BundleError";
+}
+
+export function bundleOf(files: Bundle["files"]): Bundle {
+  return { digest: manifestOf(files).digest, files };
+}
+
+export function isDigest(name: string): boolean {
+  return name.length === DIGEST_LENGTH && /^[\da-f]+$/.test(name);
+}
+
+/**
+ * Reads and checks all files.
+ * @throws {BundleError} that names the first missing or damaged file
+ */
+export async function readBundle(directory: string): Promise<Bundle> {
+  const read = (name: string) =>
+    readFile(join(directory, name)).catch((cause: unknown) => {
+      const problem = codeOf(cause) === "ENOENT" ? "is missing" : `cannot be read (${reasonOf(cause)})`;
+      throw new BundleError(`${join(directory, name)} ${problem}`, { cause });
+    });
+  const damaged = (name: string) => new BundleError(`${join(directory, name)} is damaged, or was edited`);
+  const manifest = parseManifest(await read(MANIFEST));
+  if ((manifest?.format ?? 0) > FORMAT) throw new BundleError(`${directory} was built by a later release of metalraft`);
+  if (manifest?.files?.[CODE] === undefined || manifest.digest !== digestOf(manifest.files)) throw damaged(MANIFEST);
+  const files = new Map<string, Uint8Array>();
+  for (const [name, hash] of Object.entries(manifest.files)) {
+    if (name.split(/[\\/]/).includes("..")) throw damaged(MANIFEST);
+    const bytes = await read(name);
+    if (sha256(bytes) !== hash) throw damaged(name);
+    files.set(name, bytes);
+  }
+  return { digest: manifest.digest, files };
+}
+
+/** Replaces a directory. The bundle is durable when this resolves; before that, it has no manifest. */
+export async function writeBundle(directory: string, { files }: Bundle): Promise<void> {
+  const fs = new CheckedFileSystem(new NodeFileSystem());
+  removeBundle(directory);
+  const manifest = Buffer.from(`${JSON.stringify(manifestOf(files), undefined, 2)}\n`);
+  for (const folder of new Set([...files.keys()].map(dirname))) await fs.makeFolder(join(directory, folder));
+  for (const [name, bytes] of [...files, [MANIFEST, manifest] as const])
+    await replaceFileWith(fs, join(directory, name), (file) => file.write(bytes, 0));
+}
+
+export function removeBundle(directory: string): void {
+  removeTree(join(directory, MANIFEST));
+  removeTree(directory);
+}
+
+function manifestOf(files: Bundle["files"]): Manifest {
+  const names = [...files.keys()].sort();
+  const hashes = Object.fromEntries(names.map((name) => [name, sha256(files.get(name) as Uint8Array)]));
+  return { format: FORMAT, digest: digestOf(hashes), files: hashes };
+}
+
+function parseManifest(bytes: Uint8Array): Partial<Manifest> | undefined {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes)) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function digestOf(hashes: Manifest["files"]): string {
+  return sha256(JSON.stringify(hashes)).slice(0, DIGEST_LENGTH);
+}
+
+function sha256(data: Uint8Array | string): string {
+  return createHash("sha256").update(data).digest("hex");
+}
