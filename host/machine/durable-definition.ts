@@ -10,6 +10,8 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
   readonly id: number;
   /** An existing directory for the store's files, inside the replica's `data`; undefined if the replica lives in memory. */
   readonly directory: string | undefined;
+  /** Set if the code of another bundle has just closed the store, which so needs no check. */
+  readonly isReopened?: boolean;
 }
 
 /** The replica calls one function at a time, and waits for the promise of each. */

@@ -3,7 +3,7 @@
 import { expectWhole, isBytes } from "../base/checks.js";
 import { streamOf } from "./byte-stream.js";
 import { checkData, encodeData } from "./codec.js";
-import type { DurableDefinition } from "./durable-definition.js";
+import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
 import {
   type CommandIsolation,
   type Digest,
@@ -24,6 +24,17 @@ const MAX_COPIED_BYTES = 64 << 20;
 
 /** The field of a definition with an {@link Isolation}. `sqliteStore` has one. */
 export const ISOLATION = Symbol.for("metalraft.isolation");
+
+/** The field of a durable machine with its definition. */
+export const DEFINITION = Symbol("definition");
+
+/** A snapshot or a digest has ended early, and may be repeated. */
+export class StoreReopenedError extends Error {
+  override readonly name = "StoreReopenedError";
+  constructor() {
+    super("the store was reopened with the code of another bundle");
+  }
+}
 
 /** The further functions of a store that keeps commands, queries and digests apart. */
 export interface Isolation<Store> {
@@ -52,8 +63,14 @@ export interface StoreView<Store> {
 type Definition<Store> = DurableDefinition<Store, unknown, unknown> & { readonly [ISOLATION]?: Isolation<Store> };
 
 /** @param newest undefined if no version of the machine has a digest */
-export function storeOf<Store>(definition: Definition<Store>, opened: Store, newest?: Digest): StateStore<Store> {
-  const hooks = definition[ISOLATION];
+export function storeOf<Store>(
+  first: Definition<Store>,
+  opened: Store,
+  environment: DurableEnvironment,
+  newest?: Digest,
+): StateStore<Store> {
+  let definition = first;
+  const reads = new OpenReads();
   const durability: Durability = {
     appliedIndex: async () => {
       const index = await definition.appliedIndex(store.state);
@@ -61,7 +78,7 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store, new
       return index;
     },
     transaction: (index, apply, kind = "command") => {
-      hooks?.announce(store.state, kind);
+      definition[ISOLATION]?.announce(store.state, kind);
       return definition.transaction(store.state, index, apply);
     },
     isFatal: (error) => {
@@ -72,30 +89,66 @@ export function storeOf<Store>(definition: Definition<Store>, opened: Store, new
         return isStoreFailure(error);
       }
     },
-    isolation: hooks && isolationOf(hooks, () => store.state),
+    isolation: isolationOf(first[ISOLATION], () => store.state),
   };
+  async function* readSnapshot(resume: () => void) {
+    yield* await definition.snapshot(store.state, resume);
+  }
+  let isOpen = true;
   const store: StateStore<Store> = {
     state: opened,
     durability,
-    async *snapshot(resume) {
-      yield* await definition.snapshot(store.state, resume);
-    },
+    snapshot: (resume) => reads.track(readSnapshot(resume)),
     restore: async (snapshot) => {
       store.state = (await definition.restore(store.state, snapshot)) ?? store.state;
     },
     rehearse: async (migrate) => {
       const index = (await durability.appliedIndex()) + 1;
-      if (hooks === undefined)
+      if (durability.isolation === undefined)
         return rehearseAndRestore(store, (apply) => durability.transaction(index, apply), migrate);
       await durability.transaction(index, async () => void (await migrate(store.state)), "rehearsal");
       // A transaction that fails has undone itself.
       return async () => undefined;
     },
-    close: async () => void (await definition.close?.(store.state)),
+    reopen: async (machine) => {
+      await reads.abandon();
+      await store.close?.();
+      definition = Reflect.get(machine, DEFINITION);
+      store.state = await definition.open({ ...environment, isReopened: true });
+      isOpen = true;
+      Object.assign(durability, { isolation: isolationOf(definition[ISOLATION], () => store.state) });
+    },
+    close: async () => {
+      if (!isOpen) return;
+      isOpen = false;
+      await definition.close?.(store.state);
+    },
   };
   if (newest !== undefined)
-    store.comparedState = (resume, digest = newest) => readDigest(definition, digest, store.state, resume);
+    store.comparedState = (resume, digest = newest) => reads.track(readDigest(definition, digest, store.state, resume));
   return store;
+}
+
+/** The snapshots and digests that read a store while its commands continue. */
+class OpenReads {
+  readonly #open = new Set<AsyncGenerator<Uint8Array>>();
+
+  async *track(read: AsyncGenerator<Uint8Array>): AsyncGenerator<Uint8Array> {
+    this.#open.add(read);
+    try {
+      yield* read;
+      // An abandoned generator ends as a complete one does.
+      if (!this.#open.has(read)) throw new StoreReopenedError();
+    } finally {
+      this.#open.delete(read);
+    }
+  }
+
+  async abandon(): Promise<void> {
+    const reads = [...this.#open];
+    this.#open.clear();
+    await Promise.allSettled(reads.map((read) => read.return(undefined)));
+  }
 }
 
 /** See `Machine.initialColumns`. */
@@ -106,7 +159,8 @@ export async function initialColumnsOf<Store>(
   if (definition.initial === undefined) return undefined;
   let columns: Columns | undefined;
   await definition[ISOLATION]?.withScratch(await parent?.(), async (directory) => {
-    const store = storeOf(definition, await definition.open({ id: 1, directory }));
+    const environment = { id: 1, directory };
+    const store = storeOf(definition, await definition.open(environment), environment);
     try {
       await store.rehearse?.(async (db) => {
         await definition.initial?.(db as Store);
@@ -119,7 +173,8 @@ export async function initialColumnsOf<Store>(
   return columns;
 }
 
-function isolationOf<Store>(hooks: Isolation<Store>, current: () => Store): CommandIsolation {
+function isolationOf<Store>(hooks: Isolation<Store> | undefined, current: () => Store): CommandIsolation | undefined {
+  if (hooks === undefined) return undefined;
   return {
     batch: (apply) => hooks.batch(current(), apply),
     undoCommand: () => hooks.undoCommand(current()),

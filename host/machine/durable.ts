@@ -2,7 +2,7 @@
 
 import { expectText, kindOf } from "../base/checks.js";
 import type { DurableDefinition, DurableEnvironment } from "./durable-definition.js";
-import { ISOLATION, initialColumnsOf, storeOf } from "./durable-store.js";
+import { DEFINITION, ISOLATION, initialColumnsOf, storeOf } from "./durable-store.js";
 import {
   type Commands,
   type CommandsFor,
@@ -82,13 +82,12 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     strict,
     digest,
     initialColumns: (directory) => initialColumnsOf(definition, directory),
-    openStore: async ({ directory, hasLog, id, isTransient, notice }) =>
-      storeOf(
-        definition,
-        await definition.open({ id, directory: await directory(), hasLog, isTransient, notice }),
-        newestDigestOf(machine),
-      ),
+    async openStore({ directory, hasLog, id, isTransient, notice }) {
+      const environment = { id, directory: await directory(), hasLog, isTransient, notice };
+      return storeOf(definition, await definition.open(environment), environment, newestDigestOf(machine));
+    },
   };
+  Object.assign(machine, { [DEFINITION]: definition });
   if (definition.migrate === undefined) return machine;
   return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
 }

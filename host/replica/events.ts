@@ -51,6 +51,8 @@ export type ReplicaNoticeKind =
   | "upgrade-waits"
   | "migration-failed"
   | "leader-stuck"
+  | "bundle-refused"
+  | "bundle-damaged"
   | "commands-withdrawn"
   | "programs-differ"
   | "sources-differ"

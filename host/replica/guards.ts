@@ -12,7 +12,9 @@ import { SkipExchange } from "./history/skip-exchange.js";
 import { StateChecks } from "./history/state-checks.js";
 import { StateRecovery } from "./history/state-recovery.js";
 import { StuckHandlers } from "./history/stuck-handlers.js";
+import type { KeptBundles } from "./state/bundles.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
+import { BundleGuard, type BundleGuardOptions } from "./upgrades/bundle-guard.js";
 import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { MissingNames } from "./upgrades/missing-names.js";
@@ -25,9 +27,11 @@ import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";
 export interface GuardsOptions
   extends Pick<PeerMonitorOptions, "versionOf">,
     Pick<UpgradesOptions, "propose">,
+    Pick<BundleGuardOptions, "oldestBase" | "onFailure">,
     Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
+  readonly kept: KeptBundles | undefined;
   readonly schemas: ExpectedSchemas | undefined;
   readonly progress: ProgressFile | undefined;
   onMigrationFailed(message: string): void;
@@ -41,6 +45,7 @@ export class ProgramGuards {
   readonly resync: Resync;
   readonly earlierPrograms: EarlierPrograms;
   readonly previous: PreviousGuard;
+  readonly bundles: BundleGuard | undefined;
   readonly stateChecks: StateChecks;
   readonly schema: SchemaGuard;
   readonly missingNames: MissingNames;
@@ -77,6 +82,7 @@ export class ProgramGuards {
       skipped: record.facts.skipped,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: rehearsals.isBackingOff,
+      bundleState: this.bundles?.state,
       deployedUpTo: this.previous.deployedUpTo,
       hasWrongState: this.previous.fault !== undefined,
       seesDifference: this.seesDifference,
@@ -102,7 +108,16 @@ export class ProgramGuards {
     this.edits = edits;
     this.stateChecks = new StateChecks(context);
     this.monitor = monitor;
-    this.upgrades = new Upgrades(context, { monitor, rehearsals, propose: options.propose });
+    this.bundles =
+      options.kept &&
+      new BundleGuard(context, {
+        ...options,
+        kept: options.kept,
+        findSchemaGap: () => this.schema.findOwnGap(),
+        onChecked: () => void monitor.round(),
+        snapshotSoon: () => void this.recovery.snapshotSoon(),
+      });
+    this.upgrades = new Upgrades(context, { monitor, rehearsals, bundles: this.bundles, propose: options.propose });
     this.recovery = new StateRecovery(context, {
       cancelActivation: (error) => failedActivations.cancel(error),
       rescue: () => this.resync.rescue(),
@@ -125,7 +140,9 @@ export class ProgramGuards {
 
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
   get misfit(): string | undefined {
-    return this.stuck.fault ?? this.previous.misfit ?? this.schema.fault ?? this.missingNames.fault;
+    return (
+      this.stuck.fault ?? this.bundles?.fault ?? this.previous.misfit ?? this.schema.fault ?? this.missingNames.fault
+    );
   }
 
   start(): void {
@@ -141,6 +158,7 @@ export class ProgramGuards {
       this.#clock.check();
       this.#rehearsals.forgetStale();
       this.upgrades.reportWait();
+      void this.bundles?.check();
       void this.schema.check();
     });
   }
@@ -149,7 +167,7 @@ export class ProgramGuards {
   async caughtUp(): Promise<void> {
     const { interpreter, peers } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
-    await Promise.all([this.schema.check(), this.previous.caughtUp()]);
+    await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.caughtUp()]);
   }
 
   /** The time for the leader's next commands; undefined if it must take none now. */
@@ -165,6 +183,7 @@ export class ProgramGuards {
     if (before.version > 0 && before.version < this.#context.interpreter.versions.version)
       this.stateChecks.checkFields();
     this.previous.noteActivation(index);
+    this.bundles?.activated();
     void this.schema.check();
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();

@@ -19,6 +19,7 @@ import type { CredentialSource } from "../transport/tls/credentials.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
 import type { ProgressFile } from "./history/progress-file.js";
+import type { KeptBundles } from "./state/bundles.js";
 import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";
 import type { OutcomeFile } from "./state/outcome-file.js";
@@ -96,6 +97,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly cluster?: bigint;
   /** The members that the cluster starts with; ignored with `join`. */
   readonly members: readonly Member[];
+  /** Set if the machine is that of a bundle. */
+  readonly bundles?: KeptBundles | undefined;
   /** Without it, the schema of a SQLite database is not checked. */
   readonly schemas?: ExpectedSchemas;
   /** This replica asks to be added to a running cluster. */

@@ -6,6 +6,7 @@ import { sleep } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { SERVER_CAPACITY } from "../core/plan.js";
+import { StoreReopenedError } from "../machine/durable-store.js";
 import type { Commands, Machine, Queries, StateStore } from "../machine/machine.js";
 import { GatedTransport } from "../member/gate.js";
 import { MemberLifecycle } from "../member/lifecycle.js";
@@ -40,10 +41,12 @@ import { Shutdown } from "./shutdown.js";
 import { LoneStart } from "./start/lone-start.js";
 import { followsSnapshots, nodeOptionsOf } from "./start/node-options.js";
 import { StartSteps } from "./start/start-steps.js";
+import type { BundleCode } from "./state/bundles.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
 import { Skips } from "./state/skips.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
+import { noteBundle } from "./upgrades/bundle-guard.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
 export async function openReplica(machine: Machine, parts: ReplicaParts): Promise<Replica> {
@@ -58,7 +61,8 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
   const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
   let store: StateStore | undefined;
   try {
-    await restoreIfNew(parts);
+    const bundles = await noteBundle(machine, parts);
+    await restoreIfNew(parts, machine);
     store = await machine.openStore({
       id,
       slicer,
@@ -68,11 +72,18 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
     });
     const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
     await checkRecoveredStore(parts.record, storedIndex);
-    return new RunningReplica(machine, parts, store, storedIndex, slicer);
+    return new RunningReplica(machine, parts, { bundles, store, storedIndex }, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
     throw error;
   }
+}
+
+/** What a start finds on the disk. */
+interface Loaded {
+  readonly bundles: BundleCode | undefined;
+  readonly store: StateStore;
+  readonly storedIndex: number;
 }
 
 export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries<unknown>> {
@@ -98,7 +109,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #lone: LoneStart;
   readonly #timers: SkippingTimers;
 
-  constructor(machine: Machine, parts: ReplicaParts, store: StateStore, storedIndex: number, slicer: TimeSlicer) {
+  constructor(machine: Machine, parts: ReplicaParts, loaded: Loaded, slicer: TimeSlicer) {
+    const { store, storedIndex } = loaded;
     const { id, maxPending = DEFAULT_MAX_PENDING, record, runtime, timeout = DEFAULT_TIMEOUT } = parts;
     const { electionTimeout, heartbeat } = { ...SERVER_CAPACITY, ...parts.capacity };
     this.id = id;
@@ -112,7 +124,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
     parts.disk?.noticeListeners.add(notice);
 
-    const interpreter = this.#createInterpreter(machine, store, storedIndex);
+    const interpreter = this.#createInterpreter(machine, loaded);
     const queue = this.#createQueue(interpreter, store, slicer);
     const joins = parts.join !== undefined;
     const listed = joins ? [] : parts.members;
@@ -168,7 +180,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onFailure: fail,
     });
     const propose = (entry: Uint8Array) => forwarding.propose(entry);
-    const guards = this.#createGuards(propose);
+    const guards = this.#createGuards(propose, snapshots);
     this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
     this.#leadership = new Leadership(context, guards.upgrades, {
@@ -275,7 +287,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.#shutdown.stop(true);
   }
 
-  #createInterpreter(machine: Machine, store: StateStore, storedIndex: number): Interpreter {
+  #createInterpreter(machine: Machine, loaded: Loaded): Interpreter {
     const parts = this.#parts;
     const changed = (index: number, command?: AppliedCommand) =>
       this.#events.emit(
@@ -286,8 +298,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return new Interpreter({
       onVersionEntry: (index, entry) => this.#parts.record.keepVersionEntry(index, entry),
       machine,
-      store,
-      storedIndex,
+      ...loaded,
       id: this.id,
       journal: parts.outcomes?.journal,
       failedActivations: parts.record.facts.failedActivations,
@@ -308,11 +319,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       this.#shutdown.fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
     };
     const onReadError = (error: unknown) => this.#guards.recovery.readFailed(error);
-    const onDigestError = (error: unknown) =>
-      this.#events.notice({
-        kind: "digest-failed",
-        message: `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`,
-      });
+    const onDigestError = (error: unknown) => {
+      if (error instanceof StoreReopenedError) return;
+      const message = `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`;
+      this.#events.notice({ kind: "digest-failed", message });
+    };
     return new QueuedMachine({
       interpreter,
       store,
@@ -332,6 +343,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       parts: this.#parts,
       snapshots,
       version: () => this.version,
+      bundle: () => ({
+        activeBundle: this.#context.interpreter.versions.bundle,
+        bundleRefusal: this.#guards.bundles?.refusal,
+      }),
       fault: () => this.#guards.fault,
       resync: () => this.#guards.resync,
       platform: () => platformOf(this.#context),
@@ -341,9 +356,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     });
   }
 
-  #createGuards(propose: (entry: Uint8Array) => Promise<void>): ProgramGuards {
+  #createGuards(propose: (entry: Uint8Array) => Promise<void>, snapshots: PinnedSnapshots): ProgramGuards {
     return new ProgramGuards(this.#context, {
       schemas: this.#parts.schemas,
+      kept: this.#parts.bundles,
+      oldestBase: () => snapshots.oldestBase,
+      onFailure: this.#shutdown.fail,
       progress: this.#parts.progress,
       joins: this.#parts.join !== undefined,
       propose,

@@ -5,6 +5,7 @@ import * as v from "#included/valibot";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import { RESYNC_HINT } from "../../replica/context.js";
+import { NO_CODE } from "../../replica/state/bundles.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson } from "../process/output.js";
@@ -25,7 +26,15 @@ const statusSchema = v.looseObject({
   /** Only replicas have one. */
   machine: v.optional(v.string()),
   program: v.optional(
-    v.looseObject({ version: count, activeVersion: count, previous: v.string(), fault: v.optional(v.string()) }),
+    v.looseObject({
+      version: count,
+      activeVersion: count,
+      previous: v.string(),
+      fault: v.optional(v.string()),
+      bundle: v.optional(v.string()),
+      activeBundle: v.optional(v.string()),
+      bundleRefusal: v.optional(v.string()),
+    }),
   ),
   id: count,
   role: v.string(),
@@ -83,7 +92,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
     }
-    for (const line of previousText(asked)) say(line);
+    for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);
     // A node that waits for its repair knows no members yet.
     if (!isListed && !awaitsRepair(answered)) {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
@@ -140,6 +149,24 @@ function healthText(status: Asked["status"]): string[] {
     ...(diskDamaged === true ? [damage] : []),
     ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': ${remedy}`] : []),
   ];
+}
+
+/** For replicas with bundles: the active one, and each member's own. */
+function bundleText(asked: readonly Asked[], leader: number): string[] | undefined {
+  const programs = asked.flatMap(({ id, status }) =>
+    status?.program === undefined ? [] : [{ ...status.program, id }],
+  );
+  if (programs.every(({ bundle }) => bundle === undefined)) return undefined;
+  const { activeBundle = NO_CODE, activeVersion } = programs.find(({ id }) => id === leader) ?? programs[0] ?? {};
+  const own = programs.map(({ bundle, id }) => {
+    if (bundle === undefined) return `node ${id} has no bundle`;
+    return `node ${id} has bundle ${bundle}${bundle === activeBundle ? "" : ", which is not active"}`;
+  });
+  const active =
+    activeBundle === NO_CODE
+      ? "no bundle is active yet"
+      : `bundle ${activeBundle} is active, with version ${activeVersion}`;
+  return [active, ...own, ...programs.flatMap(({ bundleRefusal }) => bundleRefusal ?? [])];
 }
 
 /** For replicas whose program has `previous`: whether it can be removed. */

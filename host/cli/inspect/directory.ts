@@ -13,7 +13,7 @@ import { columns } from "../admin/member-text.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../process/temporary-directory.js";
 import { callText, commandLine, LISTED_COMMANDS, listCommands } from "./commands.js";
-import { loadMachineFile } from "./machine-file.js";
+import { loadCode } from "./machine-file.js";
 
 export interface DirectoryFlags {
   readonly machine?: string;
@@ -87,7 +87,7 @@ async function replay(
   if (kind !== "replica")
     throw new UsageError(`--machine is only for replicas, and ${stored.directory} holds a ${kind}: leave it out`);
   const query = flags.query === undefined ? undefined : parseQuery(flags.query);
-  const machine = await loadMachineFile(flags.machine, stored.record.machine);
+  const code = await loadCode(flags.machine, stored);
   let scratch: string | undefined;
   const clear = () => scratch && removeTemporary(scratch);
   const directory = async () => {
@@ -95,7 +95,7 @@ async function replay(
     scratch = makeTemporaryDirectory("inspect");
     return scratch;
   };
-  return rehearse(stored, { machine, until, backup: flags.backup, query, directory, onStall: tell }, commands).finally(
+  return rehearse(stored, { ...code, until, backup: flags.backup, query, directory, onStall: tell }, commands).finally(
     clear,
   );
 }

@@ -41,7 +41,7 @@ const PLANS = { server: SERVER_CAPACITY, micro: MICRO_CAPACITY } as const;
 export function inspectCommand(): Command {
   return new Command("inspect")
     .argument("[file]", "a member's data directory, or a .wasm file (default: the core of this package)")
-    .option("--machine <file>", "replay the log with the machine that this module exports, or with a .wasm machine")
+    .option("--machine <file>", "replay the log with a bundle, the machine that a module exports, or a .wasm machine")
     .option("--from <index>", "list the commands from this index on (default: the last ones)", logIndex)
     .option("--until <index>", "stop after this index (default: the end of the log)", logIndex)
     .option("--query <name[=json]>", "show the result of this query in place of the state")

@@ -1,28 +1,43 @@
-/** The file of `metalraft inspect --machine`: a `.wasm` machine, or a module that exports a machine under any name. */
+/** The file of `metalraft inspect --machine`: a bundle, a `.wasm` machine, or a module that exports a machine under any name. */
 
-import { existsSync } from "node:fs";
-import { resolve } from "node:path";
+import { existsSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { findMachine, loadBundle } from "../../machine/bundle/load.js";
 import type { Machine } from "../../machine/machine.js";
+import type { DirectoryReader } from "../../member/directory/reader.js";
+import { loadKeptBundles } from "../../replica/start/kept-bundles.js";
+import type { BundleCode } from "../../replica/state/bundles.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { UsageError } from "../process/output.js";
 
-const FORM = "give a JavaScript module that exports the machine, or a .wasm file";
+const FORM = "give a bundle, a JavaScript module that exports the machine, or a .wasm file";
 
 /**
- * @param name of several exported machines, the newest version of this one is taken
+ * Loads the machine, and the bundles that the directory has kept.
  * @throws {UsageError}
  */
-export async function loadMachineFile(file: string, name: string): Promise<Machine> {
+export async function loadCode(
+  file: string,
+  stored: DirectoryReader,
+): Promise<{ machine: Machine; bundles?: BundleCode }> {
+  const { bundles: facts, machine: name } = stored.record;
+  const given = await loadMachineFile(file, name);
+  // A module takes the place of the next bundle.
+  const machine = { bundle: "given", ...given };
+  const application = given.bundle === undefined ? dirname(file) : file;
+  const kept = await loadKeptBundles(stored.directory, machine, { application, name });
+  if (given.bundle === undefined && kept.machines.size + kept.faults.size === 1) return { machine: given };
+  return { machine, bundles: { ...kept, standIn: facts?.standIn } };
+}
+
+async function loadMachineFile(file: string, name: string): Promise<Machine> {
   if (!existsSync(file)) throw new UsageError(`there is no file ${file}: ${FORM}`);
   try {
+    if (statSync(file).isDirectory()) return await loadBundle(file, { application: file, name });
     if (/\.wasm$/i.test(file)) return (await loadMachine(file)) as Machine;
-    const module = await import(pathToFileURL(resolve(file)).href);
-    const machines = [module.machine, module.default, ...Object.values({ ...module.default, ...module })]
-      .filter((value): value is Machine => typeof value?.openStore === "function")
-      .sort((a, b) => b.version - a.version);
-    const machine = machines.find((each) => each.name === name) ?? machines[0];
+    const machine = findMachine(await import(pathToFileURL(resolve(file)).href), name);
     if (machine === undefined) throw new Error(`it exports no machine: ${FORM}`);
     return machine;
   } catch (error) {

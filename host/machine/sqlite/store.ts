@@ -69,7 +69,7 @@ export function sqliteStore<Database extends SqliteDatabase>(
       const path = join(environment.directory ?? (await mkdtemp(join(tmpdir(), "metalraft-sqlite-"))), FILE);
       await rm(`${path}.new`, { force: true });
       try {
-        if (!existsSync(`${path}.rebuild`)) return await openFile(path, environment, true);
+        if (!existsSync(`${path}.rebuild`)) return await openFile(path, environment, !environment.isReopened);
       } catch (cause) {
         if (!isMalformed(cause)) throw cause;
         if (environment.hasLog !== true)

@@ -10,6 +10,16 @@ export const RECORD_FILE = "replica.json";
 /** See replica/upgrades/failed-activations.ts. */
 export type ActivationFailure = "failed" | "stands" | "cancelled";
 
+/** See replica/upgrades/bundle-guard.ts. */
+export interface BundleFacts {
+  /** A bundle has been active. */
+  readonly isAdopted?: boolean;
+  /** The bundle that runs the entries from before the cluster's first bundle. */
+  readonly standIn?: string | undefined;
+  /** By digest, the index from which on a kept bundle is no longer active. */
+  readonly neededUntil?: Readonly<Record<string, number>>;
+}
+
 export interface Facts extends MemberFacts {
   /** Empty if a recovery has replaced a damaged record. owner.json still tells machines apart. */
   readonly machine: string;
@@ -35,6 +45,7 @@ export interface Facts extends MemberFacts {
   readonly intactIndex?: number | undefined;
   /** The highest index at which a snapshot or a peer's state has replaced the durable store. */
   readonly copiedIndex?: number;
+  readonly bundles?: BundleFacts | undefined;
 }
 
 export function initialFacts(machine: string, id: NodeId): Facts {

@@ -21,6 +21,7 @@ export interface RecordSummary {
   readonly machine: string;
   readonly failedActivations?: Facts["failedActivations"];
   readonly skipped?: Facts["skipped"];
+  readonly bundles?: Facts["bundles"];
   readonly cluster: bigint;
   readonly identity: bigint;
   readonly hasLeft: boolean;
@@ -50,8 +51,8 @@ const READERS: Record<Exclude<MemberKind, "groups">, Reader> = {
   replica(directory, fileSystem) {
     const facts = parseFacts<Facts>(new OwnerFile(directory, fileSystem, RECORD_FILE).read());
     if (facts === undefined) return { damage: `${directory}/${RECORD_FILE} is damaged` };
-    const { failedActivations, hasLeft, id, machine, skipped } = facts;
-    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped };
+    const { bundles, failedActivations, hasLeft, id, machine, skipped } = facts;
+    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped, bundles };
   },
   server(directory) {
     const record = readNodeRecord(directory);

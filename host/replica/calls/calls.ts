@@ -56,7 +56,12 @@ export class Calls {
     const limits = new CallLimits(runtime, timeout, maxPending);
     const handlers = new HandlerMonitor(options);
     const submitter = new Submitter({ node, forwarding, versions: interpreter.versions, limits, runtime });
-    const queryRunner = new QueryRunner({ ...options, limits, handlers, hasPrevious: machine.previous !== undefined });
+    const queryRunner = new QueryRunner({
+      ...options,
+      limits,
+      handlers,
+      hasPrevious: interpreter.versions.all.length > 1,
+    });
     const validation = new Validation({ machine, limits, handlers });
     this.#options = options;
     this.submitter = submitter;
@@ -100,7 +105,7 @@ export class Calls {
 
   /** The leader's work during one term. */
   async runTimers(signal: AbortSignal, term: number): Promise<void> {
-    if (!hasTimers(this.#options.machine)) return;
+    if (this.#options.interpreter.versions.all.every(({ due }) => due === undefined)) return;
     this.#scheduler = new Scheduler({ ...this.#options, handlers: this.#handlers, counts: this.#counts }, signal, term);
     await this.#scheduler.run();
   }
@@ -111,10 +116,6 @@ export class Calls {
     this.#queryRunner.close(reason);
     this.submitter.close(reason);
   }
-}
-
-function hasTimers({ due, previous }: Machine): boolean {
-  return due !== undefined || (previous !== undefined && hasTimers(previous));
 }
 
 function byName<Value>(handlers: object, make: (name: string) => Value): ByName<Value> {

@@ -1,6 +1,6 @@
 /**
- * Notices members that run different code under one version. Different outcomes raise the alarm. Different source texts only explain one:
- * a minifier changes them, and an edit of a helper function does not.
+ * Notices members that run different code under one version. Different outcomes raise the alarm. Different source texts only cause a
+ * notice, and explain an alarm: a minifier changes them, and an edit of a helper function does not.
  */
 
 import { hashOf } from "../../machine/equality.js";
@@ -92,6 +92,8 @@ export class EditDetector {
   status(): CodeStatus {
     const { journal, versions } = this.#context.interpreter;
     const { machine } = versions;
+    // A bundler rewrites the source text, and a digest tells bundles apart.
+    if (versions.hasBundles) return { version: machine.version, sources: new Map(), index: journal.last };
     const sources =
       this.#sources.get(machine) ??
       new Map(Object.entries(machine.commands).map(([name, handler]) => [name, hashOf(String(handler)).low]));
@@ -103,7 +105,13 @@ export class EditDetector {
     const { sources, version } = this.status();
     if (theirs.version !== version) return;
     const names = [...sources].flatMap(([name, hash]) => ((theirs.sources.get(name) ?? hash) === hash ? [] : [name]));
-    if (names.length > 0) this.#edited.set(peer, names);
+    if (names.length === 0 || String(names) === String(this.#edited.get(peer) ?? [])) return;
+    this.#edited.set(peer, names);
+    const message =
+      `${nameMembers([this.#context.id, peer])} have different source text for ${nameCommands(names)} under version ${version}. If the ` +
+      "behaviour differs too, their states drift apart: go back to the deployed program. To deploy any edit safely, build the machine " +
+      "with metalraft bundle, and start the members with the option bundle";
+    this.#context.notice({ kind: "sources-differ", message });
   }
 
   /** The outcomes that both members have, and have not compared yet. */

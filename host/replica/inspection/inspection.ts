@@ -38,7 +38,7 @@ export interface ListedCommand {
   skipped?: true;
 }
 
-export interface RehearsalOptions extends Pick<ReplayOptions, "directory" | "onStall"> {
+export interface RehearsalOptions extends Pick<ReplayOptions, "bundles" | "directory" | "onStall"> {
   readonly machine: Machine;
   readonly until: number;
   /** A file for the state at `until`. */
@@ -73,7 +73,7 @@ export async function rehearse(
   options: RehearsalOptions,
   listed: readonly ListedCommand[],
 ): Promise<Rehearsal> {
-  const { directory, machine, onStall, until } = options;
+  const { bundles, directory, machine, onStall, until } = options;
   const name = fullNameOf(machine);
   if ((stored.record.machine || name) !== name)
     throw new UsageError(`${stored.directory} holds machine "${stored.record.machine}", and --machine is "${name}"`);
@@ -103,7 +103,7 @@ export async function rehearse(
     for (const [index, command] of byIndex) if (index > start && index <= end) command.skipped = true;
   };
   const { journal } = new OutcomeFile(stored.directory, new NodeFileSystem());
-  const replaying = { stored, machine, journal, directory, onCommand, onStall };
+  const replaying = { stored, machine, bundles, journal, directory, onCommand, onStall };
   for (const [at, start] of older.entries()) {
     const end = older[at + 1] ?? base;
     await Replay.run(replaying, start, end, async () => markSkipped(start, end)).catch((error: unknown) => {
@@ -135,7 +135,8 @@ export async function rehearse(
   if (omitted?.isForbidden === true)
     Object.assign(found, { failure: omitted.message, upgrade: undefined, tables: undefined, queries: undefined });
   else if (omitted !== undefined) found.warnings.push(omitted.message);
-  if (span === undefined || !schemas.has(span.version)) return found;
+  if (span === undefined || (bundles !== undefined && span.version !== machine.version) || !schemas.has(span.version))
+    return found;
   // The inspection of a member whose database is damaged must go on working.
   const real = await readStoredColumns(replaying, span).catch(() => undefined);
   const gap = real && schemas.checkRunning(span.version, real);
@@ -162,6 +163,11 @@ async function conclude(
     const { bytes, index } = await writeBackup(backup, { index: until, term }, replay.backup());
     found.backup = { file: backup, index, bytes };
   }
+  if (machine.bundle !== undefined && machine.version < from)
+    throw new Error(
+      `the machine has version ${machine.version}, and would not be activated on a state of version ${from}`,
+    );
+  if (machine.bundle !== undefined && machine.version === from) await replay.upgrade();
   if (machine.version > from) {
     const begun = performance.now();
     await replay.upgrade();

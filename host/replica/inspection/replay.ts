@@ -10,6 +10,7 @@ import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { backupOwnerOf } from "../parts.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
+import type { BundleCode } from "../state/bundles.js";
 import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
@@ -23,6 +24,8 @@ const BATCH_ENTRIES = 256;
 export interface ReplayOptions {
   readonly stored: DirectoryReader;
   readonly machine: Machine;
+  /** The bundles of the directory. They run its log, and the machine follows them. */
+  readonly bundles?: BundleCode | undefined;
   /** The outcomes that the member has recorded. */
   readonly journal: OutcomeJournal;
   /** Makes an empty directory for a durable store. */
@@ -66,6 +69,7 @@ export class Replay {
     const observer = { applied: (command: AppliedCommand) => onCommand(command, journal.isLastSame) };
     this.#interpreter = new Interpreter({
       machine,
+      bundles: options.bundles,
       store,
       storedIndex: 0,
       observer,

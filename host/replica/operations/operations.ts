@@ -15,14 +15,12 @@ import type { Resync } from "../history/resync.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { CallMonitor } from "./call-monitor.js";
-import type { PinnedSnapshots } from "./pinned-snapshots.js";
+import { KEPT_SNAPSHOTS, type PinnedSnapshots } from "./pinned-snapshots.js";
 import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
 
 const PIECE_BYTES = 256 << 10;
 /** ms between two attempts to reach a leader. */
 const RETRY_MS = 20;
-/** A node falls back on its older snapshot if the newest is damaged. */
-const KEPT_SNAPSHOTS = 2;
 
 export interface OperationsOptions {
   readonly machine: Machine;
@@ -32,6 +30,7 @@ export interface OperationsOptions {
   readonly snapshots: PinnedSnapshots;
   /** The active version of the machine; 0 while the cluster has no state. */
   version(): number;
+  bundle(): Pick<ProgramView, "activeBundle" | "bundleRefusal">;
   /** Why the state must not be used; undefined if it may. */
   fault(): string | undefined;
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
@@ -67,6 +66,11 @@ export class Operations {
       () => this.#programView(),
       (from, after) => options.resync().begin(from, after),
     );
+  }
+
+  /** The digest of the bundle that this member runs. */
+  get activeBundle(): string | undefined {
+    return this.#options.bundle().activeBundle;
   }
 
   get hasStopped(): boolean {
@@ -139,6 +143,8 @@ export class Operations {
     return {
       version,
       activeVersion: this.#options.version(),
+      bundle: this.machine.bundle,
+      ...this.#options.bundle(),
       previous: previous === undefined ? "none" : use,
       fault: fault() ?? schemaFault(),
       resync: this.#options.resync().order,

@@ -3,6 +3,9 @@
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
 import type { EntryPosition } from "../../traits/machine.js";
 
+/** A node falls back on its older snapshot if the newest is damaged. */
+export const KEPT_SNAPSHOTS = 2;
+
 export class PinnedSnapshots implements SnapshotStore {
   readonly place: string;
   readonly #inner: SnapshotStore;
@@ -20,6 +23,11 @@ export class PinnedSnapshots implements SnapshotStore {
   /** The snapshots that the node keeps. */
   get indexes(): number[] {
     return [...this.#stored];
+  }
+
+  /** The index from which the node may replay: it falls back on its older snapshot, or on the start of the log. */
+  get oldestBase(): number {
+    return this.#stored.size < KEPT_SNAPSHOTS ? 0 : Math.min(...this.#stored);
   }
 
   /** Keeps a snapshot until `use` has settled. */

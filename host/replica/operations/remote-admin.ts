@@ -18,6 +18,10 @@ export interface ProgramView {
   /** The version of the machine in this member's program, and the active one as far as it knows. */
   readonly version: number;
   readonly activeVersion: number;
+  /** The same for the digests of bundles, and why this member's own is not activated. */
+  readonly bundle?: string | undefined;
+  readonly activeBundle?: string | undefined;
+  readonly bundleRefusal?: string | undefined;
   /** Whether the program has `previous`, and whether this member's log or snapshots may need it. */
   readonly previous: "none" | "needed" | "unneeded";
   /** Why this member serves no calls. */

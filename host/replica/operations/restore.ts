@@ -10,6 +10,7 @@ import { portableCrc32c } from "../../base/portable-crc32c.js";
 import { encodeConfiguration } from "../../core/configuration.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
+import type { Machine } from "../../machine/machine.js";
 import { decodeLabel } from "../../member/backup-label.js";
 import { RESTORE_HINT } from "../../member/restore-guard.js";
 import { TERM_LEAP } from "../../node/recovery.js";
@@ -18,9 +19,18 @@ import { splitImage } from "../../storage/snapshot/image.js";
 import { StorageError } from "../../traits/storage.js";
 import { drawIdentity, provisionalIdentity } from "../../transport/cluster-identity.js";
 import type { BackupContents, ReplicaParts } from "../parts.js";
+import { NO_CODE } from "../state/bundles.js";
+import { ClusterVersion } from "../state/cluster-version.js";
+import type { SavedVersions } from "../state/versions.js";
+
+/** The fields of a snapshot's head (state/interpreter.ts) that a restore changes. */
+interface Head {
+  readonly format: number;
+  readonly versions: SavedVersions;
+}
 
 /** Fills a member that has never run. After a crash in here, the next start does all of it again. */
-export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
+export async function restoreIfNew(parts: ReplicaParts, machine: Machine): Promise<void> {
   const { id, record, restore, snapshots } = parts;
   const { restoredIndex } = record.facts;
   if (restore === undefined) {
@@ -33,7 +43,7 @@ export async function restoreIfNew(parts: ReplicaParts): Promise<void> {
   const backup = restore();
   try {
     backup.check();
-    await write(parts, backup);
+    await write(parts, backup, machine);
   } finally {
     backup.close();
     await snapshots.close();
@@ -73,7 +83,7 @@ async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
   return lastIndex;
 }
 
-async function write(parts: ReplicaParts, backup: BackupContents): Promise<void> {
+async function write(parts: ReplicaParts, backup: BackupContents, machine: Machine): Promise<void> {
   const { members, record, snapshots, storage } = parts;
   const { index, term } = backup.info;
   const pieces = backup.pieces();
@@ -85,7 +95,7 @@ async function write(parts: ReplicaParts, backup: BackupContents): Promise<void>
   const identity = identityOf(parts, first, term);
   const reader = new ByteReader(copies(state, pieces));
   // A member that gets this snapshot from a peer must not take the old identity from it.
-  const fields = { ...(decodeData(await reader.value()) as { identity: bigint }), identity };
+  const fields = { ...withoutCode(decodeData(await reader.value()) as Head, machine), identity };
   const head = new FieldWriter();
   head.value(encodeData(fields));
   await record.update({ restoredIndex: index, intactIndex: index });
@@ -99,6 +109,21 @@ async function write(parts: ReplicaParts, backup: BackupContents): Promise<void>
   for await (const piece of reader.rest()) await writer.write(piece);
   await writer.commit();
   await beginLogAfter(storage, position);
+}
+
+/** A backup needs none of the code that ran before it. With bundles, the new cluster begins by activating its own. */
+function withoutCode(head: Head, machine: Machine): Head {
+  const { bundle, ...versions } = head.versions;
+  if (machine.bundle === undefined)
+    return bundle === undefined ? head : { ...head, format: ClusterVersion.V0_4, versions };
+  if (versions.stateVersion > machine.version) {
+    const hint = `restore it with a bundle of version ${versions.stateVersion} or higher`;
+    throw new StorageError(
+      `the backup has version ${versions.stateVersion}, and bundle ${machine.bundle} has version ${machine.version}: ${hint}`,
+    );
+  }
+  const format = Math.max(head.format, ClusterVersion.BUNDLES);
+  return { ...head, format, versions: { ...versions, version: versions.stateVersion, bundle: NO_CODE } };
 }
 
 /** A file's pieces share one buffer. */

@@ -25,6 +25,7 @@ export class LoneStart {
     const { interpreter } = context;
     interpreter.versions.mayLackCode = () => this.isAlone;
     if (!options.isDevelopment) return;
+    interpreter.versions.ignoresBundles = true;
     interpreter.acceptsEdit = (name, index, hasCode) => {
       if (index > this.#logEnd || !this.isAlone) return false;
       (hasCode ? this.#replayed : this.#skipped).add(name);

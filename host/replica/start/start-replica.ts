@@ -13,6 +13,7 @@ import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
+import { prepareBundle } from "./kept-bundles.js";
 import { startIn } from "./open-directories.js";
 import { type ReplicaOptions, startOn } from "./start.js";
 import { connectOverTcp } from "./tcp-connection.js";
@@ -34,7 +35,7 @@ export function startReplica<State, C, Q, Caller = unknown>(
   machine: Machine<State, C, Q, Caller>,
   options: ReplicaOptions<PemInput> = {},
 ): Promise<Replica<Machine<State, C, Q, Caller>>> {
-  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore, startIn };
+  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore, prepareBundle, startIn };
   return startOn(platform, machine as Machine, options) as Promise<never>;
 }
 

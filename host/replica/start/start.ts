@@ -27,6 +27,7 @@ import {
   type ReplicaSettings,
 } from "../parts.js";
 import { openReplica } from "../replica.js";
+import type { OpenBundles } from "../state/bundles.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
@@ -40,6 +41,11 @@ export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSe
   /** The addresses, as "host:port", of the members that the cluster starts with, by id. The same ids at each start; addresses may change. Without this and
    * `join`, the replica is alone. */
   readonly members?: Readonly<Record<NodeId, string>> | undefined;
+  /**
+   * The directory that `metalraft bundle` has built from this machine. The replica then runs only bundles, and each command with the one that
+   * was active at its index, so a release is a rolling restart. With `development`, it is ignored.
+   */
+  readonly bundle?: string | undefined;
   /** In place of `members`: the address of any member of a running cluster. With `network` or `transport`, give its id too. */
   readonly join?: string | Member | undefined;
   /** The file of a backup, with which a new cluster begins. Give the same one to all of `members`. At later starts it does nothing. */
@@ -82,12 +88,15 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   startIn?(directory: string, takesOver: boolean, start: () => Promise<Replica>): Promise<Replica>;
   /** Checks a backup that the directory will need, before anything is written. */
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
+  /** Checks a bundle, before anything is written. */
+  prepareBundle?(directory: string, machine: Machine): Promise<OpenBundles>;
   connect(request: ConnectionRequest): Promise<Connection>;
 }
 
 const OPTIONS = Object.keys({
   id: 0,
   data: 0,
+  bundle: 0,
   development: 0,
   lockTimeout: 0,
   members: 0,
@@ -129,28 +138,29 @@ export async function startOn(
 
 async function assemble(
   platform: Platform,
-  machine: Machine,
+  program: Machine,
   members: Member[],
   options: ReplicaOptions<PemInput>,
 ): Promise<Replica> {
   const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
-  const restore = restoreOf(platform, machine, options);
-  const parts = data === undefined ? dataInMemory(machine, id) : await platform.openData(data, machine, id, options);
+  const restore = restoreOf(platform, program, options);
+  const openBundles = await bundleOf(platform, program, options);
+  const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
+  const release = (error: unknown): never => {
+    parts.release?.();
+    throw error;
+  };
+  const { machine = program, bundles } = (await openBundles?.(data).catch(release)) ?? {};
   const schemas = await watchInitial(
     machine,
     events,
     ExpectedSchemas.read(machine, async () => parts.directory?.()),
   );
-  let connection: Connection;
-  try {
-    const request = { machine, id, members, options, record: parts.record, events };
-    connection = connectInProcess(request) ?? (await platform.connect(request));
-  } catch (error) {
-    parts.release?.();
-    throw error;
-  }
+  const request = { machine, id, members, options, record: parts.record, events };
+  const connect = async () => connectInProcess(request) ?? platform.connect(request);
+  const connection = await connect().catch(release);
   const settings = { capacity, compare: options.compare, core, maxPending, observer, signal, snapshot, timeout };
   return openReplica(machine, {
     ...parts,
@@ -161,6 +171,7 @@ async function assemble(
     replaces: options.replaces,
     id,
     events,
+    bundles,
     schemas,
     restore,
     writeBackup: platform.writeBackup,
@@ -171,6 +182,16 @@ async function assemble(
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });
+}
+
+function bundleOf(
+  { prepareBundle }: Platform,
+  machine: Machine,
+  { bundle, development }: ReplicaOptions<PemInput>,
+): Promise<OpenBundles> | undefined {
+  if (bundle === undefined || development === true) return undefined;
+  if (prepareBundle === undefined) throw new TypeError("bundle needs files: use it in Node, Bun or Deno");
+  return prepareBundle(bundle, machine);
 }
 
 function restoreOf(
@@ -216,7 +237,7 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
   if (id !== undefined) expectNodeId("id", id);
   else if (members !== undefined || join !== undefined)
     throw new TypeError("id is missing: a member of a cluster needs one");
-  for (const name of ["data", "address", "listen", "restore"] as const)
+  for (const name of ["data", "bundle", "address", "listen", "restore"] as const)
     if (options[name] !== undefined) expectText(name, options[name]);
   if (typeof join === "object" && join !== null) {
     expectNodeId("join.id", join.id);

@@ -1,7 +1,7 @@
 /** Applies entries in batches that are short enough for heartbeats to continue. */
 
 import { type Durability, isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
-import { decodeEntry, EntryKind, isEntry } from "./entry.js";
+import { decodeEntry, EntryKind, isActivation, isEntry } from "./entry.js";
 import { transact } from "./execution.js";
 import type { Interpreter } from "./interpreter.js";
 
@@ -37,9 +37,24 @@ export class Batches {
    */
   async apply(entries: readonly QueuedEntry[]): Promise<number> {
     const { durability } = this.store;
-    const count = await this.#applyIn(durability, entries);
+    const hasBundles = durability !== undefined && this.interpreter.versions.hasBundles;
+    const count = await (hasBundles ? this.#applyInBundle(durability, entries) : this.#applyIn(durability, entries));
     if (this.interpreter.responses?.needsSync === true) await this.interpreter.responses.sync();
     this.interpreter.notify();
+    return count;
+  }
+
+  /** Each bundle opens the store itself. So a batch ends at an activation, and where the log reaches the store. */
+  async #applyInBundle(durability: Durability, entries: readonly QueuedEntry[]): Promise<number> {
+    const { interpreter } = this;
+    const { storedIndex } = interpreter;
+    const [{ index: first }] = entries as [QueuedEntry];
+    const end = entries.findIndex(
+      ({ bytes, index }) => isActivation(bytes) || (first <= storedIndex && index > storedIndex),
+    );
+    await interpreter.openStore(first);
+    const count = await this.#applyIn(durability, end < 0 ? entries : entries.slice(0, Math.max(end, 1)));
+    await interpreter.openStore();
     return count;
   }
 

@@ -9,9 +9,11 @@ export const ClusterVersion = {
   V0_3: 2,
   /** Entries may have a caller, and a key equals its quoted form. */
   V0_4: 3,
+  /** Activations and snapshots may name a bundle. Only members with a bundle offer it, so other clusters can go back to 0.5.0. */
+  BUNDLES: 4,
 } as const;
 
-export const NEWEST_CLUSTER_VERSION = ClusterVersion.V0_4;
+export const NEWEST_CLUSTER_VERSION = ClusterVersion.BUNDLES;
 
 /** @throws {Error} if this release lacks the version */
 export function checkClusterVersion(version: number): number {

@@ -28,6 +28,7 @@ import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
+import type { BundleCode } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
@@ -117,6 +118,7 @@ export interface StateObserver {
 
 export interface InterpreterOptions {
   readonly machine: Machine;
+  readonly bundles?: BundleCode | undefined;
   readonly store: StateStore;
   /** The last entry whose effect the store already holds. */
   readonly storedIndex: number;
@@ -216,7 +218,7 @@ export class Interpreter {
   constructor(options: InterpreterOptions) {
     this.#options = options;
     this.#storedIndex = options.storedIndex;
-    this.versions = new Versions(options.machine, options.store);
+    this.versions = new Versions(options.machine, options.store, options.bundles);
     this.versions.watch = (handler, result) => this.watch(handler, result);
     this.journal = options.journal ?? new OutcomeJournal();
     this.skips = options.skips ?? new Skips({ facts: {} });
@@ -255,6 +257,14 @@ export class Interpreter {
   watch<Result>(handler: Handler, result: Result): Result {
     if (this.stalls === undefined || this.#options.store.durability === undefined) return result;
     return this.stalls.watch(handler, result);
+  }
+
+  /**
+   * Has the active bundle open a durable store, unless the store is still ahead of the log. Call it outside of any transaction.
+   * @param next the index of the next entry
+   */
+  openStore(next = this.index + 1): Promise<void> | undefined {
+    return next > this.#storedIndex ? this.versions.openStore(this.versions.active) : undefined;
   }
 
   /** The store, if an entry needs a transaction of its own there. */
@@ -373,9 +383,8 @@ export class Interpreter {
     const deduplication = new Deduplication();
     const stream = new ByteReader(rest);
     if (head.deduplication) await deduplication.load(stream, head.time);
-    await this.versions.load(head.versions, async () => {
-      if (isNeeded) await this.#restoreStore(head.index, stream.rest());
-    });
+    await this.versions.load(head.versions, isNeeded ? () => this.#restoreStore(head.index, stream.rest()) : undefined);
+    await this.openStore(head.index + 1);
     this.index = head.index;
     this.versions.clusterVersion = head.format;
     this.identity = head.identity;
@@ -418,13 +427,19 @@ export class Interpreter {
       throw this.#activationError(activation, index, "the error came before this start");
     const before = this.versions.active;
     const changesState = index > this.#storedIndex && activation.version > before.version;
+    if (changesState) {
+      this.#expectBundle(activation);
+      const opening = this.versions.openStore(activation);
+      if (opening !== undefined) return opening.then(() => this.#activate(activation, index));
+    }
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
       this.#notifications.push(() => this.client?.activated());
       this.#notifications.push(() => this.#options.onActivated?.(before, index));
-      if (changesState) this.#replaced(index);
+      // Other code may give other results to live queries and timers.
+      if (changesState || (index > this.#storedIndex && this.versions.bundle !== before.bundle)) this.#replaced(index);
     };
-    const migrates = changesState && this.versions.migratesTo(activation.version);
+    const migrates = changesState && this.versions.migratesTo(activation.version, activation);
     const revert = this.versions.savepoint();
     // The store may call it again.
     const activate = () => {
@@ -444,6 +459,12 @@ export class Interpreter {
       return fail(error);
     }
     return isPromise(activating) ? activating.then(done, fail) : done();
+  }
+
+  #expectBundle(release?: MachineVersion): void {
+    const missing = this.versions.describeMissingBundle(release);
+    if (missing !== undefined)
+      throw new StateNeededError(`the log needs ${missing}`, "start this member once with that code");
   }
 
   #activationError({ version }: Activation, index: number, cause: unknown): ActivationError {
@@ -533,6 +554,7 @@ export class Interpreter {
       if (handler === undefined) return keep(null);
     }
     if (handler === undefined) {
+      this.#expectBundle();
       this.versions.expectCode();
       const reason = `the log has the command "${name}", which machine "${machine.name}" lacks in this program`;
       throw new StateNeededError(reason, "add it");

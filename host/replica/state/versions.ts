@@ -1,12 +1,14 @@
 /**
- * The version of the machine that the cluster runs. The log decides it: the leader appends an activation when all members have a newer version,
- * so all of them change code and migrate the state at the same index. A member that meets a version which it lacks stops.
+ * The code that the cluster runs. The log decides it: the leader appends an activation when all members have a newer version or the same other
+ * bundle, so all of them change code and migrate the state at the same index. A member that meets a version which it lacks stops. For a
+ * bundle that it lacks, it has a placeholder, which can hold a state and run nothing.
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
-import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "./cluster-version.js";
+import { type BundleCode, bundleNeededError, NO_CODE } from "./bundles.js";
+import { ClusterVersion } from "./cluster-version.js";
 import type { Handler } from "./stall-monitor.js";
 
 /** A version of a machine, as members compare it. */
@@ -16,6 +18,8 @@ export interface MachineVersion {
   readonly commands: readonly string[];
   /** {@link Machine.codeDigest} */
   readonly codeDigest?: string;
+  /** {@link Machine.bundle} */
+  readonly bundle?: string;
   /** In a member's description: the newest cluster version that its library has. */
   readonly clusterVersion?: number;
 }
@@ -52,26 +56,43 @@ export interface SavedVersions extends MachineVersion {
 }
 
 const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
+const bundleField = (bundle: string | undefined) => (bundle === undefined ? {} : { bundle });
 
-export function versionOf({ codeDigest, commands, version }: Machine): MachineVersion {
+export function versionOf({ bundle, codeDigest, commands, version }: Machine): MachineVersion {
   return {
     version,
     commands: Object.keys(commands),
-    clusterVersion: NEWEST_CLUSTER_VERSION,
+    clusterVersion: bundle === undefined ? ClusterVersion.V0_4 : ClusterVersion.BUNDLES,
     ...digestField(codeDigest),
+    ...bundleField(bundle),
   };
 }
 
 /** Whether a member with one release can apply all commands of another. */
 export function supports(own: MachineVersion, other: MachineVersion): boolean {
+  if (other.bundle !== undefined) return own.bundle === other.bundle;
   if (own.version !== other.version) return own.version > other.version;
   if (own.codeDigest && other.codeDigest && own.codeDigest !== other.codeDigest) return false;
   return other.commands.every((name) => own.commands.includes(name));
 }
 
+function describeOtherBundle(active: MachineVersion, { bundle }: MachineVersion): string {
+  if (active.bundle === undefined)
+    return "the cluster runs no bundle yet: join without the option bundle, and add it afterwards";
+  if (active.bundle === NO_CODE)
+    return "the cluster has been restored, and has activated no bundle yet: start all its members first";
+  const own = bundle === undefined ? "no bundle" : `bundle ${bundle}`;
+  return `the cluster runs bundle ${active.bundle}, and this member has ${own}: join with the active bundle`;
+}
+
 function describeOtherCode({ codeDigest, version }: MachineVersion): string {
   const file = codeDigest === undefined ? "another file" : `the file with the sha256 ${codeDigest}`;
   return `the cluster runs version ${version} of its machine, from ${file}: use that file, or one that was built with it as --previous`;
+}
+
+/** A machine and its previous ones, newest first. */
+function chainOf(machine: Machine | undefined): Machine[] {
+  return machine === undefined ? [] : [machine, ...chainOf(machine.previous)];
 }
 
 export class Versions {
@@ -83,22 +104,47 @@ export class Versions {
   watch = (_handler: Handler, result: unknown) => result;
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
-  /** Newest first. */
-  readonly #machines: Machine[] = [];
+  /** Whether the program's own code runs the entries of all bundles, as with `development`. */
+  ignoresBundles = false;
+  readonly #own: Machine;
+  readonly #bundles: BundleCode | undefined;
   readonly #store: StateStore;
+  /** The machine whose `open` has opened a durable store. */
+  #opener: Machine;
+  #bundle: string | undefined;
+  /** The chain of the active bundle, or else of the program. It is empty if this member lacks that bundle. */
+  #machines: readonly Machine[];
   #version = 0;
   #commands = new Set<string>();
   #machine: Machine;
 
-  constructor(newest: Machine, store: StateStore) {
-    for (let each: Machine | undefined = newest; each !== undefined; each = each.previous) this.#machines.push(each);
-    this.#machine = newest;
+  constructor(own: Machine, store: StateStore, bundles?: BundleCode) {
+    this.#own = own;
+    this.#bundles = bundles;
+    this.#opener = own;
+    this.#machines = chainOf(own);
+    this.#machine = own;
     this.#store = store;
   }
 
   /** The release that the log has activated; version 0 before the first. */
   get active(): MachineVersion {
-    return { version: this.#version, commands: [...this.#commands], ...digestField(this.#machine.codeDigest) };
+    const code = { ...digestField(this.#machine.codeDigest), ...bundleField(this.#bundle) };
+    return { version: this.#version, commands: [...this.#commands], ...code };
+  }
+
+  /** The digest of the active bundle. */
+  get bundle(): string | undefined {
+    return this.#bundle;
+  }
+
+  get hasBundles(): boolean {
+    return this.#bundles !== undefined;
+  }
+
+  /** Every machine that may run on this member. */
+  get all(): Machine[] {
+    return [...(this.#bundles?.machines.values() ?? [this.#own])].flatMap(chainOf);
   }
 
   get version(): number {
@@ -115,9 +161,31 @@ export class Versions {
     return !this.#machines.includes(this.#machine);
   }
 
-  /** @throws if the program {@link lacksCode} */
+  /** @throws if the program {@link lacksCode}, unless that is a bundle's */
   expectCode(): void {
-    if (this.lacksCode) throw this.#lacksPrevious(this.#version);
+    if (this.lacksCode && this.#machines.length > 0) throw this.#lacksPrevious(this.#version);
+  }
+
+  /** @returns which bundle this member lacks for a release, and why; undefined if it lacks none */
+  describeMissingBundle(release: MachineVersion = this.active): string | undefined {
+    const bundle = this.#bundleOf(release);
+    if (this.#chainOf(bundle).length > 0) return undefined;
+    const digest = bundle ?? this.#bundles?.standIn ?? NO_CODE;
+    if (digest === NO_CODE) return "the program from before its first bundle, which this member lacks";
+    const fault = this.#bundles?.faults.get(digest);
+    return `bundle ${digest}, ${fault === undefined ? "which this member lacks" : `whose copy on this member is unusable (${fault})`}`;
+  }
+
+  /**
+   * Reopens a durable store with the code of a release, because that code brings its own SQL functions. Call it outside of any transaction.
+   * @returns undefined if that changes nothing
+   */
+  openStore(release: Pick<MachineVersion, "bundle">): Promise<void> | undefined {
+    if (!this.hasBundles) return undefined;
+    const [opener = this.#opener] = this.#chainOf(this.#bundleOf(release));
+    if (opener === this.#opener) return undefined;
+    this.#opener = opener;
+    return this.#store.reopen?.(opener);
   }
 
   /** Whether the state has the shape of a version that is not active yet. The earlier program could not load a snapshot of it. */
@@ -131,28 +199,36 @@ export class Versions {
     return `${version === this.#version ? "" : `version ${version} `}${digest?.method ?? ""}`;
   }
 
-  /** Whether the activation of a version would run a migration on this member. */
-  migratesTo(target: number): boolean {
+  /**
+   * Whether the activation of a version would run a migration on this member.
+   * @param code default: the program's own
+   */
+  migratesTo(target: number, code: Pick<MachineVersion, "bundle"> = this.#own): boolean {
     const from = this.#machine.version;
-    return this.#machines.some(({ migrate, version }) => version > from && version <= target && migrate !== undefined);
+    const migrates = ({ migrate, version }: Machine) => version > from && version <= target && migrate !== undefined;
+    return this.#version > 0 && this.#chainOf(this.#bundleOf(code)).some(migrates);
   }
 
   /**
-   * Runs the migrations to a version, and keeps none of their changes.
+   * Runs the migrations of the program to a version, and keeps none of their changes.
    * @param inspect gets the migrated state, if there is a migration
    * @throws {MigrationError}
    */
   async rehearse(version: number, inspect?: (state: unknown) => void): Promise<Undo | undefined> {
-    const target = this.#machines.findLast((each) => each.version >= version)?.version ?? version;
+    const chain = chainOf(this.#own);
+    const target = chain.findLast((each) => each.version >= version)?.version ?? version;
     if (!this.migratesTo(target)) return undefined;
+    await this.openStore(this.#own);
     try {
-      const migrate = (state: unknown) => this.#migrated(state, this.#machine.version, target);
+      const migrate = (state: unknown) => this.#migrated(chain, state, this.#machine.version, target);
       return await this.#store.rehearse?.(
         inspect === undefined ? migrate : async (state) => inspect(await migrate(state)),
       );
     } catch (error) {
       if (error instanceof MigrationError || error instanceof RollbackError) throw error;
       throw new MigrationError(this.#machine.name, target, error);
+    } finally {
+      await this.openStore(this.active);
     }
   }
 
@@ -163,7 +239,8 @@ export class Versions {
   /** @returns why a member with this release cannot join */
   checkJoin(release: MachineVersion): string | undefined {
     const { active } = this;
-    if ((release.clusterVersion ?? ClusterVersion.V0_2) < this.clusterVersion)
+    if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
+    if ((release.clusterVersion ?? ClusterVersion.V0_2) < Math.min(this.clusterVersion, ClusterVersion.V0_4))
       return "all members run a later release of metalraft: upgrade it";
     if (supports(release, active)) return undefined;
     if (active.codeDigest !== undefined) return describeOtherCode(active);
@@ -171,8 +248,9 @@ export class Versions {
   }
 
   /** The entry with which a leader activates its release. */
-  activationOf({ codeDigest, commands, version }: MachineVersion): Activation {
-    return { version, commands, needsPrevious: this.#machine.version === this.#version, ...digestField(codeDigest) };
+  activationOf({ bundle, codeDigest, commands, version }: MachineVersion): Activation {
+    const needsPrevious = this.#bundle === undefined && this.#machine.version === this.#version;
+    return { version, commands, needsPrevious, ...digestField(codeDigest), ...bundleField(bundle) };
   }
 
   /** @param changesState false if the store already holds the effect of this entry */
@@ -181,14 +259,17 @@ export class Versions {
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
     this.#expectDigest(activation);
+    const bundle = this.#bundleOf(activation);
     if (version > before && before > 0) {
       const isStoredAlone = !changesState && this.mayLackCode();
       if (needsPrevious && from.version !== before && !isStoredAlone) throw this.#lacksPrevious(before);
       this.hasPassedUnknownVersion ||= from.version !== before || this.lacksCode;
     }
     // `initial` and `migrate` are part of a version's code.
-    if (changesState && !this.#machines.includes(this.#find(version))) throw this.#lacksPrevious(version);
-    const to = this.#use(version, commands, version === before ? from.version : version);
+    if (changesState && !this.#chainOf(bundle).includes(this.#find(version, bundle)))
+      throw this.#lacksPrevious(version);
+    const to = this.#use(version, commands, version === before ? from.version : version, bundle);
+    this.hasPassedUnknownVersion ||= bundle !== activation.bundle;
     if (!changesState) return;
     if (before === 0)
       return this.#change((state) => this.watch({ kind: "initial", version }, to.initial?.(state)) ?? state);
@@ -197,8 +278,12 @@ export class Versions {
 
   /** @returns a function that makes the present version the active one again */
   savepoint(): () => void {
-    const [version, commands, machine] = [this.#version, [...this.#commands], this.#machine];
-    return () => void this.#use(version, commands, machine.version);
+    const [version, commands, bundle] = [this.#version, this.#commands, this.#bundle];
+    const [machine, machines] = [this.#machine, this.#machines];
+    return () => {
+      [this.#version, this.#commands, this.#bundle] = [version, commands, bundle];
+      [this.#machine, this.#machines] = [machine, machines];
+    };
   }
 
   save(): SavedVersions {
@@ -211,15 +296,23 @@ export class Versions {
 
   /**
    * Loads a snapshot.
-   * @param restore replaces the store's state
+   * @param restore replaces the store's state; undefined if a durable store has it already
    */
-  async load(saved: SavedVersions, restore: () => Promise<void>): Promise<void> {
+  async load(saved: SavedVersions, restore: (() => Promise<void>) | undefined): Promise<void> {
     const { commands, stateVersion, version } = saved;
     this.#expectDigest(saved);
     const needed = Math.max(version, stateVersion);
-    this.#find(needed);
-    await restore();
-    this.#use(version, commands, needed);
+    const bundle = this.#bundleOf(saved);
+    this.#find(needed, bundle);
+    if (restore !== undefined) {
+      await this.openStore(saved);
+      await restore().catch(async (error: unknown) => {
+        await this.openStore(this.active);
+        throw error;
+      });
+    }
+    this.#use(version, commands, needed, bundle);
+    this.hasPassedUnknownVersion ||= bundle !== saved.bundle;
     if (version > 0) await this.#migrate(stateVersion);
   }
 
@@ -229,17 +322,36 @@ export class Versions {
     if (own === undefined || own !== (release.codeDigest ?? own)) throw new Error(describeOtherCode(release));
   }
 
-  #use(version: number, commands: readonly string[], needed: number): Machine {
-    this.#machine = this.#find(needed);
+  /** @throws if the release has a bundle, and the program has none */
+  #bundleOf({ bundle }: Pick<MachineVersion, "bundle">): string | undefined {
+    if (bundle === undefined || this.ignoresBundles) return undefined;
+    if (this.#bundles === undefined) throw bundleNeededError();
+    return bundle;
+  }
+
+  /** The one place that decides which code runs for a bundle. */
+  #chainOf(bundle: string | undefined): Machine[] {
+    const digest = bundle ?? this.#bundles?.standIn;
+    return chainOf(
+      digest === undefined || digest === this.#own.bundle ? this.#own : this.#bundles?.machines.get(digest),
+    );
+  }
+
+  #use(version: number, commands: readonly string[], needed: number, bundle: string | undefined): Machine {
+    this.#machine = this.#find(needed, bundle);
+    this.#machines = this.#chainOf(bundle);
+    this.#bundle = bundle;
     this.#version = version;
     this.#commands = new Set(commands);
     return this.#machine;
   }
 
-  #find(version: number): Machine {
-    const machine = this.#machines.findLast((each) => each.version >= version);
+  #find(version: number, bundle: string | undefined): Machine {
+    const chain = this.#chainOf(bundle);
+    if (chain.length === 0) return this.#placeholder(version);
+    const machine = chain.findLast((each) => each.version >= version);
     if (machine === undefined) {
-      const [{ name, version: own }] = this.#machines as [Machine];
+      const [{ name, version: own }] = chain as [Machine];
       throw new Error(
         `the cluster runs version ${version} of machine "${name}", and this program has version ${own}: upgrade it`,
       );
@@ -248,20 +360,24 @@ export class Versions {
     const migratesEarly = version > 0 && machine.version > version && machine.migrate !== undefined;
     if (!migratesEarly || this.#store.durability === undefined) return machine;
     if (!this.mayLackCode()) throw this.#lacksPrevious(version);
-    const { name, openStore } = machine;
-    return { name, version, previous: undefined, commands: {}, queries: {}, openStore };
+    return this.#placeholder(version);
+  }
+
+  #placeholder(version: number): Machine {
+    const { isDurable = false, name, openStore } = this.#own;
+    return { name, version, isDurable, previous: undefined, commands: {}, queries: {}, openStore };
   }
 
   /** Runs the migrations from a version up to the code that runs. */
   #migrate(from: number): MaybePromise<void> {
-    return this.#change((state) => this.#migrated(state, from, this.#machine.version));
+    return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version));
   }
 
   /** @returns the migrated state, or a promise of it */
-  #migrated(state: unknown, from: number, to: number): unknown {
-    const next = this.#machines.findLast(({ version }) => version > from && version <= to);
+  #migrated(chain: readonly Machine[], state: unknown, from: number, to: number): unknown {
+    const next = chain.findLast(({ version }) => version > from && version <= to);
     if (next === undefined) return state;
-    const proceed = (migrated: unknown) => this.#migrated(migrated, next.version, to);
+    const proceed = (migrated: unknown) => this.#migrated(chain, migrated, next.version, to);
     const fail = (error: unknown) => {
       throw new MigrationError(next.name, next.version, error);
     };

@@ -14,6 +14,7 @@ import type { ClusterClock } from "../cluster/cluster-clock.js";
 import type { ProgramContext } from "../context.js";
 import type { CodeStatus, EditDetector, OutcomeRange } from "../history/edit-detector.js";
 import type { MemberPlatform } from "../history/platforms.js";
+import type { BundleState } from "../state/bundles.js";
 import type { MachineVersion } from "../state/versions.js";
 
 /** One poll for the status, and one for each of the two laps that the journal may span. */
@@ -33,6 +34,8 @@ export interface ProgramStatus {
   readonly hasFirstState?: boolean;
   /** Its last rehearsal has failed, and the next is not due yet. */
   readonly cannotMigrate?: boolean;
+  /** Whether the bundle of its release may be activated. */
+  readonly bundleState?: BundleState | undefined;
   /** Its outcomes up to here are those of the deployed program, and not of a `previous`. Infinite while it runs the active version as its own. */
   readonly deployedUpTo?: number;
   /** It has run a wrong `previous`, and is not healed yet. */
@@ -146,7 +149,8 @@ export class PeerMonitor {
     if (response.lent !== undefined) journal.borrow(next, response.lent);
     clock.sample(peer, response.time);
     this.#learn(peer, response.status);
-    const isUpgraded = response.status.release.version > this.#context.machine.version;
+    const { interpreter, machine } = this.#context;
+    const isUpgraded = interpreter.versions.bundle === undefined && response.status.release.version > machine.version;
     if (range !== undefined) edits.compareOutcomes(peer, range, response.slots, isUpgraded);
     return response.status;
   }

@@ -101,9 +101,13 @@ export class PreviousGuard {
    * Otherwise none.
    */
   deployedMembers(): NodeId[] {
-    const { version } = this.context.interpreter.versions;
+    const { bundle, version } = this.context.interpreter.versions;
     const statuses = this.options.monitor.statuses();
-    if (!statuses.some(([, status]) => status !== undefined && status.release.version > version)) return [];
+    if (
+      bundle !== undefined ||
+      !statuses.some(([, status]) => status !== undefined && status.release.version > version)
+    )
+      return [];
     // A member that does not tell may still run it.
     const index = Math.max(1, ...statuses.map(([, status]) => status?.deployedUpTo ?? Number.POSITIVE_INFINITY));
     return statuses.flatMap(([member, status]) => (this.#ranDeployed(status, index) ? [member] : []));
@@ -141,9 +145,10 @@ export class PreviousGuard {
     if (this.#state !== "sound" && node.isLeader) this.#handOver();
   }
 
-  /** Whether the program's own version is active. The record knows it before a replay has reached the activation. */
+  /** Whether the program's own version is active, or any bundle. The record knows it before a replay has reached the activation. */
   get #isDeployed(): boolean {
     const { interpreter, machine, record } = this.context;
+    if (interpreter.versions.bundle !== undefined || record.facts.bundles?.isAdopted === true) return true;
     return [1, interpreter.versions.version, record.facts.activation?.version].includes(machine.version);
   }
 

@@ -49,6 +49,18 @@ export class SchemaGuard {
     });
   }
 
+  /** Names what `strict` would miss in the database if this member's own code ran on it. */
+  async findOwnGap(): Promise<string | undefined> {
+    const { machine, queue, store } = this.context;
+    if (!this.expected.has(machine.version)) return undefined;
+    let real: Columns | undefined;
+    await queue.exclusively(async () => {
+      real = await readColumns(store);
+    });
+    const gap = real && this.expected.checkRunning(machine.version, real);
+    return gap?.isForbidden === true ? gap.message : undefined;
+  }
+
   /**
    * Like `Versions.rehearse`, and also checks the schema that results.
    * @throws {MigrationError}
@@ -71,8 +83,11 @@ export class SchemaGuard {
     return undo;
   }
 
+  /** Of the code that runs; 0 if that is another bundle than this member's own, which was checked before its activation. */
   get #version(): number {
-    return this.context.interpreter.versions.machine.version;
+    const { interpreter, machine } = this.context;
+    const { bundle = interpreter.versions.bundle ?? machine.bundle, version } = interpreter.versions.machine;
+    return bundle === machine.bundle ? version : 0;
   }
 
   get #isCheckDue(): boolean {

@@ -1,6 +1,6 @@
 /**
  * The leader keeps the log in step with the members' programs. It founds the cluster, raises the cluster version, activates a version or a command
- * when all members have it, and withdraws a command when a member no longer has it.
+ * or a bundle when all members have it, and withdraws a command when a member no longer has it.
  *
  *   state        the leader                              takes commands                  next
  *   idle         waits for news of the members           yes                             rehearsing, activating
@@ -17,9 +17,11 @@ import { encodeData } from "../../machine/codec.js";
 import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
+import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { EntryKind, encodeEntry } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
+import type { BundleGuard } from "./bundle-guard.js";
 import { FinalComparison } from "./final-comparison.js";
 import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
 import type { Rehearsals } from "./rehearsals.js";
@@ -27,6 +29,7 @@ import type { Rehearsals } from "./rehearsals.js";
 export interface UpgradesOptions {
   readonly monitor: PeerMonitor;
   readonly rehearsals: Rehearsals;
+  readonly bundles: Pick<BundleGuard, "caughtUp"> | undefined;
   propose(entry: Uint8Array): Promise<void>;
 }
 
@@ -57,12 +60,16 @@ export class Upgrades {
 
   get holdsCommands(): boolean {
     const state = this.#state;
+    if (this.#context.interpreter.versions.bundle === NO_CODE) return true;
     return state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
   }
 
   /** The work of a leader that has caught up, before it counts as ready. */
   async prepare(signal: AbortSignal): Promise<void> {
-    if (this.#context.interpreter.versions.version === 0) await this.#found(signal);
+    const { bundle, version } = this.#context.interpreter.versions;
+    if (version === 0) await this.#found(signal);
+    // Like a founding, this needs only a majority.
+    else if (bundle === NO_CODE && version === this.#release.version) await this.#activate(this.#release, signal);
     else if (this.#context.peers().length === 0) await this.#step(signal);
     else await this.#withdraw(signal);
   }
@@ -124,7 +131,9 @@ export class Upgrades {
     if (this.#isBarred(wanted))
       return `${subject}, because members differ: go back to the deployed program, and if they still differ then, ${RESYNC_HINT}`;
     const members = this.#awaited(wanted);
-    if (members.length === 0) return "";
+    // A member that refuses its bundle says why.
+    const isRefused = this.#options.monitor.statuses().some(([, status]) => status?.bundleState === "refused");
+    if (members.length === 0 || isRefused) return "";
     return `${subject} for ${nameMembers(members)}: each member must be up with the new program, or be removed`;
   }
 
@@ -141,23 +150,29 @@ export class Upgrades {
     const isVersioned = common >= ClusterVersion.V0_3;
     if (isVersioned) await this.#propose(EntryKind.CLUSTER_VERSION, common, signal);
     const firstState = isVersioned ? statuses.find(([, status]) => status?.hasFirstState === true)?.[0] : undefined;
-    await this.#activate(this.#release, signal, firstState === undefined ? {} : { firstState });
+    const { bundle: _, ...withoutBundle } = this.#release;
+    const release = common >= ClusterVersion.BUNDLES ? this.#release : withoutBundle;
+    await this.#activate(release, signal, firstState === undefined ? {} : { firstState });
   }
 
   async #step(signal: AbortSignal): Promise<void> {
     const { monitor } = this.#options;
     await this.#withdraw(signal);
+    await this.#options.bundles?.caughtUp();
     if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);
     // A member may have gone back since its last status.
     if (this.#canRaise() || this.#canActivate()) await monitor.round();
-    if (this.#canRaise()) await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
+    if (this.#canRaise()) {
+      await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
+      await this.#options.bundles?.caughtUp();
+    }
     if (this.#canActivate() && !this.#comparison.isDue) await this.#upgrade(signal);
   }
 
   async #withdraw(signal: AbortSignal): Promise<void> {
-    const { codeDigest, commands, version } = this.#context.interpreter.versions.active;
-    // Exact code has fixed commands: a member with others stops.
-    if (codeDigest !== undefined) return;
+    const { bundle, codeDigest, commands, version } = this.#context.interpreter.versions.active;
+    // Exact code has fixed commands.
+    if ((bundle ?? codeDigest) !== undefined) return;
     const releases = this.#releases().filter((release) => release.version === version);
     const common = commands.filter((name) => releases.every((release) => release.commands.includes(name)));
     if (common.length < commands.length) await this.#activate({ version, commands: common }, signal);
@@ -204,6 +219,7 @@ export class Upgrades {
     const isReady = (status: ProgramStatus | undefined) =>
       status !== undefined &&
       supports(status.release, wanted) &&
+      (wanted.bundle === undefined || status.bundleState === "fit") &&
       (!migrates || commonClusterVersion([status]) >= ClusterVersion.V0_3);
     return this.#options.monitor.statuses().flatMap(([member, status]) => (isReady(status) ? [] : [member]));
   }
@@ -231,8 +247,10 @@ function commonClusterVersion(statuses: readonly (ProgramStatus | undefined)[]):
   return Math.min(NEWEST_CLUSTER_VERSION, ...versions);
 }
 
-/** The version or the commands that one release has beyond another. */
+/** The bundle, the version or the commands that one release has beyond another. */
 function nameChange(from: MachineVersion, to: MachineVersion): string {
-  if (to.version !== from.version) return `version ${to.version}`;
+  const version = to.version === from.version ? undefined : `version ${to.version}`;
+  if (to.bundle !== undefined) return `bundle ${to.bundle}${version === undefined ? "" : ` with ${version}`}`;
+  if (version !== undefined) return version;
   return nameCommands(to.commands.filter((name) => !from.commands.includes(name)));
 }

@@ -203,3 +203,16 @@ it.each([undefined, (old: unknown) => old])(
     expect(cluster.told).toContain("version 2 waits, because members differ");
   },
 );
+
+it("members with different source text under one version say so once, before any command", async () => {
+  const cluster = await withRow();
+  await cluster.roll(
+    shopWith(({ rows }, row) => rows.push(`${row}`)),
+    1,
+  );
+  await cluster.sleep(1000);
+  expect(cluster.notices.map((message) => message.split(" have different source text")[0]).sort()).toEqual(
+    ["2", "2", "3", "3"].map((peer) => `members 1, ${peer}`),
+  );
+  expect(cluster.told).toMatch(/command "add" under version 1.*metalraft bundle.*option bundle/);
+});

@@ -1,0 +1,77 @@
+/** The bundles with which a member has been started. Each has a directory in `bundles/` of the data directory, named by its digest. */
+
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { reasonOf } from "../../base/fs-errors.js";
+import { shortList } from "../../base/short-list.js";
+import { BundleError, isDigest, readBundle, removeBundle, writeBundle } from "../../machine/bundle/format.js";
+import { type LoadOptions, loadBundle } from "../../machine/bundle/load.js";
+import type { Machine } from "../../machine/machine.js";
+import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import type { KeptBundles, OpenBundles } from "../state/bundles.js";
+
+const BUILD_HINT = "Build it again with metalraft bundle, and deploy the whole directory";
+const MAX_NAMED = 5;
+
+/**
+ * Checks the bundle of a start, before anything is written.
+ * @param program the machine as the application has imported it
+ * @throws {BundleError}
+ */
+export async function prepareBundle(directory: string, program: Machine): Promise<OpenBundles> {
+  const bundle = await readBundle(directory).catch((cause: unknown) => {
+    throw new BundleError(`the bundle in ${directory} cannot be used: ${reasonOf(cause)}. ${BUILD_HINT}`, { cause });
+  });
+  const options = { application: directory, name: program.name };
+  return async (data) => {
+    // The kept copy runs, because a deployment may replace the original while this process needs its files.
+    const kept = data === undefined ? directory : join(data, "bundles", bundle.digest);
+    const isIntact = (await readBundle(kept).catch(() => undefined))?.digest === bundle.digest;
+    if (data !== undefined) await (isIntact ? new NodeFileSystem().syncFolder(kept) : writeBundle(kept, bundle));
+    try {
+      const machine = await loadBundle(kept, options);
+      const difference = findDifference(program, machine);
+      if (difference !== undefined)
+        throw new BundleError(`the bundle in ${directory} is not of this program: ${difference}. ${BUILD_HINT}`);
+      return { machine, bundles: await loadKeptBundles(data, machine, options) };
+    } catch (error) {
+      if (data !== undefined && !isIntact) removeBundle(kept);
+      throw error;
+    }
+  };
+}
+
+/** @param own is not loaded again */
+export async function loadKeptBundles(
+  data: string | undefined,
+  own: Machine,
+  options: LoadOptions,
+): Promise<KeptBundles> {
+  const root = join(data ?? "", "bundles");
+  const digests = data !== undefined && existsSync(root) ? readdirSync(root).filter(isDigest) : [];
+  const machines = new Map([[own.bundle as string, own]]);
+  const faults = new Map<string, string>();
+  for (const digest of digests.filter((each) => each !== own.bundle)) {
+    const directory = join(root, digest);
+    try {
+      const machine = await loadBundle(directory, options);
+      if (machine.bundle !== digest) throw new BundleError(`${directory} holds bundle ${machine.bundle}`);
+      machines.set(digest, machine);
+    } catch (error) {
+      faults.set(digest, reasonOf(error));
+    }
+  }
+  return { machines, faults, remove: (digest) => removeBundle(join(root, digest)) };
+}
+
+/** The program's types and its calls rest on these. */
+function findDifference(program: Machine, bundled: Machine): string | undefined {
+  if (program.name !== bundled.name) return `it has machine "${bundled.name}", and not "${program.name}"`;
+  if (program.version !== bundled.version) return `it has version ${bundled.version}, and not ${program.version}`;
+  for (const kind of ["commands", "queries"] as const) {
+    const [wanted, found] = [Object.keys(program[kind]), Object.keys(bundled[kind])];
+    const names = [...wanted, ...found].filter((name) => wanted.includes(name) !== found.includes(name));
+    if (names.length > 0) return `they differ in the ${kind} ${shortList(names, ", ", MAX_NAMED)}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,31 @@
+/** The code that a member has for the bundles in its log. docs/adr/R49-bundles.md explains the design. */
+
+import type { Machine } from "../../machine/machine.js";
+
+/** In place of a digest: no code at all. It is active in a restored state, until the first activation. */
+export const NO_CODE = "none";
+
+/** The bundles with which a member has been started, by digest. */
+export interface KeptBundles {
+  readonly machines: ReadonlyMap<string, Machine>;
+  /** The others, each with the reason why it cannot be run. */
+  readonly faults: ReadonlyMap<string, string>;
+  remove(digest: string): void;
+}
+
+/** Stores the bundle of a start, and loads all kept ones. Call it once the data directory is locked. */
+export type OpenBundles = (data: string | undefined) => Promise<{ machine: Machine; bundles: KeptBundles }>;
+
+export interface BundleCode extends Pick<KeptBundles, "machines" | "faults"> {
+  /** The bundle that runs the entries from before the cluster's first bundle. Default: the member's own. */
+  readonly standIn?: string | undefined;
+}
+
+/** See upgrades/bundle-guard.ts. */
+export type BundleState = "unchecked" | "fit" | "refused";
+
+export function bundleNeededError(): Error {
+  return new Error(
+    "the cluster runs bundles, and this member was started without one: build it with metalraft bundle, and give the option bundle",
+  );
+}

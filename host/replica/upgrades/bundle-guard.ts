@@ -1,0 +1,213 @@
+/**
+ * Decides whether this member's own bundle may be activated, and deletes the kept bundles that nothing needs any more.
+ *
+ *   state       the member                                                                  next
+ *   unchecked   has not caught up, or has not looked at the state of the active release     fit, refused
+ *   fit         lets the leader activate its bundle                                         unchecked, after an activation
+ *   refused     has a bundle that does not suit the state, and serves with the active one   fit; unchecked, after an activation
+ *
+ * A bundle is stored before the member tells anybody of it. So the member has every bundle that is activated while it belongs to the cluster.
+ */
+
+import { reasonOf } from "../../base/fs-errors.js";
+import type { Machine } from "../../machine/machine.js";
+import type { BundleFacts } from "../../member/directory/replica-record.js";
+import type { ProgramContext } from "../context.js";
+import type { ReplicaParts } from "../parts.js";
+import { type BundleCode, type BundleState, bundleNeededError, type KeptBundles, NO_CODE } from "../state/bundles.js";
+import { ClusterVersion } from "../state/cluster-version.js";
+
+/** With more, an activation is followed by a snapshot. A quiet cluster would otherwise load all its past bundles at each start. */
+const MAX_KEPT_WITHOUT_SNAPSHOT = 4;
+
+export interface BundleGuardOptions {
+  readonly kept: KeptBundles;
+  /** Names the tables and columns that a strict bundle expects, and that the database lacks. */
+  findSchemaGap(): Promise<string | undefined>;
+  /** The index of the oldest snapshot that the node may fall back on; 0 if that is the start of the log. */
+  oldestBase(): number;
+  snapshotSoon(): void;
+  /** The peers should hear of the new state. */
+  onChecked(): void;
+  onFailure(error: Error): void;
+}
+
+/**
+ * Records the bundle of a start, before the member tells anybody of it.
+ * @throws if the cluster runs bundles, and the member has none
+ */
+export async function noteBundle({ bundle }: Machine, parts: ReplicaParts): Promise<BundleCode | undefined> {
+  const { bundles: kept, development, join, record } = parts;
+  const { bundles: facts, hasLog } = record.facts;
+  if (bundle === undefined || kept === undefined) {
+    if (facts?.isAdopted === true && development !== true) throw bundleNeededError();
+    if (facts !== undefined) await record.update({ bundles: undefined });
+    return undefined;
+  }
+  const { [bundle]: until, ...neededUntil } = facts?.neededUntil ?? {};
+  // A new member's bundle is the active one, and says nothing about the code before the first bundle.
+  const standIn = facts?.standIn ?? (join !== undefined && !hasLog ? NO_CODE : undefined);
+  if (until !== undefined || standIn !== facts?.standIn)
+    await record.update({ bundles: { ...facts, neededUntil, standIn } });
+  return { ...kept, standIn };
+}
+
+export class BundleGuard {
+  #hasCaughtUp = false;
+  /** The last check, with the active release at that time. */
+  #checked: { readonly release: string; readonly refusal: string | undefined } | undefined;
+  #reported: string | undefined;
+  /** The digests that are still on the disk. */
+  readonly #digests: Set<string>;
+
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly options: BundleGuardOptions,
+  ) {
+    const { faults, machines } = options.kept;
+    this.#digests = new Set([...machines.keys(), ...faults.keys()]);
+    for (const [digest, fault] of faults) {
+      const message = `member ${context.id} will not run its copy of bundle ${digest}: ${fault}. If its log needs that bundle, it copies the state of another member`;
+      context.notice({ kind: "bundle-damaged", message });
+    }
+  }
+
+  get state(): BundleState {
+    if (this.#checked?.release !== this.#release) return "unchecked";
+    return this.#checked.refusal === undefined ? "fit" : "refused";
+  }
+
+  /** Why this member's bundle is not activated. */
+  get refusal(): string | undefined {
+    return this.state === "refused" ? this.#checked?.refusal : undefined;
+  }
+
+  /** Why this member is not ready; undefined if it has the active bundle. */
+  get fault(): string | undefined {
+    if (this.context.interpreter.versions.bundle !== NO_CODE) return undefined;
+    return "the restored state waits for the activation of a bundle. If that needs a migration, all members must be up";
+  }
+
+  /** Like {@link check}, once the state has everything that was committed before this start. */
+  caughtUp(): Promise<void> {
+    this.#hasCaughtUp = true;
+    return this.check();
+  }
+
+  /** Call this regularly. */
+  async check(): Promise<void> {
+    const { interpreter, signal } = this.context;
+    const { clusterVersion, version } = interpreter.versions;
+    if (!this.#hasCaughtUp || version === 0 || interpreter.isAhead || signal.aborted) return;
+    // From this cluster version on, no earlier release can run between two starts, and leave a stale stand-in in the record.
+    if (this.state !== "fit" && clusterVersion >= ClusterVersion.BUNDLES) await this.#checkOwn();
+    this.#expectCode();
+    this.#collect();
+  }
+
+  /** Call this when an activation has been applied. */
+  activated(): void {
+    const { interpreter, record } = this.context;
+    const { bundle } = interpreter.versions;
+    if (
+      bundle !== undefined &&
+      (record.facts.bundles?.neededUntil?.[bundle] ?? Number.POSITIVE_INFINITY) <= interpreter.index
+    ) {
+      const { [bundle]: _, ...neededUntil } = record.facts.bundles?.neededUntil ?? {};
+      this.#keep({ neededUntil }).catch(() => undefined);
+    }
+    if (!this.#hasCaughtUp) return;
+    this.#collect();
+    if (this.#digests.size > MAX_KEPT_WITHOUT_SNAPSHOT) this.options.snapshotSoon();
+  }
+
+  get #release(): string {
+    const { bundle, version } = this.context.interpreter.versions;
+    return `${version} ${bundle}`;
+  }
+
+  async #checkOwn(): Promise<void> {
+    const { id, interpreter, machine, notice, record } = this.context;
+    const release = this.#release;
+    const problem = await this.#findProblem();
+    const refusal = problem && `bundle ${machine.bundle} of member ${id} is not activated, because ${problem}`;
+    if (refusal !== undefined && refusal !== this.#reported) notice({ kind: "bundle-refused", message: refusal });
+    this.#reported = refusal;
+    // This bundle has run the program's last entries, and must run them again whichever bundle comes next.
+    if (interpreter.versions.bundle === undefined && record.facts.bundles?.standIn === undefined)
+      this.#keep({ standIn: machine.bundle }).catch(() => undefined);
+    // The next check tries again.
+    const isDurable = await record.durable().then(
+      () => true,
+      () => false,
+    );
+    const before = this.state;
+    if (isDurable) this.#checked = { release, refusal };
+    if (this.state !== before) this.options.onChecked();
+  }
+
+  async #findProblem(): Promise<string | undefined> {
+    const { interpreter, machine } = this.context;
+    const { bundle, version } = interpreter.versions;
+    if (machine.version < version)
+      return `it has version ${machine.version}, and the state has version ${version}: deploy its code with version ${version} or higher`;
+    // A rehearsal checks a higher version.
+    if (machine.version > version || machine.bundle === bundle) return undefined;
+    return this.options.findSchemaGap();
+  }
+
+  /** A restored state and a lone member can do without the active bundle, since their own is about to take its place. */
+  #expectCode(): void {
+    const { id, interpreter, machine, peers } = this.context;
+    const { versions } = interpreter;
+    const missing = versions.describeMissingBundle();
+    const mayWait = versions.bundle === NO_CODE || peers().length === 0;
+    if (missing === undefined || (mayWait && this.refusal === undefined)) return;
+    const hint = versions.bundle === undefined ? "without the option bundle" : "with the active bundle";
+    const message = `the cluster runs ${missing}. Start member ${id} once ${hint}, and only then with bundle ${machine.bundle}`;
+    this.options.onFailure(new Error((mayWait ? this.refusal : undefined) ?? message));
+  }
+
+  /** A bundle that is neither active nor this member's own is needed until the present index at most. */
+  #collect(): void {
+    const { id, interpreter, machine, notice, record } = this.context;
+    const { index, versions } = interpreter;
+    if (!this.#hasCaughtUp || interpreter.isAhead) return;
+    const facts = record.facts.bundles;
+    const inUse = [machine.bundle, versions.bundle ?? facts?.standIn];
+    const base = this.options.oldestBase();
+    const neededUntil: Record<string, number> = {};
+    for (const digest of [...this.#digests].filter((each) => !inUse.includes(each))) {
+      const until = facts?.neededUntil?.[digest] ?? index;
+      if (base < until) neededUntil[digest] = until;
+      else {
+        this.#digests.delete(digest);
+        try {
+          this.options.kept.remove(digest);
+        } catch (error) {
+          notice({
+            kind: "bundle-damaged",
+            message: `member ${id} cannot delete bundle ${digest}: ${reasonOf(error)}`,
+          });
+        }
+      }
+    }
+    const isAdopted = versions.bundle !== undefined;
+    if (
+      JSON.stringify(neededUntil) === JSON.stringify(facts?.neededUntil ?? {}) &&
+      isAdopted === (facts?.isAdopted ?? false)
+    )
+      return;
+    // Each release adds an entry, and a recovery needs none that its snapshots cover.
+    const entries = Object.entries(record.facts.versionEntries ?? {}).filter(([at]) => Number(at) > base);
+    // A write that fails is made up for by the next one.
+    record
+      .update({ bundles: { ...facts, neededUntil, isAdopted }, versionEntries: Object.fromEntries(entries) })
+      .catch(() => undefined);
+  }
+
+  #keep(change: BundleFacts): Promise<void> {
+    const { record } = this.context;
+    return record.update({ bundles: { ...record.facts.bundles, ...change } });
+  }
+}

@@ -1,0 +1,80 @@
+/** Clusters with bundles, on the virtual clock. The world of replicas deploys them under faults. */
+
+import { expect, it } from "vitest";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import type { ReplicaParts } from "../../../../host/replica/parts.js";
+import { Deployment } from "./deployment.js";
+
+function list(bundle: string, version = 1): Machine {
+  const machine = defineMachine({
+    name: "list",
+    version,
+    initial: () => ({ items: [] as string[] }),
+    commands: { add: ({ items }) => void items.push(bundle) },
+    queries: { all: ({ items }) => items.join() },
+  });
+  return { ...machine, bundle } as Machine;
+}
+
+class Bundled extends Deployment {
+  readonly kept = new Map<number, Map<string, Machine>>();
+
+  override open<State, C, Q>(machine: Machine<State, C, Q>, id: number, more: Partial<ReplicaParts> = {}) {
+    const machines = this.kept.get(id) ?? new Map();
+    this.kept.set(id, machines.set(machine.bundle, machine));
+    const bundles = { machines, faults: new Map(), remove: (digest: string) => void machines.delete(digest) };
+    return super.open(machine, id, { bundles, ...more });
+  }
+}
+
+it("a bundle runs once all members have it, also after a roll-out that was overtaken", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.roll(list("b"), 1, 2);
+  await cluster.command(1, "add");
+  expect(cluster.told).toContain("the activation of bundle b waits for member 3");
+  await cluster.roll(list("c"), 1, 2, 3);
+  await cluster.command(1, "add");
+  await cluster.crash(1, 2, 3);
+  await cluster.startAll(list("a"));
+  await cluster.sleep(1000);
+  await cluster.command(1, "add");
+  expect(await cluster.queryAll("all")).toEqual(["a,c,a", "a,c,a", "a,c,a"]);
+  expect(cluster.told).not.toMatch(/differ|previous|activated bundle b/);
+});
+
+it("a lower version is not activated, and its members stay ready", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("b", 2));
+  await cluster.roll(list("a"), 1, 2, 3);
+  await cluster.command(1, "add");
+  expect(await cluster.queryAll("all")).toEqual(["b", "b", "b"]);
+  expect([...cluster.running.values()].map(({ isReady }) => isReady)).toEqual([true, true, true]);
+  expect(cluster.told).toContain("bundle a of member 3 is not activated, because it has version 1");
+});
+
+it("a new member needs the active bundle, and copies what it cannot replay", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.command(1, "add");
+  await cluster.crash(1, 2, 3);
+  await cluster.startAll(list("b"));
+  await cluster.sleep(1000);
+  await cluster.command(1, "add");
+  await expect(cluster.start(list("a"), 4, { contact: 1 })).rejects.toThrow(
+    "runs bundle b, and this member has bundle a",
+  );
+  await cluster.start(list("b"), 5, { contact: 1 });
+  expect(await cluster.queryAll("all")).toEqual(["a,b", "a,b", "a,b", "a,b"]);
+});
+
+it("a member that has lost the active bundle stops, and names it", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.command(1, "add");
+  await cluster.stop(3);
+  cluster.kept.delete(3);
+  await cluster.start(list("b"), 3);
+  await cluster.until(() => cluster.failures.length > 0);
+  expect(String(cluster.failures.splice(0))).toContain("the cluster runs bundle a, which this member lacks");
+});
