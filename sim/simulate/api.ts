@@ -167,6 +167,9 @@ export interface GivenOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers,
   readonly machineFile?: string | URL;
   /** Reads on which no state or result depends, as a warning names them: "Date.now() in startTime". */
   readonly harmlessReads?: readonly string[];
-  /** The machine before an upgrade or an edit. Runs start with it. Default: the one that a typed `.wasm` file carries. */
-  readonly upgradeFrom?: Pick<Machine, "name" | "version"> | undefined;
+  /**
+   * The directory of the deployed bundle, or else the machine before an upgrade or an edit. Runs start with it. Default: the machine that
+   * a typed `.wasm` file carries.
+   */
+  readonly upgradeFrom?: string | URL | Pick<Machine, "name" | "version"> | undefined;
 }

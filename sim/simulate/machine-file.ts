@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { reasonOf } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
+import { resolveBundleStep } from "./bundle-step.js";
 import { readExamples } from "./examples.js";
 import { importModule } from "./import-module.js";
 import { checkSimulation, type Simulation, TEST_FIELDS } from "./options.js";
@@ -39,7 +40,8 @@ export async function loadSimulation(
     const options = Object.fromEntries(
       TEST_FIELDS.flatMap((name) => (exported[name] === undefined ? [] : [[name, exported[name]]])),
     );
-    const simulation = checkSimulation(exported["machine"] as Machine, { ...options, ...overrides } as SimulateOptions);
+    const given = { ...options, ...overrides } as SimulateOptions;
+    const simulation = checkSimulation(...(await resolveBundleStep(exported["machine"] as Machine, given)));
     readExamples(simulation);
     return { ...simulation, machineFile: { url, isImplied: true } };
   } catch (error) {

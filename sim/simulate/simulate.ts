@@ -5,6 +5,7 @@ import { warn } from "../../host/base/warning.js";
 import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { GivenOptions, SimulateOptions } from "./api.js";
+import { resolveBundleStep } from "./bundle-step.js";
 import { warningsOf } from "./checks/warnings.js";
 import { AIMS, seedOfRun } from "./cluster/focus.js";
 import { realTime } from "./environment/real-time.js";
@@ -52,8 +53,8 @@ export async function simulate<State, C, Q, Outside = undefined, Caller = unknow
   machine: Machine<State, C, Q, Caller>,
   options: GivenOptions<NoInfer<State>, NoInfer<C>, NoInfer<Q>, Outside, NoInfer<Caller>> = {},
 ): Promise<SimulationSummary> {
-  const untyped = options as unknown as SimulateOptions;
-  const simulation = checkSimulation(machine as Machine, untyped);
+  const [tested, untyped] = await resolveBundleStep(machine as Machine, options as unknown as SimulateOptions);
+  const simulation = checkSimulation(tested, untyped);
   const summary = emptySummary(simulation.machine.commands);
   let failure = await findFailure(simulation, untyped, summary);
   if (failure === undefined) {

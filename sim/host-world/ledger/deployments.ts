@@ -129,12 +129,22 @@ export class Deployments {
     for (const host of world.members) host.code = undefined;
   }
 
-  async #roll(hosts: readonly LedgerHost[], code: LedgerCode | undefined): Promise<void> {
-    for (const host of hosts) {
-      host.code = code;
-      if (host.up === undefined || this.random.oneIn(4)) host.end("kill");
-      else host.stop();
-      while (host.up === undefined) await this.world.sleep(POLL_MS);
-    }
+  #roll(hosts: readonly LedgerHost[], code: LedgerCode | undefined): Promise<void> {
+    return roll(this.world, this.random, hosts, code);
+  }
+}
+
+/** Restarts members one after the other. Without `code`, they get the world's. */
+export async function roll(
+  world: LedgerContext,
+  random: Rng,
+  hosts: readonly LedgerHost[],
+  code: LedgerCode | undefined,
+): Promise<void> {
+  for (const host of hosts) {
+    host.code = code;
+    if (host.up === undefined || random.oneIn(4)) host.end("kill");
+    else host.stop();
+    while (host.up === undefined) await world.sleep(POLL_MS);
   }
 }

@@ -1,11 +1,13 @@
 /** A machine that runs the ledger, with the settings that its operator has given it. */
 
 import type { CoreModule } from "../../../host/core/module.js";
+import type { Machine } from "../../../host/machine/machine.js";
 import { ForeignMajorityError } from "../../../host/member/restore-guard.js";
 import { LostDataError } from "../../../host/member/roster.js";
 import type { Member } from "../../../host/replica/cluster/membership.js";
 import { StoreAheadError } from "../../../host/replica/cluster/store-position.js";
 import type { BackupContents, ReplicaParts } from "../../../host/replica/parts.js";
+import type { KeptBundles } from "../../../host/replica/state/bundles.js";
 import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { Incarnation } from "../kernel/incarnation.js";
@@ -13,7 +15,15 @@ import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program, ReplicaContext } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
 import type { History } from "./history.js";
-import { type Drift, durableLedger, type Ledger, type LedgerCode, type LedgerFile, plainLedger } from "./machine.js";
+import {
+  type Drift,
+  digestOf,
+  durableLedger,
+  type Ledger,
+  type LedgerCode,
+  type LedgerFile,
+  plainLedger,
+} from "./machine.js";
 import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
@@ -56,6 +66,9 @@ export class LedgerHost extends ReplicaHost {
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
   #file: LedgerFile = { index: 0, items: [] };
+  /** The bundles with which it has been started, by digest; undefined for those that it has deleted. */
+  readonly #kept = new Map<string, LedgerCode | undefined>();
+  #bundles: KeptBundles | undefined;
 
   get history(): History {
     return this.formerHistory ?? this.world.history;
@@ -63,21 +76,18 @@ export class LedgerHost extends ReplicaHost {
 
   program({ isAlive }: MemberProcess): Program {
     const { history, id, world } = this;
-    const code = {
-      ...(this.code ?? world.code),
-      hasTimer: world.settings.replicas.isApplication === true,
-      hasCallers: world.settings.replicas.hasCarelessCaller === true,
-      drifts: this.drifts,
-      isEdited: (index: number) => index === this.#editedIndex,
-      onSlowMigration: (runs: number) => {
-        if (!isAlive()) return;
-        if (runs > 2 && !code.isMigrationFlaky)
-          world.violate("migrations", `member ${id} repeats a rehearsal that it has passed`);
-        this.pause(world.queue.now + (2 + 2 * (id % 3)) * world.settings.capacity.electionTimeout * MICROSECONDS);
-      },
+    const own = this.code ?? world.code;
+    const digest = digestOf(own);
+    if (digest !== undefined) this.#kept.set(digest, own);
+    const machines = new Map<string, Machine>();
+    for (const [each, code] of this.#kept) if (code !== undefined) machines.set(each, this.#machineOf(code, isAlive));
+    const remove = (each: string) => {
+      if (isAlive()) this.#kept.set(each, undefined);
+      world.probe("bundles deleted");
     };
+    this.#bundles = digest === undefined ? undefined : { machines, faults: new Map(), remove };
     return {
-      machine: world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code),
+      machine: this.#machineOf(own, isAlive),
       observer: {
         replaced: (_, state) => {
           if (isAlive()) this.drift = (state as Ledger).drift ?? 0;
@@ -93,9 +103,30 @@ export class LedgerHost extends ReplicaHost {
     };
   }
 
+  #machineOf(release: LedgerCode, isAlive: () => boolean): Machine {
+    const { id, world } = this;
+    const code = {
+      ...release,
+      hasTimer: world.settings.replicas.isApplication === true,
+      hasCallers: world.settings.replicas.hasCarelessCaller === true,
+      drifts: this.drifts,
+      isEdited: (index: number) => index === this.#editedIndex,
+      onSlowMigration: (runs: number) => {
+        if (!isAlive()) return;
+        if (runs > 2 && !code.isMigrationFlaky)
+          world.violate("migrations", `member ${id} repeats a rehearsal that it has passed`);
+        this.pause(world.queue.now + (2 + 2 * (id % 3)) * world.settings.capacity.electionTimeout * MICROSECONDS);
+      },
+    };
+    const machine = world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code);
+    const bundle = digestOf(code);
+    return bundle === undefined ? machine : { ...machine, bundle };
+  }
+
   /** Kills the process, and removes all files. */
   wipe(): void {
     this.end("kill");
+    this.#kept.clear();
     for (const name of [...this.volume.names.keys()]) this.volume.changeName({ remove: name });
     this.volume.settle();
     this.#file = { index: 0, items: [] };
@@ -119,8 +150,14 @@ export class LedgerHost extends ReplicaHost {
       const others = world.members.filter((host) => host !== this);
       return memberOf(others.find(({ up }) => up !== undefined) ?? others[0] ?? this);
     };
+    // The state of a peer would hide that.
+    parts.events?.on("notice", ({ kind, message }) => {
+      const isDeleted = [...this.#kept].some(([digest, code]) => code === undefined && message.includes(digest));
+      if (kind === "state-needed" && isDeleted && incarnation.alive) world.violate("kept bundles", message);
+    });
     return {
       ...parts,
+      bundles: this.#bundles,
       ...(listed === undefined && { join: { address, contact } }),
       restore: backup && (() => backup),
       core: world.core,

@@ -40,6 +40,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
       (process) => this.#programOf(process),
       script,
     );
+    if (settings.replicas.bundles === "founded") this.code = { version: 1, style: 1 };
     for (const host of this.hosts) host.listed = this.hosts.map(memberOf);
   }
 

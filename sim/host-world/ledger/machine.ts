@@ -51,12 +51,19 @@ export interface LedgerCode {
   readonly wrongFrom?: number | undefined;
   /** It has the command `added`, which does what `append` does. */
   readonly hasAdded?: boolean;
+  /** Set for a bundle. Each length that it returns has this many leading zeros. */
+  readonly style?: number;
   readonly hasTimer?: boolean;
   readonly drifts?: readonly Drift[];
   /** It declares `caller`, and has {@link REFUSE}. */
   readonly hasCallers?: boolean;
   /** Whether the command at an index has another result than with other releases. */
   isEdited?(index: number): boolean;
+}
+
+/** The digest of a release; undefined if it is no bundle. */
+export function digestOf({ hasAdded, isMigrationBroken, style, version }: LedgerCode): string | undefined {
+  return style === undefined ? undefined : `v${version}s${style}${hasAdded ? "a" : ""}${isMigrationBroken ? "b" : ""}.`;
 }
 
 /** Copies its input into an error, as applications do. */
@@ -79,7 +86,8 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
     const length = ledger.items.push(item) * (isEdited?.(index) ? -1 : 1);
     const drift = code.drifts?.find(({ first, last }) => first <= index && index <= last);
     if (drift !== undefined) ledger.drift = (ledger.drift ?? 0) + index;
-    return drift?.changesOutcomes || index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY) ? `${length}` : length;
+    const isWrong = drift?.changesOutcomes || index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY);
+    return isWrong ? `${length}` : code.style ? `${"0".repeat(code.style)}${length}` : length;
   };
   const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
     append(ledger, -1 - ledger.items.length, context);

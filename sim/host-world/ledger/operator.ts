@@ -6,6 +6,7 @@ import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
 import { Mount } from "../disk/mount.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
+import { BundleDeployments } from "./bundle-deployments.js";
 import { Deployments } from "./deployments.js";
 import { Disasters, takeBackup } from "./disasters.js";
 import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
@@ -101,7 +102,12 @@ export class LedgerOperator extends ReplicaOperator {
   }
 
   deploy(): void {
-    this.#run("a deployment", (random) => new Deployments(this.world, random).runAny(this.#pick(random)));
+    const { world } = this;
+    this.#run("a deployment", (random) =>
+      world.settings.replicas.bundles === undefined
+        ? new Deployments(world, random).runAny(this.#pick(random))
+        : new BundleDeployments(world, random).runAny(),
+    );
   }
 
   skip(): void {

@@ -14,6 +14,8 @@ export interface ReplicaScenario {
   readonly keyBytes?: number;
   /** See careless-caller.ts. */
   readonly hasCarelessCaller?: boolean;
+  /** Whether its deployments are bundles: from the founding on, or from the first deployment. */
+  readonly bundles?: "founded" | "adopted" | undefined;
 }
 
 export interface LedgerSettings extends WorldSettings {
@@ -61,5 +63,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   const hasCarelessCaller = random.oneIn(4);
   if (random.oneIn(4)) faults.set("skip", 3);
   if (random.oneIn(4)) faults.set("split", 10);
-  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller } };
+  const bundles = pick([undefined, undefined, undefined, undefined, "founded", "adopted"] as const);
+  if (bundles !== undefined) faults.set("deploy", pick([10, 30]));
+  return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller, ...(bundles && { bundles }) } };
 }

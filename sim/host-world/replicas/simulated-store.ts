@@ -1,6 +1,13 @@
 /** A durable machine's store in a simulated process. Each call is real work, and none reaches the store after a crash. */
 
-import { type Digest, type Durability, isPromise, type StateStore, type Undo } from "../../../host/machine/machine.js";
+import {
+  type Digest,
+  type Durability,
+  isPromise,
+  type Machine,
+  type StateStore,
+  type Undo,
+} from "../../../host/machine/machine.js";
 import type { RealWork } from "./real-work.js";
 
 export interface StoreContext {
@@ -70,6 +77,10 @@ export class SimulatedStore implements StateStore {
   async rehearse(migrate: (state: unknown) => unknown): Promise<Undo | undefined> {
     const undo = await this.#call(() => this.inner.rehearse?.(migrate));
     return undo && (() => this.#call(undo));
+  }
+
+  async reopen(machine: Machine): Promise<void> {
+    await this.#call(() => this.inner.reopen?.(machine));
   }
 
   async *#read(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -42,8 +42,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-restore-keeps-the-identity",
     rule: "A restored cluster has a new identity.",
     file: "host/replica/operations/restore.ts",
-    text: "}), identity };",
-    instead: "}), unused: identity };",
+    text: "machine), identity };",
+    instead: "machine), unused: identity };",
     ...FOUND_BY_REPLICAS,
   },
   {
@@ -165,6 +165,22 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     file: "host/replica/state/versions.ts",
     text: "if (!this.isMigratedEarly)",
     instead: "if (this.isMigratedEarly) return { ...this.active, stateVersion: this.#machine.version }; else",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-runs-its-own-bundle",
+    rule: "An entry runs with the bundle that was active at its index.",
+    file: "host/replica/state/versions.ts",
+    text: "const digest = bundle ?? this.#bundles?.standIn;",
+    instead: "const digest = bundle === NO_CODE ? bundle : this.#own.bundle;",
+    ...FOUND_BY_REPLICAS,
+  },
+  {
+    name: "replica-deletes-a-bundle-too-early",
+    rule: "A member keeps each bundle that its log and snapshots need.",
+    file: "host/replica/upgrades/bundle-guard.ts",
+    text: "if (base < until)",
+    instead: "if (base < 0)",
     ...FOUND_BY_REPLICAS,
   },
   {

@@ -50,12 +50,25 @@ describe("a world of replicas", () => {
   ])("survives the fault %s", async (fault, probes) => {
     const missed = new Set(probes);
     for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
+      const swarm = drawReplicaSwarm(seed);
       const result = await runHostWorld({
-        ...drawReplicaSwarm(seed),
+        ...swarm,
+        replicas: { ...swarm.replicas, bundles: undefined },
         nodes: 3,
         steps: 3000,
         faults: parseHostFaults(fault),
       });
+      expect(result.detail, `seed ${seed}`).toBeNull();
+      for (const probe of Object.keys(result.probes)) missed.delete(probe);
+    }
+    expect([...missed]).toEqual([]);
+  });
+
+  it.each(["founded", "adopted"] as const)("deploys bundles (%s)", async (bundles) => {
+    const missed = new Set(["bundles activated", "bundles deleted", "roll-outs abandoned", "roll-outs overtaken"]);
+    for (let seed = 1; (missed.size > 0 || seed <= 4) && seed <= 40; seed++) {
+      const [replicas, faults] = [{ isDurable: seed % 2 === 0, bundles }, parseHostFaults("deploy:30,kill,snapshot")];
+      const result = await runHostWorld({ ...drawReplicaSwarm(seed), nodes: 3, steps: 8000, faults, replicas });
       expect(result.detail, `seed ${seed}`).toBeNull();
       for (const probe of Object.keys(result.probes)) missed.delete(probe);
     }

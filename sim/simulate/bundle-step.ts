@@ -1,0 +1,36 @@
+/** `upgradeFrom` with the directory of a deployed bundle. An upgraded member keeps that bundle's code, exactly as a program keeps its `previous`. */
+
+import { fileURLToPath } from "node:url";
+import { reasonOf } from "../../host/base/fs-errors.js";
+import { loadBundle } from "../../host/machine/bundle/load.js";
+import { expectMachine, type Machine } from "../../host/machine/machine.js";
+
+/**
+ * @returns the machine and the options of the same upgrade without bundles
+ * @throws {RangeError} if real members would not activate the machine
+ */
+export async function resolveBundleStep<Options extends { readonly upgradeFrom?: unknown }>(
+  machine: Machine,
+  options: Options,
+): Promise<[Machine, Options]> {
+  const given = options?.upgradeFrom;
+  if (typeof given !== "string" && !(given instanceof URL)) return [machine, options];
+  expectMachine("the first argument of simulate", machine);
+  const { name, version } = machine;
+  const directory = given instanceof URL ? fileURLToPath(given) : given;
+  const { bundle: _, ...previous } = await loadBundle(directory, { application: directory, name }).catch(
+    (cause: unknown) => {
+      throw new RangeError(
+        `upgradeFrom is no usable bundle: ${reasonOf(cause)}. Give a directory that metalraft bundle has built`,
+        { cause },
+      );
+    },
+  );
+  // Other code under the same version takes the state as it is.
+  const { migrate: __, ...edited } = machine;
+  const next = version === previous.version ? { ...edited, version: version + 1 } : machine;
+  return [
+    { ...next, previous },
+    { ...options, upgradeFrom: previous },
+  ];
+}
