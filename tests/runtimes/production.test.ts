@@ -60,6 +60,7 @@ it("one process grows to three, which nginx reaches throughout quick rolling res
   };
   reader.write("machine.mjs", compiled("bank", "machine"));
   reader.write("server.mjs", await reader.localized(block("process.env")));
+  await reader.type(block("metalraft bundle"));
   const stopSingle = await start(1, "");
   await reader.type(`curl --fail 127.0.0.1:3000/api/v1/commands/transfer -d '${PAYMENT}'`);
   expect(await stopSingle("SIGINT")).toBe(0);

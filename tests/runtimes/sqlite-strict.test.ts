@@ -24,8 +24,8 @@ it("the guide's machine takes the guide's migration, unless that leaves out a co
   const source = `
     import Database from "better-sqlite3";
     import { defineDurableMachine, sqliteStore, startReplica } from "metalraft";
-    ${snippet("changing-machines", "strict: true")}
-    ${snippet("changing-machines", "new_users")}
+    ${snippet("reference/changing/migrations", "strict: true")}
+    ${snippet("reference/changing/migrations", "new_users")}
     const next = (columns) => defineDurableMachine({
       name: "shop", ...sqliteStore((file) => new Database(file)), strict: true, version: 2, migrate, commands: shop.commands,
       initial: (db) => db.exec("CREATE TABLE users " + columns),

@@ -1,19 +1,17 @@
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import Database from "better-sqlite3";
 import { drizzle } from "drizzle-orm/better-sqlite3";
 import { migrate } from "drizzle-orm/better-sqlite3/migrator";
 import { defineDurableMachine, sqliteStore } from "metalraft";
+import journal from "./migrations/meta/_journal.json" with { type: "json" };
 import { lots } from "./schema.ts";
-// A copy of the deployed version, with its schema and its migrations. It is never edited.
-import { auction as previous } from "./v1/machine.ts";
 
-// Relative to this file, so that a frozen copy finds its own migrations.
-const migrationsFolder = fileURLToPath(new URL("migrations", import.meta.url));
+const migrationsFolder = join(fileURLToPath(import.meta.url), "../migrations");
 
 export const auction = defineDurableMachine({
   name: "auction",
-  version: 2,
-  previous,
+  version: journal.entries.length,
   ...sqliteStore((file) => new Database(file)),
   atomic: true,
   strict: true,

@@ -14,6 +14,7 @@ const replica = await startReplica(bank, {
   address: peers[ordinal],
   listen: LISTEN,
   data: DATA,
+  bundle: "dist/machine",
   tls: TLS,
 });
 const served = await serveReplica(replica, { listen: HTTP, adminToken: ADMIN_TOKEN });

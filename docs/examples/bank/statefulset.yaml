@@ -1,4 +1,5 @@
-# Three replicas of the bank. It needs an image that runs pod.ts, and a token:
+# Three replicas of the bank. It needs an image with pod.ts and the machine's bundle, and a token:
+#   npx metalraft bundle machine.ts --out dist/machine
 #   kubectl create secret generic bank --from-literal=admin-token="$(openssl rand -hex 24)"
 apiVersion: apps/v1
 kind: StatefulSet

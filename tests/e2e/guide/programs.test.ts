@@ -59,16 +59,32 @@ test("previous.md: an upgrade, member by member", async () => {
     }
     console.log(await replicas[0].commands.collectFees(), await pay(), replicas[0].version);
     await Promise.all(replicas.map((replica) => replica.stop()));`;
-  const printed = await new Reader().run(START, BANK, before, snippet("reference/previous", "bankV2"), upgrade);
+  const printed = await new Reader().run(START, BANK, before, snippet("reference/changing/previous", "bankV2"), upgrade);
   expect(printed).toBe("true 1\ntrue 1\ntrue 1\n0 1 2");
 });
 
-test("changing-machines.md: edited code goes on from the state after a signal", async () => {
+test("changing-machines.md: a new version, and the simulation of its release", async () => {
+  const reader = new Reader();
+  const commands = `import { defineMachine } from "metalraft";
+    const [transfer, collectFees] = [(state) => (state.fees += 1), (state) => state.fees];`;
+  const first =
+    'export default defineMachine({ name: "bank", initial: () => ({ accounts: new Map() }), commands: { transfer() {} } });';
+  reader.write("machine.mjs", commands + first);
+  await reader.type("npx metalraft bundle machine.mjs --out deployed/machine");
+  const checks =
+    "{ runs: 2, generate: { transfer: () => 1 }, invariants: { fees: ({ fees }) => fees >= 0 }, upgradeFrom";
+  const simulation = `import { simulate } from "metalraft/sim"; ${snippet("changing-machines", "upgradeFrom").replace("{ upgradeFrom", checks)}`;
+  const bank = snippet("changing-machines", "fees: 0");
+  await reader.run(commands, bank, simulation);
+  await expect(reader.run(commands, bank.replace("version: 2,", ""), simulation)).rejects.toThrow('invariant "fees"');
+});
+
+test("previous.md: edited code goes on from the state after a signal", async () => {
   const program = (step: number, signal: string) => `
     import { defineMachine, startReplica } from "metalraft";
     const commands = { add: (state) => (state.count += ${step}) };
     const replica = await startReplica(defineMachine({ name: "c", initial: () => ({ count: 0 }), commands }), { data: "data" });
-    ${snippet("changing-machines", "SIGTERM")}
+    ${snippet("reference/changing/previous", "SIGTERM")}
     console.log(await replica.commands.add());
     process.kill(process.pid, "${signal}");`;
   const reader = new Reader();

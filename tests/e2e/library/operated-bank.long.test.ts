@@ -81,9 +81,13 @@ it("the bank is backed up, moves, loses two members, is recovered, and keeps all
   makeProject({}, bank.directory);
   writeFileSync(path("machine.mjs"), compiled("bank", "machine"));
   writeFileSync(path("pod.mjs"), compiled("bank", "pod") + TELLER);
+  expect(await runCli(["bundle", "machine.mjs", "--out", "dist/machine"], { cwd: bank.directory })).toMatchObject({
+    code: 0,
+  });
   await bank.drawPorts();
   await bank.start(IDS);
   expect(await bank.pay(1, 100)).toBe("900 100");
+  expect(await bank.command(1, "status")).toMatch(/bundle (\w+) is active, with version 1\nnode 1 has bundle \1\n/);
   await bank.command(2, "backup", path("bank.backup"));
 
   expect(await bank.stop(IDS, "SIGTERM")).toMatchObject(IDS.map(() => ({ code: 0 })));
