@@ -10,7 +10,8 @@ import { Auction } from "./auction.js";
 import { run } from "./programs.js";
 
 /** The flags of the reference's command. */
-const FREEZE = /^npx esbuild (.*) &&/.exec(snippet("reference/changing/previous", "npx esbuild"))?.[1]?.split(" ") ?? [];
+const FREEZE =
+  /^npx esbuild (.*) &&/.exec(snippet("reference/changing/previous", "npx esbuild"))?.[1]?.split(" ") ?? [];
 
 it("three processes gain a column one by one, after three mistakes have been stopped", async () => {
   const cluster = await Auction.create();

@@ -59,7 +59,13 @@ test("previous.md: an upgrade, member by member", async () => {
     }
     console.log(await replicas[0].commands.collectFees(), await pay(), replicas[0].version);
     await Promise.all(replicas.map((replica) => replica.stop()));`;
-  const printed = await new Reader().run(START, BANK, before, snippet("reference/changing/previous", "bankV2"), upgrade);
+  const printed = await new Reader().run(
+    START,
+    BANK,
+    before,
+    snippet("reference/changing/previous", "bankV2"),
+    upgrade,
+  );
   expect(printed).toBe("true 1\ntrue 1\ntrue 1\n0 1 2");
 });
 
