@@ -1,25 +1,28 @@
-/** The machines of `npm run bench -- --simulate`, with default options. */
+/** The machines of `npm run bench -- --simulate`. */
 
 import { expect, it } from "vitest";
 import { defineDurableMachine, sqliteStore } from "../../host/index.js";
 import { simulate } from "../../sim/index.js";
-import { change, openDatabase, refuse } from "../bench/simulate/bugs/define.js";
+import { change, openDatabase, refuse, type Subject } from "../bench/simulate/bugs/define.js";
 import { IN_MEMORY } from "../bench/simulate/bugs/in-memory.js";
 import { IN_SQLITE } from "../bench/simulate/bugs/in-sqlite.js";
 
-it.each(Object.entries({ ...IN_MEMORY, ...IN_SQLITE }))(
-  "%s: the bug is found, and its twin passes",
-  async (_, make) => {
-    const run = (hasBug: boolean, options: object) => {
-      const { holds, machine } = make(hasBug);
-      return simulate(machine, { invariants: { holds }, ...options });
-    };
-    // Further runs make the search long enough on a slow computer.
-    await expect(run(true, { runs: 20 })).rejects.toMatchObject({ rule: 'invariant "holds"' });
-    await run(false, {});
-  },
-  300_000,
-);
+const TWINS = Object.entries({ ...IN_MEMORY, ...IN_SQLITE });
+/** It needs one token in use for 12 hours, without a gap of 30 minutes. */
+const OUT_OF_REACH = "endless session";
+
+function run({ holds, machine }: Subject, options: { runs?: number } = {}) {
+  return simulate(machine, { invariants: { holds }, ...options });
+}
+
+it.each(TWINS.filter(([name]) => name !== OUT_OF_REACH))("%s: the bug is found", async (_, make) => {
+  // Further runs make the search long enough on a slow computer.
+  await expect(run(make(true), { runs: 20 })).rejects.toMatchObject({ rule: 'invariant "holds"' });
+});
+
+it.each(TWINS)("%s: the repaired twin passes", async (_, make) => {
+  expect((await run(make(false))).soloCommands).toBeGreaterThan(0);
+});
 
 it.each([true, false])("solo runs keep SQLite in memory, or else in files (memory allowed: %s)", async (isAllowed) => {
   let inMemory = 0;
