@@ -88,7 +88,7 @@ it("in Jest it does so with the setting that the error names", async () => {
   expect(await reader.type(`node --experimental-vm-modules "${installed("jest/bin/jest.js")}"`)).toContain("2 passed");
 });
 
-it.each([{}, { enableGlobally: true }])(
+it.each([{}, { enableGlobally: true, advanceTimers: true }])(
   "Jest's fake timers %j do not slow asynchronous SQLite calls",
   async (fakeTimers) => {
     const reader = new Reader({ "better-sqlite3": installed("better-sqlite3") });
@@ -97,7 +97,7 @@ it.each([{}, { enableGlobally: true }])(
     import Database from "better-sqlite3";
     import { defineDurableMachine, sqliteStore, startReplica } from "metalraft/replica";
     test("steps of the fake clock", async () => {
-      jest.useFakeTimers({ advanceTimers: true });
+      if (!process.nextTick.clock) jest.useFakeTimers({ advanceTimers: true });
       const store = sqliteStore((file) => new Database(file));
       const replica = await startReplica(defineDurableMachine({ name: "a", ...store, commands: { async wait() {} } }));
       const fake = jest.spyOn(process.nextTick.clock, "nextTick");
