@@ -35,15 +35,15 @@ async function inSqlite() {
   });
 }
 
-// The library would silently do without the native checksum.
-createRequire(import.meta.url)("./node_modules/metalraft/node_modules/@node-rs/crc32");
+// The library would silently do without the native checksum. Wine 8 lacks a DLL that it needs.
+if (process.platform !== "win32") createRequire(import.meta.url)("@node-rs/crc32");
 const replica = await startReplica(driver === undefined ? inMemory() : await inSqlite(), {
   id: Number(id),
   members: JSON.parse(members),
   data: `data/${id}`,
-  // A member that was down soon needs a snapshot.
+  // A member that was down soon needs a snapshot. Emulated members, which have no SQLite, answer slowly.
   snapshot: { entries: 16 },
-  capacity: { keepEntries: 0 },
+  capacity: { keepEntries: 0, electionTimeout: driver === undefined ? 5000 : 1000 },
 });
 await serveReplica(replica, { listen: `127.0.0.1:${port}`, calls: true });
 console.error(`serving on ${process.platform} ${process.arch}`);

@@ -65,7 +65,7 @@ test(`three members with SQLite keep every acknowledged command over ${CUTS} pow
   for (let cut = 0; cut < CUTS; cut++) {
     const stop = new AbortController();
     const writers = Promise.allSettled(
-      [...ALL, ...ALL].map((id) => cluster.write(id, Number.POSITIVE_INFINITY, stop.signal)),
+      [...ALL, ...ALL].map((id) => cluster.write(id, Number.POSITIVE_INFINITY, 1, stop.signal)),
     );
     const goal = cluster.acknowledged.length + 10 + 7 * cut;
     await eventually("acknowledged commands", () => cluster.acknowledged.length >= goal || undefined);

@@ -2,9 +2,9 @@
 
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NATIVE_MODULES, WINDOWS_NODE, WINE_PREFIX } from "../../../host/tools/testing/systems.mjs";
+import { WINDOWS_NODE, WINE_PREFIX } from "../../../host/tools/testing/systems.mjs";
 import { ROOT } from "../../support/processes/example.js";
 import { snippet } from "../guide/snippets.js";
 import { ALL, ListCluster } from "./list-cluster.js";
@@ -17,7 +17,8 @@ const env = {
   // No downloads of .NET or a browser, and no entries in the desktop's menu.
   WINEDLLOVERRIDES: "mscoree,mshtml=;winemenubuilder.exe=d",
   LC_ALL: "C.UTF-8",
-  NODE_PATH: onWindows(NATIVE_MODULES.wine),
+  WINEPATH: onWindows(dirname(WINDOWS_NODE)),
+  NODE_PATH: "",
   NODE_EXTRA_CA_CERTS: "",
 };
 /** Wine 8 lacks TCP_KEEPALIVE, so that a connection with keep-alive fails. */
@@ -32,10 +33,7 @@ const METALRAFT = "node_modules\\metalraft\\dist\\host\\cli\\main.js";
 
 /** Runs a line in cmd.exe, and expects it to succeed. */
 function cmd({ project }: ListCluster, line: string): string {
-  writeFileSync(
-    join(project, "line.cmd"),
-    `@chcp 65001\r\n@${line.replace(/^node/, `"${onWindows(WINDOWS_NODE)}"`)}\r\n`,
-  );
+  writeFileSync(join(project, "line.cmd"), `@${line}\r\n`);
   const options = { cwd: project, env: { ...process.env, ...env }, stdio: "ignore" } as const;
   const { status } = spawnSync("sh", ["-c", "wine cmd /c line.cmd >line.log 2>&1"], options);
   const output = readFileSync(join(project, "line.log"), "utf8");
