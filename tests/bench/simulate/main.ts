@@ -2,9 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { MachineFailure, simulate } from "../../../sim/index.js";
-import { SQLITE_DRIVER } from "../programs.js";
 import { bank } from "./bank.js";
-import type { Subject, Twins } from "./bugs/define.js";
+import { SQLITE_DRIVER, type Subject, type Twins } from "./bugs/define.js";
 import { IN_MEMORY } from "./bugs/in-memory.js";
 import { IN_SQLITE } from "./bugs/in-sqlite.js";
 import { plainLoop } from "./plain-loop.js";

@@ -1,9 +1,12 @@
 /** A short way to write the machines of this directory. Each has one bug, and a repaired twin. */
 
 import { createRequire } from "node:module";
+import { resolve } from "node:path";
 import * as v from "valibot";
 import { defineDurableMachine, defineMachine, type Machine, sqliteStore } from "../../../../host/index.js";
-import { SQLITE_DRIVER } from "../../programs.js";
+
+/** From the working directory, because tests load this file as a source, and the benchmark from dist/. */
+export const SQLITE_DRIVER = resolve("build/runtimes/node_modules/better-sqlite3");
 
 export interface Subject {
   readonly machine: Machine;
