@@ -180,8 +180,8 @@ export class ProgramGuards {
 
   activated(before: MachineVersion, index: number): void {
     if (before.version > 0 && index > this.#replayEnd) this.upgrades.reportActivation(before, index);
-    if (before.version > 0 && before.version < this.#context.interpreter.versions.version)
-      this.stateChecks.checkFields();
+    const { bundle, version } = this.#context.interpreter.versions;
+    if (before.version > 0 && (before.version < version || before.bundle !== bundle)) this.stateChecks.checkFields();
     this.previous.noteActivation(index);
     this.bundles?.activated();
     void this.schema.check();

@@ -13,8 +13,8 @@ import { Platforms } from "./platforms.js";
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;
 const HINT =
-  `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit with a higher ` +
-  "version and previous";
+  `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit as a ` +
+  "bundle, or with a higher version and previous";
 
 export interface CodeStatus {
   /** Of the machine that runs. */
@@ -184,6 +184,8 @@ export class EditDetector {
     const platforms = this.platforms.explain();
     if (platforms !== undefined)
       return `${platforms}, which can change the results of arithmetic and of SQL.${except} Give all members the same platform and program, and ${RESYNC_HINT}`;
+    if (interpreter.versions.bundle !== undefined)
+      return `all members run the same bundle, so a command is not deterministic, a package outside the bundle differs, or a state is damaged.${except} Correct that, and ${RESYNC_HINT}`;
     if (this.#reported.size > 0)
       return `the programs differ, unless a command is not deterministic or a state is damaged. ${HINT}`;
     return `if the programs differ, go back to the earlier one.${except} Then ${RESYNC_HINT}`;

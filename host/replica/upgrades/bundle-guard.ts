@@ -11,7 +11,7 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import type { Machine } from "../../machine/machine.js";
-import type { BundleFacts } from "../../member/directory/replica-record.js";
+import type { BundleFacts, Facts } from "../../member/directory/replica-record.js";
 import type { ProgramContext } from "../context.js";
 import type { ReplicaParts } from "../parts.js";
 import { type BundleCode, type BundleState, bundleNeededError, type KeptBundles, NO_CODE } from "../state/bundles.js";
@@ -108,14 +108,9 @@ export class BundleGuard {
   /** Call this when an activation has been applied. */
   activated(): void {
     const { interpreter, record } = this.context;
-    const { bundle } = interpreter.versions;
-    if (
-      bundle !== undefined &&
-      (record.facts.bundles?.neededUntil?.[bundle] ?? Number.POSITIVE_INFINITY) <= interpreter.index
-    ) {
-      const { [bundle]: _, ...neededUntil } = record.facts.bundles?.neededUntil ?? {};
-      this.#keep({ neededUntil }).catch(() => undefined);
-    }
+    const { [interpreter.versions.bundle ?? NO_CODE]: until, ...neededUntil } = record.facts.bundles?.neededUntil ?? {};
+    // The leader had proposed it before this member was restarted with another one.
+    if (until !== undefined && until <= interpreter.index) this.#keep({ neededUntil });
     if (!this.#hasCaughtUp) return;
     this.#collect();
     if (this.#digests.size > MAX_KEPT_WITHOUT_SNAPSHOT) this.options.snapshotSoon();
@@ -135,7 +130,7 @@ export class BundleGuard {
     this.#reported = refusal;
     // This bundle has run the program's last entries, and must run them again whichever bundle comes next.
     if (interpreter.versions.bundle === undefined && record.facts.bundles?.standIn === undefined)
-      this.#keep({ standIn: machine.bundle }).catch(() => undefined);
+      this.#keep({ standIn: machine.bundle });
     // The next check tries again.
     const isDurable = await record.durable().then(
       () => true,
@@ -170,44 +165,38 @@ export class BundleGuard {
 
   /** A bundle that is neither active nor this member's own is needed until the present index at most. */
   #collect(): void {
-    const { id, interpreter, machine, notice, record } = this.context;
+    const { interpreter, machine, record } = this.context;
     const { index, versions } = interpreter;
-    if (!this.#hasCaughtUp || interpreter.isAhead) return;
-    const facts = record.facts.bundles;
-    const inUse = [machine.bundle, versions.bundle ?? facts?.standIn];
+    if (interpreter.isAhead) return;
+    const { isAdopted = false, neededUntil: before = {}, standIn } = record.facts.bundles ?? {};
+    const inUse = [machine.bundle, versions.bundle ?? standIn];
     const base = this.options.oldestBase();
     const neededUntil: Record<string, number> = {};
     for (const digest of [...this.#digests].filter((each) => !inUse.includes(each))) {
-      const until = facts?.neededUntil?.[digest] ?? index;
+      const until = before[digest] ?? index;
       if (base < until) neededUntil[digest] = until;
-      else {
-        this.#digests.delete(digest);
-        try {
-          this.options.kept.remove(digest);
-        } catch (error) {
-          notice({
-            kind: "bundle-damaged",
-            message: `member ${id} cannot delete bundle ${digest}: ${reasonOf(error)}`,
-          });
-        }
-      }
+      else this.#delete(digest);
     }
-    const isAdopted = versions.bundle !== undefined;
-    if (
-      JSON.stringify(neededUntil) === JSON.stringify(facts?.neededUntil ?? {}) &&
-      isAdopted === (facts?.isAdopted ?? false)
-    )
-      return;
+    if (!isAdopted && versions.bundle !== undefined) this.#keep({ isAdopted: true });
+    if (JSON.stringify(neededUntil) === JSON.stringify(before)) return;
     // Each release adds an entry, and a recovery needs none that its snapshots cover.
     const entries = Object.entries(record.facts.versionEntries ?? {}).filter(([at]) => Number(at) > base);
-    // A write that fails is made up for by the next one.
-    record
-      .update({ bundles: { ...facts, neededUntil, isAdopted }, versionEntries: Object.fromEntries(entries) })
-      .catch(() => undefined);
+    this.#keep({ neededUntil }, { versionEntries: Object.fromEntries(entries) });
   }
 
-  #keep(change: BundleFacts): Promise<void> {
+  #delete(digest: string): void {
+    const { id, notice } = this.context;
+    this.#digests.delete(digest);
+    try {
+      this.options.kept.remove(digest);
+    } catch (error) {
+      notice({ kind: "bundle-damaged", message: `member ${id} cannot delete bundle ${digest}: ${reasonOf(error)}` });
+    }
+  }
+
+  /** A write that fails is made up for by the next one. */
+  #keep(change: BundleFacts, more: Pick<Facts, "versionEntries"> = {}): void {
     const { record } = this.context;
-    return record.update({ bundles: { ...record.facts.bundles, ...change } });
+    record.update({ ...more, bundles: { ...record.facts.bundles, ...change } }).catch(() => undefined);
   }
 }

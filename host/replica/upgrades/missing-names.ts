@@ -33,7 +33,8 @@ export class MissingNames {
     const { strict = machine.strict } = interpreter.versions.machine;
     const name = strict === undefined ? store.durability?.isolation && missingNameIn(error) : undefined;
     if (name === undefined) return;
-    if (interpreter.versions.migratesTo(machine.version)) queue.run(() => this.#checkPrevious(name));
+    const runsPrevious = interpreter.versions.bundle === undefined && interpreter.versions.migratesTo(machine.version);
+    if (runsPrevious) queue.run(() => this.#checkPrevious(name));
     else if (!this.#hasReported) this.#report(name);
   }
 

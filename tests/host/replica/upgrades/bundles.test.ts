@@ -43,6 +43,13 @@ it("a bundle runs once all members have it, also after a roll-out that was overt
   expect(cluster.told).not.toMatch(/differ|previous|activated bundle b/);
 });
 
+it("a new field without a new version is reported", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.roll({ ...list("b"), initial: () => ({ items: [], fees: 0 }) }, 1, 2, 3);
+  expect(cluster.told).toContain('the stored state of machine "list" lacks "fees"');
+});
+
 it("a lower version is not activated, and its members stay ready", async () => {
   const cluster = new Bundled(3);
   await cluster.startAll(list("b", 2));
