@@ -15,8 +15,8 @@ import {
   type TransactionKind,
   type Undo,
 } from "./machine.js";
-import { type Columns, columnsOf } from "./sqlite/columns.js";
 import type { SqliteDatabase } from "./sqlite/driver.js";
+import { type Columns, columnsOf } from "./sqlite/schema/columns.js";
 import { isStoreFailure } from "./store-errors.js";
 
 /** A store up to this size is copied into memory for a rehearsal. */

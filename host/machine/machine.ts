@@ -6,7 +6,7 @@
 import { expectFunction, expectObject, expectText, expectWhole, kindOf } from "../base/checks.js";
 import type { TimeSlicer } from "../base/time-slicer.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
-import type { Columns } from "./sqlite/columns.js";
+import type { Columns } from "./sqlite/schema/columns.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 

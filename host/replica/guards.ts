@@ -19,7 +19,7 @@ import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { MissingNames } from "./upgrades/missing-names.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
-import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous-guard.js";
+import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous/previous-guard.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
 import { SchemaGuard } from "./upgrades/schema-guard.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";

@@ -6,9 +6,9 @@ import { watchClosedCalls } from "./closed-calls.js";
 import type { Connection } from "./connection.js";
 import { INDEX_TABLE, type SqliteDatabase } from "./driver.js";
 import { isFatalIfCaught } from "./failures.js";
-import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./foreign-keys.js";
 import { lateStatements } from "./late-statements.js";
 import { ROLLBACK } from "./nesting.js";
+import { checkDrops, DROPS_TABLE, KEYS_OFF } from "./schema/foreign-keys.js";
 import type { Scope, Sql } from "./scope.js";
 
 export const BATCH_LOST = "the database has lost the transaction of a batch";

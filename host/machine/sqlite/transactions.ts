@@ -12,7 +12,7 @@
 import type { MaybePromise, TransactionKind } from "../machine.js";
 import type { Connection } from "./connection.js";
 import { type SqliteDatabase, selectNumber, storedIndexOf } from "./driver.js";
-import { migrate } from "./migration.js";
+import { migrate } from "./schema/migration.js";
 import { BATCH_LOST, TransactionScope } from "./transaction-scope.js";
 
 /** A ROLLBACK clause would be handled correctly too, at the price of running commands twice. */

@@ -8,8 +8,8 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { Machine } from "../../machine/machine.js";
-import { type Columns, columnsOf } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
+import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
 import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";

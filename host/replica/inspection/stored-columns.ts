@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { constants, copyFile } from "node:fs/promises";
 import { join } from "node:path";
-import { type Columns, columnsOf } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
+import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
 import { FILE } from "../../machine/sqlite/store.js";
 import { openScratchStore, type ReplayOptions } from "./replay.js";
 

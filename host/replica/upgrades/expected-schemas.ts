@@ -3,7 +3,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
 import type { Machine } from "../../machine/machine.js";
-import { type Columns, findMissing, type Missing } from "../../machine/sqlite/columns.js";
+import { type Columns, findMissing, type Missing } from "../../machine/sqlite/schema/columns.js";
 
 const MAX_NAMED = 5;
 

@@ -5,8 +5,8 @@
  * creates, `previous` imports the new schema. The member then stops being ready, which halts the roll-out.
  */
 
-import { columnsOf, findMissing, type Missing, missingNameIn } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
+import { columnsOf, findMissing, type Missing, missingNameIn } from "../../machine/sqlite/schema/columns.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
 import { describeWrongPrevious, nameMissing } from "./expected-schemas.js";

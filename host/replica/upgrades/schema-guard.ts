@@ -6,8 +6,8 @@
  */
 
 import type { StateStore, Undo } from "../../machine/machine.js";
-import { type Columns, columnsOf } from "../../machine/sqlite/columns.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
+import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
 import type { ProgramContext } from "../context.js";
 import { MigrationError } from "../state/versions.js";
 import { ExpectedSchemas, type SchemaGap } from "./expected-schemas.js";

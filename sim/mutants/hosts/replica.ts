@@ -138,7 +138,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-serves-with-a-wrong-previous",
     rule: "A member whose previous has other outcomes than the deployed program serves no calls.",
-    file: "host/replica/upgrades/previous-guard.ts",
+    file: "host/replica/upgrades/previous/previous-guard.ts",
     text: "return index <= status.deployedUpTo;",
     instead: "return index > status.deployedUpTo;",
     ...FOUND_BY_REPLICAS,

@@ -1,6 +1,6 @@
 /** With foreign keys, DROP TABLE deletes the rows that refer to the table. The pragma that turns them off has no effect inside a transaction. */
 
-import { type Queryable, selectNumber, selectValue } from "./driver.js";
+import { type Queryable, selectNumber, selectValue } from "../driver.js";
 
 export const KEYS_OFF = /\bforeign_keys\s*[=(]\s*['"]?(OFF|FALSE|NO|0)\b/i;
 /** A comment after DROP may hide the word TABLE. */

@@ -3,9 +3,9 @@
  * Orphans are told apart by the key that they refer to, because a rebuild of their table changes their rowids.
  */
 
-import { isStoreFailure } from "../store-errors.js";
-import { type Queryable, selectNumber, selectRows } from "./driver.js";
-import { quoteName, quoteText } from "./sql-text.js";
+import { isStoreFailure } from "../../store-errors.js";
+import { type Queryable, selectNumber, selectRows } from "../driver.js";
+import { quoteName, quoteText } from "../sql-text.js";
 
 /** The rows of one table that refer to the same missing row. */
 export interface Orphans {

@@ -1,7 +1,7 @@
 /** The comparison of states by value. */
 
 import { expect, test } from "vitest";
-import { findDifference } from "../../../sim/simulate/checks/difference.js";
+import { findDifference } from "../../../../sim/simulate/checks/difference.js";
 
 test.each([
   [

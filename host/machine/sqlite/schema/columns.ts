@@ -1,7 +1,7 @@
 /** Compares the tables and columns of two databases. */
 
-import { reasonOf } from "../../base/fs-errors.js";
-import { type Queryable, selectValue } from "./driver.js";
+import { reasonOf } from "../../../base/fs-errors.js";
+import { type Queryable, selectValue } from "../driver.js";
 
 /** SQLite's messages for a missing table or column, with its name. */
 const NO_SUCH = /(?:no such table:|no such column:|has no column named) (.+?)(?: - should this be|$)/m;

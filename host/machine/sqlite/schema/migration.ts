@@ -4,13 +4,13 @@
  * their key would have dealt with, and has dropped no table, a second attempt has them on.
  */
 
-import type { MaybePromise } from "../machine.js";
-import type { Connection } from "./connection.js";
-import type { SqliteDatabase } from "./driver.js";
+import type { MaybePromise } from "../../machine.js";
+import type { Connection } from "../connection.js";
+import type { SqliteDatabase } from "../driver.js";
+import { SavedSettings } from "../pragmas.js";
+import { TransactionScope } from "../transaction-scope.js";
 import { hasForeignKeys } from "./foreign-keys.js";
 import { OrphanCheck } from "./orphans.js";
-import { SavedSettings } from "./pragmas.js";
-import { TransactionScope } from "./transaction-scope.js";
 
 const HINT =
   "Foreign keys are off in a migration that drops a table or turns them off, so ON DELETE and ON UPDATE do nothing: change the " +
