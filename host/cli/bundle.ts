@@ -72,7 +72,9 @@ function checkTarget(out: string, include: readonly string[]): void {
   ];
   const other = names.find((name) => !known.includes(name) && name !== ".DS_Store");
   if (other !== undefined)
-    throw new UsageError(`${out} is no bundle, because of ${other}: give the bundle a directory of its own`);
+    throw new UsageError(
+      `"${out}" holds "${other}", which is no part of a bundle: give the bundle a directory of its own`,
+    );
 }
 
 /** An earlier bundle stays until the new one has loaded. */

@@ -25,8 +25,8 @@ const MAX_COPIED_BYTES = 64 << 20;
 /** The field of a definition with an {@link Isolation}. `sqliteStore` has one. */
 export const ISOLATION = Symbol.for("metalraft.isolation");
 
-/** The field of a durable machine with its definition. */
-export const DEFINITION = Symbol("definition");
+/** The field of a durable machine with its definition. The command line reads it from the application's copy of this library. */
+export const DEFINITION = Symbol.for("metalraft.definition");
 
 /** A snapshot or a digest has ended early, and may be repeated. */
 export class StoreReopenedError extends Error {

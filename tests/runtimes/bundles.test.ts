@@ -23,6 +23,21 @@ it("the guide prints the example", () => {
   for (const line of (block("journal") + block("startReplica")).split("\n")) expect(example).toContain(line);
 });
 
+it("a bundle without its migrations founds no cluster, so a corrected one can", async () => {
+  const auction = await Auction.create();
+  const options = { cwd: auction.directory };
+  auction.edit("main.ts", "id, members, ", "");
+  auction.compile();
+  const { stderr } = await runProcess(argumentsOf("metalraft bundle").slice(0, -2), options);
+  expect(stderr).toContain("add --include migrations");
+  auction.launch(1);
+  expect(await auction.ended(1)).toMatchObject({ code: 1 });
+  expect(auction.log(1)).toMatch(/initial\(\) of bundle \w+ fails: .*--include/);
+  await runProcess(argumentsOf("metalraft bundle"), options);
+  auction.launch(1);
+  expect(await auction.type(1, "open lamp")).toBe("1");
+});
+
 it("releases need only a rolling restart, and all members keep the same rows", async () => {
   const auction = await Auction.create();
   const { directory } = auction;
@@ -87,8 +102,10 @@ it("releases need only a rolling restart, and all members keep the same rows", a
   writePackage("c");
   await build();
   expect(await auction.end(3, "SIGTERM")).toMatchObject({ code: 0 });
-  const inspected = await runProcess(["inspect", "data/auction-3", "--machine", "dist/machine"], { cwd: directory });
-  expect(inspected).toMatchObject({ code: 0, stdout: expect.stringContaining("from version 1 to 2 succeeds") });
+  for (const code of ["dist/machine", "machine.mjs"]) {
+    const inspected = await runProcess(["inspect", "data/auction-3", "--machine", code], { cwd: directory });
+    expect(inspected).toMatchObject({ code: 0, stdout: expect.stringContaining("from version 1 to 2 succeeds") });
+  }
 
   // From here on, the server is itself bundled.
   auction.edit(

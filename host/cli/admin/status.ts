@@ -34,6 +34,7 @@ const statusSchema = v.looseObject({
       bundle: v.optional(v.string()),
       activeBundle: v.optional(v.string()),
       bundleRefusal: v.optional(v.string()),
+      seesDifference: v.optional(v.boolean()),
     }),
   ),
   id: count,
@@ -92,6 +93,10 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
     }
+    const statuses = asked.map(({ status }) => status);
+    // Without a majority of equal states, no single member counts as wrong.
+    if (statuses.some((each) => each?.program?.seesDifference) && !statuses.some((each) => each?.corrupt))
+      say(`the members differ, and their notices say why: ${RESYNC_HINT}`);
     for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);
     // A node that waits for its repair knows no members yet.
     if (!isListed && !awaitsRepair(answered)) {

@@ -82,7 +82,7 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
 
 function realPathOf(path: string): string {
   if (existsSync(path)) return realpathSync(path);
-  throw new BundleError(`there is no ${path}: give a path from the current directory`);
+  throw new BundleError(`there is no file or directory "${path}": give a path from the current directory`);
 }
 
 /** The directory of the entry's package, or a higher one that also holds the included files. */
@@ -191,7 +191,7 @@ function warningsOf(root: string, path: string, included: readonly string[]): st
     .flatMap(([, name = ""]) => [resolve(root, dirname(path), name), resolve(root, path, name)].find(existsSync) ?? [])
     .filter((file) => ![join(root, path), ...included].some((each) => holds(each, file) || holds(file, each)))
     .map((file) => `${path} refers to a file that the bundle lacks: add --include ${shellWord(relative(".", file))}`);
-  const migrations = /\bmigrations?Folder:\s*["']/.test(text)
+  const migrations = /\bmigrations?Folder\s*[:=]\s*["']/.test(text)
     ? [
         `${path} reads its migrations from the working directory, so the bundle does not pin them: locate them with import.meta.url`,
       ]

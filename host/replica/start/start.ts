@@ -2,6 +2,7 @@
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
 import { checkTimers, TICK_TIMERS } from "../../base/fake-timers.js";
+import { reasonOf } from "../../base/fs-errors.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -153,11 +154,11 @@ async function assemble(
     throw error;
   };
   const { machine = program, bundles } = (await openBundles?.(data).catch(release)) ?? {};
-  const schemas = await watchInitial(
-    machine,
-    events,
-    ExpectedSchemas.read(machine, async () => parts.directory?.()),
-  );
+  const directory = async () => parts.directory?.();
+  const mayFound = !parts.record.facts.hasLog && restore === undefined && options.join === undefined;
+  if (bundles !== undefined && mayFound)
+    await watchInitial(machine, events, tryInitial(machine, directory)).catch(release);
+  const schemas = await watchInitial(machine, events, ExpectedSchemas.read(machine, directory));
   const request = { machine, id, members, options, record: parts.record, events };
   const connect = async () => connectInProcess(request) ?? platform.connect(request);
   const connection = await connect().catch(release);
@@ -182,6 +183,16 @@ async function assemble(
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });
+}
+
+/** The log names the bundle that founds a cluster, so a corrected one could not get past an `initial` that fails. */
+async function tryInitial(machine: Machine, directory: () => Promise<string | undefined>): Promise<void> {
+  try {
+    await machine.initialColumns?.(directory);
+  } catch (cause) {
+    const hint = "Correct it, or add the files that it reads with --include, and build the bundle again";
+    throw new Error(`initial() of bundle ${machine.bundle} fails: ${reasonOf(cause)}. ${hint}`, { cause });
+  }
 }
 
 function bundleOf(

@@ -28,7 +28,7 @@ import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import type { BundleCode } from "./bundles.js";
+import { type BundleCode, foundingError } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
@@ -447,6 +447,8 @@ export class Interpreter {
       return this.versions.activate(activation, changesState && !keepsStore);
     };
     const fail = (error: unknown) => {
+      const isOfInitial = before.version === 0 && this.#options.store.durability?.isFatal(error) === false;
+      if (isOfInitial && this.versions.bundle !== undefined) throw foundingError(this.versions.bundle, error);
       // An activation that this program cannot begin is no failure of its migration.
       if (!migrates || this.versions.version === before.version) throw error;
       revert();

@@ -67,7 +67,7 @@ export class BundleGuard {
     const { faults, machines } = options.kept;
     this.#digests = new Set([...machines.keys(), ...faults.keys()]);
     for (const [digest, fault] of faults) {
-      const message = `member ${context.id} will not run its copy of bundle ${digest}: ${fault}. If its log needs that bundle, it copies the state of another member`;
+      const message = `member ${context.id} will not run its copy of bundle ${digest}: ${fault}. Unless that is the active bundle, the member can do without it`;
       context.notice({ kind: "bundle-damaged", message });
     }
   }

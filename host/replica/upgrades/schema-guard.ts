@@ -49,10 +49,10 @@ export class SchemaGuard {
     });
   }
 
-  /** Names what `strict` would miss in the database if this member's own code ran on it. */
+  /** Names what `strict` would miss in the database if this member's own code ran on it, or why that is unknown. */
   async findOwnGap(): Promise<string | undefined> {
     const { machine, queue, store } = this.context;
-    if (!this.expected.has(machine.version)) return undefined;
+    if (!this.expected.has(machine.version)) return this.expected.failures[0];
     let real: Columns | undefined;
     await queue.exclusively(async () => {
       real = await readColumns(store);

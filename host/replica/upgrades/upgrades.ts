@@ -130,9 +130,12 @@ export class Upgrades {
     const subject = `the activation of ${nameChange(active, wanted)} waits`;
     if (this.#isBarred(wanted))
       return `${subject}, because members differ: go back to the deployed program, and if they still differ then, ${RESYNC_HINT}`;
-    const members = this.#awaited(wanted);
-    // A member that refuses its bundle says why.
-    const isRefused = this.#options.monitor.statuses().some(([, status]) => status?.bundleState === "refused");
+    // A member that has the bundle is about to allow it, or says why it does not.
+    const statuses = new Map(this.#options.monitor.statuses());
+    const hasBundle = (member: NodeId) =>
+      wanted.bundle !== undefined && statuses.get(member)?.release.bundle === wanted.bundle;
+    const members = this.#awaited(wanted).filter((member) => !hasBundle(member));
+    const isRefused = [...statuses.values()].some((status) => status?.bundleState === "refused");
     if (members.length === 0 || isRefused) return "";
     return `${subject} for ${nameMembers(members)}: each member must be up with the new program, or be removed`;
   }

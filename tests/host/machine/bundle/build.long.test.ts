@@ -54,7 +54,7 @@ it("replaces no other directory, and warns of what works only in development", a
   const source = `class SoldOut extends Error {} ${listSource('new URL("prices", import.meta.url)')}`;
   const project = new Project().write({ "src/machine.ts": source, "src/prices": "" });
   const build = (out: string) => project.run("bundle", "src/machine.ts", "--out", out);
-  expect(await build("src")).toMatchObject({ code: 1, stderr: expect.stringContaining("src is no bundle") });
+  expect(await build("src")).toMatchObject({ code: 1, stderr: expect.stringContaining("no part of a bundle") });
   const warnings = /error class SoldOut.*\n.*add --include src.prices/;
   expect(await build("out")).toMatchObject({ code: 0, stderr: expect.stringMatching(warnings) });
 });
