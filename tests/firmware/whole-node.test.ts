@@ -30,7 +30,7 @@ describe.each(["classic", "fast", "wasm2c"] as const)("a board with the engine %
 it.skipIf(whyNoBoards("fast") !== undefined)("a board says at its start what the manual shows", async () => {
   const { board, said } = await boardOf({ interpreter: "fast" });
   await board.start();
-  const manual = readFileSync(new URL("../../docs/guide/firmware.md", import.meta.url), "utf8");
+  const manual = readFileSync(new URL("../../docs/reference/boards.md", import.meta.url), "utf8");
   expect(manual).toContain(`${said.join("\n").replace(shippedCore().sha256, "<sha256>")}\n`);
 });
 
