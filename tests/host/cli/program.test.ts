@@ -39,7 +39,7 @@ test("--node takes several addresses, and so does METALRAFT_NODE, which the flag
 });
 
 test.each([
-  [["s"], "serve status snapshot sim"],
+  [["s"], "serve status snapshot sim skip"],
   [["user", "a"], "add"],
   [["user", "add", "--no"], "--no-new-password --node"],
   [["check", "--storage", ""], "async sync"],

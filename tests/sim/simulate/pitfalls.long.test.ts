@@ -158,5 +158,5 @@ it("some runs stay with one earlier result", async () => {
   const isOldAndFar = (state: { stages: number[] }, step?: { input: unknown; result: unknown }) =>
     step?.input !== undefined && Number(step.result) >= 25 && state.stages.length > Number(step.input) + 20;
   const generate = { open: none, advance: (_: Random, past: { result(name: "open"): number }) => past.result("open") };
-  await simulate(machine, { ...BRIEF, generate: generate as never, sometimes: { isOldAndFar } });
+  await simulate(machine, { ...BRIEF, runs: 3, generate: generate as never, sometimes: { isOldAndFar } });
 });

@@ -104,12 +104,14 @@ it("a local query after a restart has the completed commands, or waits", async (
 it("in a rolling restart, the alarm says that the programs differ", async () => {
   const cluster = await afterRefusedWithdrawal(3);
   await cluster.roll(edited, 1);
-  expect(cluster.told).toBe("");
+  const isWarning = (notice: string) => notice.includes('different source text for command "withdraw"');
+  expect(new Set(cluster.notices.map(isWarning))).toEqual(new Set([true]));
   await cluster.command(3, "withdraw", 400);
   await cluster.roll(edited, 2);
   await cluster.until(() => cluster.told.includes("serves no reads"));
   expect(cluster.told).toMatch(/command "withdraw" at index \d+ has different outcomes on members 1, 3/);
-  for (const notice of cluster.notices) expect(notice).toContain('the programs differ in command "withdraw"');
+  for (const notice of cluster.notices.filter((notice) => !isWarning(notice)))
+    expect(notice).toContain('the programs differ in command "withdraw"');
 });
 
 it("the journal keeps its newest records over many laps, and takes no damaged or foreign one for a record", () => {
