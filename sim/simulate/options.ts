@@ -127,7 +127,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     examples,
     outside,
     program,
-    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine),
+    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine, program !== undefined),
     view,
     members,
     faults: parseFaults(faults),

@@ -1,9 +1,9 @@
 /** The warning for reads whose effect no member shows. */
 
 import { beforeEach, expect, it, vi } from "vitest";
-import { defineMachine } from "../../../../host/index.js";
-import { simulate } from "../../../../sim/index.js";
-import { BRIEF, failureOf, keeper, none } from "../support.js";
+import { defineMachine } from "../../../host/index.js";
+import { simulate } from "../../../sim/index.js";
+import { BRIEF, failureOf, keeper, none } from "./support.js";
 
 const OPTIONS = { ...BRIEF, generate: { keep: none } };
 const NAME = "Math.random() in flip";

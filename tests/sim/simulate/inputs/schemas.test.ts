@@ -3,12 +3,12 @@
 import { inspect } from "node:util";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { defineMachine, type Machine } from "../../../host/index.js";
-import type { InputSchema } from "../../../host/machine/schema.js";
-import { Random, simulate } from "../../../sim/index.js";
-import { Inputs } from "../../../sim/simulate/inputs/inputs.js";
-import { checkSimulation } from "../../../sim/simulate/options.js";
-import { BRIEF, exampleOf, failureOf, none, warningsOf } from "./support.js";
+import { defineMachine, type Machine } from "../../../../host/index.js";
+import type { InputSchema } from "../../../../host/machine/schema.js";
+import { Random, simulate } from "../../../../sim/index.js";
+import { Inputs } from "../../../../sim/simulate/inputs/inputs.js";
+import { checkSimulation } from "../../../../sim/simulate/options.js";
+import { BRIEF, exampleOf, failureOf, none, warningsOf } from "../support.js";
 
 const whole = (min: number, max: number) => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 const taking = (schema: InputSchema<unknown, unknown>) =>
