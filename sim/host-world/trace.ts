@@ -87,6 +87,7 @@ const settingsSchema = v.object({
       isApplication: v.exactOptional(v.boolean()),
       keyBytes: v.exactOptional(positive),
       hasCarelessCaller: v.exactOptional(v.boolean()),
+      bundles: v.exactOptional(v.picklist(["founded", "adopted"])),
     }),
   ),
   groups: v.exactOptional(v.pipe(positive, v.maxValue(MAX_GROUPS))),

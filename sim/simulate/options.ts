@@ -127,7 +127,8 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     examples,
     outside,
     program,
-    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine, program !== undefined),
+    // A program without invariants may test only what a leader does outside the state.
+    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine, !!program && !options.invariants),
     view,
     members,
     faults: parseFaults(faults),

@@ -44,7 +44,7 @@ interface Sources {
   readonly withoutValue: readonly string[];
 }
 
-export function openGoals(sometimes: string[], sources: Sources, machine: Machine, hasProgram: boolean): Coverage {
+export function openGoals(sometimes: string[], sources: Sources, machine: Machine, needsNoCall: boolean): Coverage {
   const { due = {}, tags = {} } = machine;
   const { caller, calls, leftOut, withoutValue } = sources;
   const entries = (names: Iterable<string>, obstacle: string) => [...names].map((name) => [name, obstacle] as const);
@@ -60,8 +60,7 @@ export function openGoals(sometimes: string[], sources: Sources, machine: Machin
     tags: new Map(Object.keys(tags).map((name) => [name, `no solo run has called it. ${adviceFor(name)}`])),
     refusals: new Map(),
     parts: new Map(),
-    // A program alone needs no call: it may test only what a leader does outside the state.
-    lacksCalls: calls.size > 0 || !hasProgram,
+    lacksCalls: calls.size > 0 || !needsNoCall,
     minSoloCommands: 0,
     reads: new Map(),
     warnings: new Map(withoutValue.map((text) => [text, { code: "missing-input", text }])),
@@ -108,7 +107,7 @@ export function checkCoverage({ calls, lacksCalls, refusals, sometimes, unmet }:
     const causes = [...calls].map(([name, obstacle]) => {
       return `\n  "${name}": ${refusals.has(name) ? `a schema ${refusals.get(name)}` : obstacle}`;
     });
-    const cause = causes.join("") || "\n  The test has no generator, schema, example or program that makes a call.";
+    const cause = causes.join("") || "\n  No generator, example or program has made a call.";
     return { rule: "calls are made", text: `no command has run, so nothing was tested.${cause}` };
   }
   const [first] = sometimes.keys();

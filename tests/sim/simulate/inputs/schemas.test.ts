@@ -225,7 +225,9 @@ describe("a call needs a generator", () => {
 
 it("a program is the only caller, unless it asks for the schemas' inputs", async () => {
   const options = { ...BRIEF, program: none };
-  expect(await failureOf(simulate(taking(v.null()), options))).toMatchObject({ rule: "calls are made" });
+  expect(await simulate(taking(v.null()), options)).toMatchObject({ soloCommands: 0, commands: 0 });
+  const untested = simulate(taking(v.null()), { ...options, invariants: { holds: () => true } });
+  expect(await failureOf(untested)).toMatchObject({ rule: "calls are made" });
   expect((await simulate(taking(v.null()), { ...options, fromSchemas: true })).commands).toBeGreaterThan(0);
 });
 
