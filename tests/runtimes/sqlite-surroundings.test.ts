@@ -57,9 +57,9 @@ it.runIf(hasNamespaces).each([
 it("the manual's steps erase a person from all files of all members", async () => {
   const directory = projectWithPrograms(PACKAGES);
   const steps = `
-    export const commands = { ${snippet("../reference/replica-admin", "DELETE FROM users")} };
+    export const commands = { ${snippet("reference/replica-admin", "DELETE FROM users")} };
     export async function purge(startReplica, app, options) {
-      ${snippet("../reference/replica-admin", "keepEntries")}
+      ${snippet("reference/replica-admin", "keepEntries")}
       return replica;
     }`;
   writeFileSync(join(directory, "steps.mjs"), steps);

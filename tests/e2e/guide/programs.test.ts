@@ -12,7 +12,7 @@ const BANK = compiled("bank", "machine");
 /** Defines `Bank` and `transfer`. */
 const RAW_BANK = `import { transfer } from "./node_modules/metalraft/docs/examples/bank.mjs";
   const decoder = new TextDecoder();
-  ${snippet("../reference/raft-node", "export class Bank")}`;
+  ${snippet("reference/raft-node", "export class Bank")}`;
 
 test("embedding.md: a durable cluster", async () => {
   const [counter = ""] = snippet("embedding", 'name: "counter"').split("const replica");
@@ -101,7 +101,7 @@ test("previous.md: edited code goes on from the state after a signal", async () 
 
 test("raft-node.md: a RaftNode's machine in a test cluster, and peer requests", async () => {
   const imports = 'import { RequestKind } from "metalraft"; import { RealTimeCluster } from "metalraft/sim";';
-  const [handle, request] = snippet("../reference/raft-node", "node.requests.handle").split("\n");
+  const [handle, request] = snippet("reference/raft-node", "node.requests.handle").split("\n");
   const rest = `
     await cluster.restart(leader);
     const next = await cluster.until("a leader", () => cluster.leader());
@@ -112,7 +112,7 @@ test("raft-node.md: a RaftNode's machine in a test cluster, and peer requests", 
   const printed = await new Reader().run(
     imports,
     RAW_BANK,
-    snippet("../reference/raft-node", "new RealTimeCluster"),
+    snippet("reference/raft-node", "new RealTimeCluster"),
     rest,
   );
   expect(printed).toMatch(/^3,2,1$/m);
