@@ -351,7 +351,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       resync: () => this.#guards.resync,
       platform: () => platformOf(this.#context),
       seesDifference: () => this.#guards.seesDifference,
-      schemaFault: () => this.#guards.misfit,
+      misfit: () => this.#guards.misfit,
       onCaughtUp: () => this.#guards.caughtUp(),
     });
   }

@@ -1,9 +1,9 @@
 /** `metalraft sim --boundaries`: crashes at every boundary between two effects of a run, one after the other. */
 
 import type { Command } from "#included/commander";
+import { shellWord } from "../../host/base/text.js";
 import { wholeNumber } from "../../host/cli/flags/flags.js";
 import { say, sayJson, tell } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type BoundaryFailure, type BoundaryReport, DENSE_WEIGHTS, tryBoundaries } from "../campaign/boundaries.js";
 import { weightsOf } from "../index.js";
 import { writeTrace } from "../trace/index.js";

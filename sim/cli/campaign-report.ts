@@ -3,8 +3,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { reasonOf } from "../../host/base/fs-errors.js";
+import { shellWord } from "../../host/base/text.js";
 import { say, sayJson, tell } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type Failure, SIMULATOR_ERROR } from "../campaign/index.js";
 import { onCore } from "./core.js";
 import { Progress } from "./progress.js";

@@ -1,9 +1,9 @@
 /** Resolves the values of `--core` and `--against`: an engine, or a file with a core. */
 
 import { reasonOf } from "../../host/base/fs-errors.js";
+import { shellWord } from "../../host/base/text.js";
 import { readFile } from "../../host/base/text-file.js";
 import { UsageError } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import { type CoreModule, compileCore, shippedCore } from "../../host/core/module.js";
 import { ENGINES, type OpenCore, openCore } from "../engines/engines.js";
 import { V8Core } from "../index.js";

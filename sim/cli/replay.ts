@@ -1,8 +1,8 @@
 /** `metalraft sim --trace`: replays a trace, draws or shrinks it, or compares it with another run. */
 
 import { existsSync } from "node:fs";
+import { shellWord } from "../../host/base/text.js";
 import { say, sayJson, tell, UsageError } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { OpenCore } from "../engines/engines.js";
 import {
   describeStep,

@@ -1,7 +1,7 @@
 /** `metalraft sim` without a mode: one run of a seed. */
 
+import { shellWord } from "../../host/base/text.js";
 import { say, sayJson, tell } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import { drawSwarm } from "../campaign/index.js";
 import {
   type Fault,

@@ -1,7 +1,7 @@
 /** `metalraft sim --shrink`: the shortest trace that breaks the same rule. */
 
+import { shellWord } from "../../host/base/text.js";
 import { tell } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { OpenCore } from "../engines/engines.js";
 import { drawTrace, shrinkTrace, type Trace, writeTrace } from "../trace/index.js";
 import { onCore } from "./core.js";

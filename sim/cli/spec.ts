@@ -1,8 +1,8 @@
 /** `metalraft sim --spec-trace`: writes a run for TLC, which checks it against the specification in docs/spec/. */
 
 import { writeFileSync } from "node:fs";
+import { shellWord } from "../../host/base/text.js";
 import { tell } from "../../host/cli/process/output.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { CoreUnderTest } from "../index.js";
 import { recordSpecTrace } from "../spec/record.js";
 import { formatSpecTrace } from "../spec/trace.js";

@@ -1,8 +1,8 @@
 /** `simulate`: a machine in the deterministic simulator, alone and then as a cluster, run after run, until one fails. */
 
 import { tmpdir } from "node:os";
+import { shellWord } from "../../host/base/text.js";
 import { warn } from "../../host/base/warning.js";
-import { shellWord } from "../../host/cli/process/shell-word.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { GivenOptions, SimulateOptions } from "./api.js";
 import { resolveBundleStep } from "./bundle-step.js";

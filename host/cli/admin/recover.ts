@@ -3,6 +3,7 @@
  */
 
 import { Command } from "#included/commander";
+import { shellWord } from "../../base/text.js";
 import { MemberRole } from "../../core/abi.js";
 import { describeRanges } from "../../node/repair/inventory.js";
 import type { StoppedState } from "../../node/stopped-node.js";
@@ -13,7 +14,6 @@ import { recordRecoveredStart } from "../../server/lifecycle/recovered-start.js"
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import { shellWord } from "../process/shell-word.js";
 import { copyDirectory } from "./directory-copy.js";
 
 const EXAMPLES = `

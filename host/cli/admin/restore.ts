@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { removeTree } from "../../base/file-tree.js";
+import { shellWord } from "../../base/text.js";
 import { isStoreImage } from "../../kv/restored-image.js";
 import { openBackup } from "../../member/backup-file.js";
 import { SYSTEM_RUNTIME } from "../../server/environment/runtime.js";
@@ -17,7 +18,6 @@ import { holderOf } from "../certs/certs-directory.js";
 import { clusterId, directoryPath, type MemberFlag, memberList, nodeId } from "../flags/flags.js";
 import { addTlsFlags, credentialFiles, type TlsFlags } from "../flags/tls-flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
-import { shellWord } from "../process/shell-word.js";
 
 const EXAMPLES = `
 Example:

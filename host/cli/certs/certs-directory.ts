@@ -13,6 +13,7 @@ import { chmodSync, chownSync, existsSync, readdirSync, renameSync, statSync, wr
 import { join, resolve } from "node:path";
 import { removeTree } from "../../base/file-tree.js";
 import { describeFileError } from "../../base/fs-errors.js";
+import { shellWord } from "../../base/text.js";
 import { readTextFile } from "../../base/text-file.js";
 import { makeDirectories, SHARED_DIRECTORY } from "../../storage/fs/node-file-system.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -20,7 +21,6 @@ import type { CredentialFiles } from "../../transport/tls/credentials.js";
 import { nodeName } from "../../transport/tls/node-name.js";
 import { certificatesIn, keyIn } from "../../transport/tls/pem.js";
 import { tell, UsageError } from "../process/output.js";
-import { shellWord } from "../process/shell-word.js";
 import { DAY_MS, type Issued, issue, makeAuthority } from "./certificate.js";
 
 export const CLIENT = "client";

@@ -1,8 +1,8 @@
 /** A running local cluster: its processes, from start to end. */
 
 import { relative } from "node:path";
+import { shellWord } from "../../base/text.js";
 import { tell, UsageError } from "../process/output.js";
-import { shellWord } from "../process/shell-word.js";
 import { type ClusterPlan, LOOPBACK, logFile, storageDirectory } from "./cluster-directory.js";
 import { ClusterNode, MAIN } from "./cluster-node.js";
 

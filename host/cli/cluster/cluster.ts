@@ -2,6 +2,7 @@
 
 import { join, resolve } from "node:path";
 import { Command } from "#included/commander";
+import { shellWord } from "../../base/text.js";
 import { shippedCore } from "../../core/module.js";
 import { readNodeRecord } from "../../member/directory/node-record.js";
 import { lockDirectory } from "../../storage/fs/lock/directory-lock.js";
@@ -11,7 +12,6 @@ import { directoryPath, port, wholeNumber } from "../flags/flags.js";
 import { addNodeFlags, checkNodeFlags, type NodeFlags, nodeFlagArguments } from "../flags/node-flags.js";
 import { checkTracingFlags } from "../flags/tracing-flags.js";
 import { CURL, say, sayJson, tell, UsageError } from "../process/output.js";
-import { shellWord } from "../process/shell-word.js";
 import { onStopSignals, type StopRequest } from "../process/stop-signals.js";
 import { type ClusterPlan, LOOPBACK, settlePlan, storageDirectory } from "./cluster-directory.js";
 import { ClusterRun } from "./cluster-run.js";

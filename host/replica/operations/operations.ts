@@ -34,7 +34,7 @@ export interface OperationsOptions {
   /** Why the state must not be used; undefined if it may. */
   fault(): string | undefined;
   /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
-  schemaFault(): string | undefined;
+  misfit(): string | undefined;
   resync(): Resync;
   platform(): ProgramView["platform"];
   seesDifference(): boolean;
@@ -84,9 +84,9 @@ export class Operations {
 
   /** @returns why the replica is not ready; undefined if it is */
   checkReadiness(): string | undefined {
-    const { fault, node, schemaFault, version } = this.#options;
+    const { fault, node, misfit, version } = this.#options;
     if (this.hasStopped) return "the replica has stopped";
-    return fault() ?? schemaFault() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
+    return fault() ?? misfit() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
   }
 
   /** Call this when the leader changes. */
@@ -135,7 +135,7 @@ export class Operations {
   }
 
   #programView(): ProgramView {
-    const { fault, schemaFault, snapshots } = this.#options;
+    const { fault, misfit, snapshots } = this.#options;
     const { previous, version } = this.machine;
     const { activation } = this.parts.record.facts;
     const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
@@ -146,7 +146,7 @@ export class Operations {
       bundle: this.machine.bundle,
       ...this.#options.bundle(),
       previous: previous === undefined ? "none" : use,
-      fault: fault() ?? schemaFault(),
+      fault: fault() ?? misfit(),
       resync: this.#options.resync().order,
       unreadyReason: this.checkReadiness(),
       platform: this.#options.platform(),

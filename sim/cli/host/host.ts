@@ -1,7 +1,7 @@
 /** `metalraft sim --host`: complete production nodes on simulated disks, in one run, a replay, or a campaign. */
 
+import { shellWord } from "../../../host/base/text.js";
 import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
-import { shellWord } from "../../../host/cli/process/shell-word.js";
 import {
   ENDLESS_TICK,
   FaultListError,

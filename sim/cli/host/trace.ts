@@ -1,8 +1,8 @@
 /** `metalraft sim --host --trace` and `--shrink`: replays the faults of a run, draws them, or finds the fewest that
  * break the rule. */
 
+import { shellWord } from "../../../host/base/text.js";
 import { say, sayJson, tell, UsageError } from "../../../host/cli/process/output.js";
-import { shellWord } from "../../../host/cli/process/shell-word.js";
 import type { CoreModule } from "../../../host/core/module.js";
 import {
   drawHostTrace,

@@ -2,6 +2,7 @@
 
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { InvalidArgumentError } from "#included/commander";
+import { shellWord } from "../../../../host/base/text.js";
 import {
   address,
   clusterId,
@@ -15,7 +16,6 @@ import {
   wholeNumber,
 } from "../../../../host/cli/flags/flags.js";
 import { checkNodeFlags } from "../../../../host/cli/flags/node-flags.js";
-import { shellWord } from "../../../../host/cli/process/shell-word.js";
 
 /** What is said of a value that is refused. */
 function errorOf(parse: () => unknown): string {
