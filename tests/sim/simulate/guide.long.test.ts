@@ -12,7 +12,7 @@ const blocks = (kind: string) =>
   [...GUIDE.matchAll(new RegExp(`\`\`\`${kind}\\n(.*?)\`\`\``, "gs"))].map(([, text = ""]) => text);
 const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];
 
-it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
+it("the guide's bug is found, and its fix holds", () => {
   const cwd = temporaryDirectory();
   const run = (args: readonly string[], input = "", env = process.env) =>
     spawnSync(process.execPath, args, { cwd, env, input, encoding: "utf8" });
@@ -53,11 +53,14 @@ it("the guide's bug is found, and its fix holds", { timeout: 300_000 }, () => {
     ),
   });
 
+  const counting = blocks("js").find((block) => block.includes("outcomes"));
+  const imports = test.match(/^import .*\n/gm)?.join("");
+  writeFileSync(join(cwd, "counting.mjs"), `import assert from "node:assert";\n${imports}${counting}`);
+  expect(run(["counting.mjs"])).toMatchObject({ status: 0, stdout: expect.stringContaining("transfer") });
+
   const unreached = bank.replace(before, `${after}\nif (amount < 0) {\nreturn false;\n}`);
   const line = unreached.split("\n").indexOf("return false;") + 1;
-  const counting = blocks("js").find((block) => block.includes("outcomes"));
   writeFileSync(join(cwd, "bank.mjs"), unreached);
-  writeFileSync(join(cwd, "bank.test.mjs"), `import assert from "node:assert";\n${counting}${test}`);
   // Node leaves a package out of the report only if its path is in node_modules.
   const asInstalled = { ...process.env, NODE_OPTIONS: "--preserve-symlinks --preserve-symlinks-main" };
   expect(run(/^\$ node (.*coverage.*)/m.exec(GUIDE)?.[1]?.split(" ") ?? [], "", asInstalled)).toMatchObject({
