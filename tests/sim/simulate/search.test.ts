@@ -160,6 +160,47 @@ describe("the search", () => {
     expect((await failureOf(simulate(machine, { invariants: { holds }, seed, runs: 1 }))).message).toBe(message);
   });
 
+  longTest("mostly takes recent results, so a long series of versions succeeds", async () => {
+    const machine = defineMachine({
+      name: "versions",
+      initial: () => ({ version: 1 }),
+      commands: {
+        get: ({ version }) => version,
+        put: (state, version: number) => version === state.version && ++state.version,
+      },
+    });
+    const simulation = simulate(machine, {
+      ...BRIEF,
+      runs: 2,
+      generate: { get: none, put: (_, past) => past.result("get") },
+      sometimes: { isOld: ({ version }) => version > 200 },
+    });
+    await expect(simulation).resolves.toBeDefined();
+  });
+
+  longTest("sometimes lets months pass after a burst of calls", async () => {
+    const machine = defineMachine({
+      name: "logins",
+      initial: () => ({ since: 0, failures: 0 }),
+      commands: {
+        fail(state, _, { now }) {
+          if (state.failures < 40 && now - state.since > 60_000) Object.assign(state, { since: now, failures: 0 });
+          state.failures++;
+        },
+      },
+    });
+    const simulation = simulate(machine, {
+      ...BRIEF,
+      runs: 2,
+      seed: 4,
+      generate: { fail: none },
+      sometimes: {
+        isLongLocked: ({ failures, since }, step) => failures > 40 && Number(step?.now) - since > 60 * 864e5,
+      },
+    });
+    await expect(simulation).resolves.toBeDefined();
+  });
+
   it.each([
     { accounts: new Map([["treasury", 1000]]) },
     { accounts: { treasury: { balance: 1000 } }, next: 1 },
