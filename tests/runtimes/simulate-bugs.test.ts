@@ -6,8 +6,10 @@ import { simulate } from "../../sim/index.js";
 import { change, openDatabase, refuse, type Subject } from "../bench/simulate/bugs/define.js";
 import { IN_MEMORY } from "../bench/simulate/bugs/in-memory.js";
 import { IN_SQLITE } from "../bench/simulate/bugs/in-sqlite.js";
+import { byExtent } from "../support/extent.js";
 
-const TWINS = Object.entries({ ...IN_MEMORY, ...IN_SQLITE });
+const ALL = Object.entries({ ...IN_MEMORY, ...IN_SQLITE });
+const TWINS = byExtent({ quick: ALL.filter((_, at) => at % 4 === 0), all: ALL });
 /** It needs one token in use for 12 hours, without a gap of 30 minutes. */
 const OUT_OF_REACH = "endless session";
 

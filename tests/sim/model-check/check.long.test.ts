@@ -5,6 +5,7 @@
 
 import { describe, expect, it } from "vitest";
 import { AssumptionBroken, check } from "../../../sim/model-check/index.js";
+import { byExtent } from "../../support/extent.js";
 import { compileMutant, FOUND, UNFIT } from "./check-mutants.js";
 
 /** MiB that searches in tests reserve; they touch a fraction of it. */
@@ -62,7 +63,8 @@ describe("a larger world", () => {
 });
 
 describe("a removed rule is found", () => {
-  it.each(FOUND)(
+  // Each needs a core of its own. The last tier has them all.
+  it.each(byExtent({ quick: FOUND.filter((_, at) => at % 2 === 0), all: FOUND }))(
     "$name: $rule after $steps steps",
     async ({ rule, steps, world, ...mutant }) => {
       const { ended, violation, violations } = await check({ memory: MEMORY, ...world }, await compileMutant(mutant));
