@@ -36,3 +36,11 @@ export function repeat(runtime: Alarms, ms: number, task: () => void): () => voi
   let cancel = runtime.after(ms, run);
   return () => cancel();
 }
+
+/** For work whose failure is reported elsewhere. */
+export function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  );
+}

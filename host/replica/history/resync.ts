@@ -13,7 +13,7 @@
  * A member that differs is *pending* until it is done. It is not ready, passes no state or outcome on, and gives up the lead.
  */
 
-import { sleep } from "../../base/runtime.js";
+import { sleep, succeeds } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
@@ -255,11 +255,4 @@ export class Resync {
     if ((await this.context.node.compareStates()) && order === this.order) this.#roundsLeft = 0;
     this.#isComparing = false;
   }
-}
-
-function succeeds(work: Promise<unknown>): Promise<boolean> {
-  return work.then(
-    () => true,
-    () => false,
-  );
 }

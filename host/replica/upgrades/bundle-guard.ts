@@ -10,6 +10,7 @@
  */
 
 import { reasonOf } from "../../base/fs-errors.js";
+import { succeeds } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import type { BundleFacts, Facts } from "../../member/directory/replica-record.js";
 import type { ProgramContext } from "../context.js";
@@ -132,10 +133,7 @@ export class BundleGuard {
     if (interpreter.versions.bundle === undefined && record.facts.bundles?.standIn === undefined)
       this.#keep({ standIn: machine.bundle });
     // The next check tries again.
-    const isDurable = await record.durable().then(
-      () => true,
-      () => false,
-    );
+    const isDurable = await succeeds(record.durable());
     const before = this.state;
     if (isDurable) this.#checked = { release, refusal };
     if (this.state !== before) this.options.onChecked();

@@ -2,7 +2,7 @@
 
 import type { HostMutant } from "../mutant.js";
 
-const FOUND_BY_REPLICAS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
+export const FOUND_BY_REPLICAS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
 const FOUND_BY_TAGS = { tests: ["tests/host/replica/calls/live/tags.test.ts"] } as const;
 
 export const REPLICA_MUTANTS: readonly HostMutant[] = [

@@ -1,8 +1,7 @@
 /** Mutants of `metalraft skip`. Worlds of replicas with the fault `skip` find them. */
 
 import type { HostMutant } from "../mutant.js";
-
-const FOUND_BY_REPLICAS = { replicas: true, tests: ["tests/sim/host-world/ledger.test.ts"] } as const;
+import { FOUND_BY_REPLICAS } from "./replica.js";
 
 export const SKIP_MUTANTS: readonly HostMutant[] = [
   {
