@@ -26,7 +26,6 @@ const FRAMEWORKS = [
     name: "Next.js",
     library: "lib",
     dev: [NEXT, "dev", "--hostname", "127.0.0.1", "--port"],
-    bundle: snippet("frameworks", "metalraft bundle").trim().split(" ").slice(2),
     build: [NEXT, "build"],
     production: [NEXT, "start", "--hostname", "127.0.0.1"],
     files: {
@@ -87,7 +86,7 @@ async function visit({ port }: Project) {
   return { hold, render, shows };
 }
 
-describe.each(FRAMEWORKS)("$name", ({ build, bundle, dev, files, library, production }) => {
+describe.each(FRAMEWORKS)("$name", ({ build, dev, files, library, production }) => {
   async function create(): Promise<Project> {
     const project = new Project(await freePort());
     for (const [name, text] of Object.entries(files)) project.write(name, text);
@@ -113,7 +112,8 @@ describe.each(FRAMEWORKS)("$name", ({ build, bundle, dev, files, library, produc
     const project = await create();
     const hasData = () => existsSync(join(project.directory, "data"));
     const start = () => project.start(production, { NEXT_MANUAL_SIG_HANDLE: "true" });
-    if (bundle !== undefined) expect(await runProcess(bundle, { cwd: project.directory })).toMatchObject({ code: 0 });
+    const bundle = snippet("frameworks", `metalraft bundle ${library}/`).trim().split(" ").slice(2);
+    expect(await runProcess(bundle, { cwd: project.directory })).toMatchObject({ code: 0 });
     expect([await project.start(build).status, hasData()]).toEqual([0, false]);
     const server = start();
     await vi.waitUntil(hasData, WAIT);
