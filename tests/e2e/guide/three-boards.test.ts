@@ -130,8 +130,12 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   expect(readFileSync(at("door/components/metalraft/modules/machine/door.wasm"))).toEqual(
     readFileSync(at("door/running.wasm")),
   );
-  await inProject("machine serve").shows(/removed from its cluster, and joins again.*leads/s);
+  const servingAgain = inProject("machine serve");
+  await servingAgain.shows(/removed from its cluster, and joins again.*leads/s);
   await first.powerOff();
   await second.until("measured 21.5", /^ok/);
   await eventually("the value", async () => (await browse("v1/overview")).includes("21.5 C, 2 swipes") || undefined);
+  // A program outlives a terminal that is killed, and would still write while its directory is removed.
+  servingAgain.press("\u0003");
+  await servingAgain.ends();
 });
