@@ -12,6 +12,8 @@ import { reports } from "./programs.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
 const RUNS = Number(process.env["METALRAFT_RUNS"] ?? byExtent({ quick: 4, all: 15 }));
+/** Only about one run in twenty shows this bug, so it gets the number that the reference recommends. */
+const MORE_RUNS: Record<string, { runs: number }> = { "a program outlasts its lease": { runs: 100 } };
 const NAMES = ["treasury", "ada", "bob"];
 
 /** A machine of docs/examples/. It imports the built package. */
@@ -33,9 +35,11 @@ const EXAMPLES = {
 
 describe("with default settings", { timeout: 24 * 3_600_000 }, () => {
   // simulate.test.ts runs the whole catalog with one seed.
-  exhaustiveTest.each(BUGGY)("every seed finds that %s", async (_, subject) => {
+  exhaustiveTest.each(BUGGY)("every seed finds that %s", async (name, subject) => {
     for (const seed of SEEDS)
-      await expect(subject()({ seed }), `seed ${seed}`).rejects.toMatchObject({ name: "MachineFailure" });
+      await expect(subject()({ seed, ...MORE_RUNS[name] }), `seed ${seed}`).rejects.toMatchObject({
+        name: "MachineFailure",
+      });
   });
 
   exhaustiveTest("every seed meets every kind of fault with a program", async () => {
