@@ -157,7 +157,7 @@ it.each([
   { driver: "better-sqlite3", on: "this Node" },
   { driver: "better-sqlite3", on: "Node 26" },
   { driver: "node:sqlite", on: "Node 22" },
-  ...byExtent<("Node 24" | "Node 26")[]>({ quick: [], all: ["Node 24", "Node 26"] }).map((on) => ({
+  ...byExtent<("Node 24" | "Node 26")[]>({ quick: ["Node 26"], all: ["Node 24", "Node 26"] }).map((on) => ({
     driver: "node:sqlite",
     on,
   })),

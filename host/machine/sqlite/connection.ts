@@ -221,6 +221,8 @@ export class Connection<Database extends SqliteDatabase> {
     let statement = this.#prepared.get(sql);
     if (statement === undefined) {
       statement = this.raw.prepare(sql);
+      // Every `run` returns the last inserted rowid, which may be the application's. In Node 26, it throws if that is too large for a number.
+      statement.setReadBigInts?.(true);
       this.#prepared.set(sql, statement);
     }
     return statement;

@@ -22,6 +22,7 @@ export interface Statement<Row = unknown> {
   all?(...parameters: unknown[]): unknown;
   values?(...parameters: unknown[]): unknown;
   iterate?(...parameters: unknown[]): IterableIterator<Row>;
+  setReadBigInts?(isOn: boolean): void;
 }
 
 /** The first column of the first row; undefined without a row. */
