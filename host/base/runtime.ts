@@ -37,7 +37,7 @@ export function repeat(runtime: Alarms, ms: number, task: () => void): () => voi
   return () => cancel();
 }
 
-/** For work whose failure is reported elsewhere. */
+/** Waits for work, and tells whether it has succeeded. Its error is dropped. */
 export function succeeds(work: Promise<unknown>): Promise<boolean> {
   return work.then(
     () => true,

@@ -7,6 +7,7 @@
 
 import { expectFunction, expectObject, expectWhole } from "../base/checks.js";
 import { reasonOf } from "../base/fs-errors.js";
+import { succeeds } from "../base/runtime.js";
 import { warn, warnOfUnknownOptions } from "../base/warning.js";
 import { type CoreModule, shippedCore } from "../core/module.js";
 import type { Capacity } from "../core/plan.js";
@@ -340,10 +341,7 @@ export class GroupHost<Result> {
     const wasRunning = this.#stage === "running";
     this.#stage = "stopped";
     // If the start fails, it closes everything itself.
-    const isOpen = await this.#started?.then(
-      () => true,
-      () => false,
-    );
+    const isOpen = await (this.#started && succeeds(this.#started));
     if (!wasRunning || isOpen !== true) return;
     this.#scrubber.stop();
     const stopped = await Promise.allSettled([...this.#groups.values()].map(({ node }) => node.close(options)));

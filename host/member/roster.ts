@@ -10,7 +10,7 @@
  * may be empty. So an empty member that meets the data notes how long a leader's log must be, and helps no candidate with a shorter one.
  */
 
-import { sleep } from "../base/runtime.js";
+import { sleep, succeeds } from "../base/runtime.js";
 import { MemberRole } from "../core/abi.js";
 import { decodeData, encodeData } from "../machine/codec.js";
 import type { NodeId } from "../traits/transport.js";
@@ -274,10 +274,7 @@ export class Roster<Program> {
     const known = response.storages[id];
     if (provesLoss(known, record.facts.storages[id], this.#isNew)) return known;
     if (this.#isNew) await this.#requireIndex(response.minLeaderIndex ?? 0);
-    const isStored = await this.#merge(response.storages, peer, true).then(
-      () => true,
-      () => false,
-    );
+    const isStored = await succeeds(this.#merge(response.storages, peer, true));
     if (isStored && known !== undefined) this.#confirmed.add(peer);
     return known;
   }

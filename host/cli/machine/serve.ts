@@ -4,6 +4,7 @@ import { renameSync } from "node:fs";
 import { basename, extname, resolve, sep } from "node:path";
 import { Command, Option } from "#included/commander";
 import { reasonOf } from "../../base/fs-errors.js";
+import { succeeds } from "../../base/runtime.js";
 import { type BoardMember, startBoardMember } from "../../boards/board-member.js";
 import { search } from "../../boards/discovery.js";
 import { AccessPolicy } from "../../server/replica/access.js";
@@ -169,10 +170,7 @@ async function recordVersions(member: BoardMember<TypedMachine>, project: Projec
   for (let recorded = ""; member.node.status.running; await member.operations.nextChange(signal)) {
     if (member.runningFile.sha256 === recorded) continue;
     // A member that is behind would record an old version.
-    const isCurrent = await member.catchUp().then(
-      () => true,
-      () => false,
-    );
+    const isCurrent = await succeeds(member.catchUp());
     const { bytes, sha256 } = member.runningFile;
     if (!isCurrent) continue;
     if (bytes !== undefined) project.recordRunning(bytes);

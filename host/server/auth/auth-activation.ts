@@ -7,6 +7,7 @@
  * bound to its leader's term, so none that is older than this word can still take effect.
  */
 
+import { succeeds } from "../../base/runtime.js";
 import { unavailable } from "../../http/http-error.js";
 import { jsonResponse } from "../../http/response.js";
 import type { AuthStore } from "../../kv/auth/auth-store.js";
@@ -187,10 +188,7 @@ export class AuthActivation {
 
   #record(): Promise<boolean> {
     this.#records++;
-    return this.options.memory.record().then(
-      () => true,
-      () => false,
-    );
+    return succeeds(this.options.memory.record());
   }
 
   async #send(id: number, request: ForwardedRequest): Promise<MemberResponse | undefined> {
