@@ -81,11 +81,7 @@ const { warnings } = await simulate(notes(note, { version: 2, previous, migrate,
   },
   sometimes: { "a commit is refused": (_, step) => /FOREIGN KEY/.test(step?.error?.message) },
 });
-// That warning depends on the computer's speed.
-assert.deepEqual(
-  warnings.filter((text) => !text.includes("too short")),
-  [],
-);
+assert.deepEqual(warnings, []);
 const halfway = (db, owner) => {
   db.prepare("INSERT INTO notes VALUES (1, 1)").run();
   if (owner === 3) throw new Error("refused");
