@@ -63,7 +63,7 @@ describe("a larger world", () => {
 });
 
 describe("a removed rule is found", () => {
-  // Each needs a core of its own. The last tier has them all.
+  // Compiling each mutant takes seconds, so only `npm run test:all` tries them all.
   it.each(byExtent({ quick: FOUND.filter((_, at) => at % 2 === 0), all: FOUND }))(
     "$name: $rule after $steps steps",
     async ({ rule, steps, world, ...mutant }) => {
