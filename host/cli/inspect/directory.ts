@@ -55,7 +55,7 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
     const isCut = from === undefined && commands.length === LISTED_COMMANDS;
     for (const line of recordLines(record)) say(line);
     say(
-      `\n${isCut ? "the last " : ""}${commands.length} commands up to index ${until}${isCut ? " (--from lists more)" : ""}`,
+      `\n${isCut ? "the last " : ""}${commandCount(commands.length)} up to index ${until}${isCut ? " (--from lists more)" : ""}`,
     );
     for (const command of commands) say(commandLine(command));
     if (found !== undefined) for (const line of ["", ...rehearsalLines(found, until)]) say(line);
@@ -148,8 +148,12 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
   if (difference !== undefined)
     yield `the first outcome that differs is at index ${difference.index}, now ${callText(difference)}`;
   else if (found.failure === undefined)
-    yield `${replayed} commands replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
+    yield `${commandCount(replayed)} replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
   if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
+}
+
+function commandCount(count: number): string {
+  return `${count} command${count === 1 ? "" : "s"}`;
 }
 
 function toJson(this: Record<string, unknown>, key: string, value: unknown): unknown {

@@ -71,6 +71,7 @@ describe("metalraft inspect of a replica", () => {
   it("shows its record, commands and state, and changes nothing", async () => {
     const before = files();
     expect((await inspect()).stdout).toMatch(/machine +counter\nmember +1\n.*add\(20\)\n/s);
+    expect((await inspect("--from", `${indexes[2]}`)).stdout).toContain("\n1 command up to index");
     const { code, stdout } = await inspect(...machine());
     expect([code, stdout]).toEqual([
       0,
