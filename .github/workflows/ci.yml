@@ -39,7 +39,8 @@ jobs:
           - { parts: firmware vitest --shard=3/3, weekly: spec }
           - { parts: firmware firmware-c fuzz-targets guide upgrade }
           - { parts: campaign, weekly: etcd kubernetes windows frameworks }
-          - { parts: runtimes package reference explorer, weekly: wine arm64 power-cuts }
+          # The part `runtimes` starts the newer releases of Node from the oldest.
+          - { parts: runtimes package reference explorer, weekly: wine arm64 power-cuts, node: 20 }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container:
@@ -55,8 +56,8 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v4
         with:
-          # The oldest Node that is supported. The part `runtimes` starts the newer ones from it.
-          node-version: 20
+          # Pushes use the current LTS, and the weekly run uses the oldest Node that is supported.
+          node-version: ${{ matrix.node || ((github.event_name == 'push' || github.event_name == 'pull_request') && 26 || 20) }}
       - uses: mamba-org/setup-micromamba@v2
       - run: npm test -- --long ${{ matrix.parts }}
         if: github.event_name == 'push' || github.event_name == 'pull_request'
