@@ -26,7 +26,7 @@ const SHARES_PER_RUN = 5;
 /** If only time limits a simulation, solo runs get so many times the time of cluster runs. */
 const SOLO_TIME_RATIO = { few: 3, many: 0.5 };
 /** About a twentieth of a usual search. */
-const MIN_SOLO_COMMANDS = { inMemory: 10_000, sqlite: 1000, durable: 200 };
+const MIN_SOLO_COMMANDS = { inMemory: 10_000, wasm: 1500, sqlite: 1000, durable: 200 };
 /** With an upgrade, most of the time goes to comparisons, so a usual search has so many times fewer commands. */
 const UPGRADE_SLOWDOWN = 4;
 
@@ -108,7 +108,8 @@ export class Search {
 
   #minSoloCommands(): number {
     const { machine, previous } = this.simulation;
-    const kind = this.#solo.isSqlite ? "sqlite" : machine.isDurable === true ? "durable" : "inMemory";
+    const inMemory = "program" in machine ? "wasm" : "inMemory";
+    const kind = this.#solo.isSqlite ? "sqlite" : machine.isDurable === true ? "durable" : inMemory;
     return MIN_SOLO_COMMANDS[kind] / (previous === undefined ? 1 : UPGRADE_SLOWDOWN);
   }
 
