@@ -81,7 +81,7 @@ const { warnings } = await simulate(notes(note, { version: 2, previous, migrate,
   },
   sometimes: { "a commit is refused": (_, step) => /FOREIGN KEY/.test(step?.error?.message) },
 });
-// A short search depends on the computer's speed.
+// Whether `simulate` warns of a short search depends on the computer's speed.
 assert.deepEqual(
   warnings.filter((text) => !text.includes("too short")),
   [],

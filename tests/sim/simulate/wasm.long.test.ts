@@ -43,7 +43,7 @@ it("inputs come from the whole range of their types, and a failure names variabl
   expect(message).not.toContain("memory");
 });
 
-it("a search is too short only by the measure of .wasm machines", { timeout: 120_000 }, async () => {
+it("the short-search warning has a lower limit for .wasm machines", { timeout: 120_000 }, async () => {
   const simulation = checkSimulation((await compileTank()) as Machine, {});
   const summary = emptySummary(simulation.machine.commands);
   const search = await Search.start(simulation, { runs: undefined, deadline: Number.POSITIVE_INFINITY });
