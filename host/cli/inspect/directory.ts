@@ -147,9 +147,14 @@ function* rehearsalLines(found: Rehearsal, until: number): Generator<string> {
     yield `the migration from version ${upgrade.from} to ${upgrade.to} succeeds (${upgrade.ms} ms)`;
   if (difference !== undefined)
     yield `the first outcome that differs is at index ${difference.index}, now ${callText(difference)}`;
-  else if (found.failure === undefined)
-    yield `${commandCount(replayed)} replayed: ${compared} have their recorded outcome, and ${replayed - compared} have no record`;
+  else if (found.failure === undefined) yield replayLine(replayed, compared);
   if (backup !== undefined) yield `${backup.file} has the state up to index ${backup.index}, ${backup.bytes} bytes`;
+}
+
+function replayLine(replayed: number, compared: number): string {
+  const unrecorded = replayed - compared;
+  const same = `${compared} ${compared === 1 ? "has its" : "have their"} recorded outcome`;
+  return `${commandCount(replayed)} replayed: ${same}, and ${unrecorded} ${unrecorded === 1 ? "has" : "have"} no record`;
 }
 
 function commandCount(count: number): string {

@@ -5,6 +5,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
@@ -82,6 +83,13 @@ describe("metalraft inspect of a replica", () => {
     );
     expect(json).toMatchObject({ queries: { times: 642 }, commands: [{ name: "add", input: 300, result: 321 }] });
     expect(files()).toEqual(before);
+  });
+
+  it("counts a single replayed command in the singular", async () => {
+    const first = [...machine(), "--until", `${indexes[0]}`];
+    expect((await inspect(...first)).stdout).toContain("1 command replayed: 1 has its recorded outcome, and 0 have no");
+    rmSync(path("data/outcomes"));
+    expect((await inspect(...first)).stdout).toContain("0 have their recorded outcome, and 1 has no record");
   });
 
   it("reads a log with a torn tail, and a damaged record", async () => {
