@@ -537,6 +537,45 @@ describe.each(cores)("snapshots on $name", ({ make }) => {
     expect(w.inject(chunk)).toBe("CONTRADICTION");
   });
 
+  describe("below a snapshot, whose term is the oldest known one", () => {
+    /** Node 3 has installed a snapshot of term 1, and knows no term before its index. Returns the first chunk too. */
+    function installed(): { w: Scenario; chunk: Uint8Array } {
+      const w = sending(leaderAhead());
+      const [copy] = w.world.network.link(1, 3).messages;
+      const chunk = copy?.bytes.slice(0, copy.length) ?? new Uint8Array();
+      w.deliverAll();
+      expect(w.state(3).snapshotIndex).toBe(LAST);
+      return { w, chunk };
+    }
+
+    it.each([
+      ["the previous entry", { prevIndex: 5, prevTerm: 2 }],
+      ["a new entry", { prevIndex: 5, prevTerm: 1, entries: [{ term: 1 }, { term: 2 }] }],
+    ])("a higher term is refused, and nothing is acknowledged: %s", (_, append) => {
+      const { w } = installed();
+      expect(w.inject(encodeAppend(from(2, 3, 2), append))).toBe("CONTRADICTION");
+      expect(w.inFlight()).toEqual([]);
+      expect(w.describe(3)).toBe(`FOLLOWER t1 commit=${LAST}`);
+    });
+
+    it("a snapshot of a higher term is refused", () => {
+      const { w, chunk } = installed();
+      const view = new DataView(chunk.buffer);
+      view.setUint32(Header.from, 2, true);
+      view.setUint32(Header.term, 2, true);
+      view.setUint32(Header.size + InstallSnapshot.index, 5, true);
+      view.setUint32(Header.size + InstallSnapshot.term, 2, true);
+      expect(w.inject(chunk)).toBe("CONTRADICTION");
+      expect(w.inFlight()).toEqual([]);
+    });
+
+    it("entries of that term are acknowledged", () => {
+      const { w } = installed();
+      expect(w.inject(encodeAppend(from(2, 3, 2), { entries: [{ term: 1 }, { term: 1 }] }))).toBe(OK);
+      expect(w.inFlight()).toEqual(["3 -> 2 APPENDED t2 match=2"]);
+    });
+  });
+
   it("entries that the leader keeps before its snapshot serve a slow follower, and only a slower one gets the snapshot", () => {
     const w = new Scenario(make(), { nodes: 5, capacity: { ...SMALL, keepEntries: 30 } });
     w.elect(1);

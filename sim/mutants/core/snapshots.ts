@@ -41,6 +41,13 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     instead: " : false);",
   },
   {
+    name: "unknown-term-taken-for-a-match",
+    rule: "The oldest known term bounds the terms of all earlier entries.",
+    file: "assembly/state/window.ts",
+    text: "index < lowest ? term > termAt(n, lowest) :",
+    instead: "index < lowest ? false :",
+  },
+  {
     name: "install-keeps-what-conflicts",
     rule: "A snapshot takes the place of a log that conflicts with it, in storage, too.",
     file: SNAPSHOT,
