@@ -5,7 +5,7 @@ import { dirname, resolve } from "node:path";
 import { Command } from "#included/commander";
 import { codeOf, reasonOf } from "../base/fs-errors.js";
 import { buildBundle, holds } from "../machine/bundle/build.js";
-import { type Bundle, CODE, INCLUDED, MANIFEST, removeBundle, writeBundle } from "../machine/bundle/format.js";
+import { type Bundle, CODE, exportBundle, INCLUDED, MANIFEST, removeBundle } from "../machine/bundle/format.js";
 import { loadBundle } from "../machine/bundle/load.js";
 import type { Machine } from "../machine/machine.js";
 import { say, sayJson, tell, UsageError } from "./process/output.js";
@@ -81,7 +81,7 @@ function checkTarget(out: string, include: readonly string[]): void {
 async function install(bundle: Bundle, out: string, entry: string): Promise<Machine> {
   const unfinished = `${out}.${bundle.digest}.new`;
   try {
-    await writeBundle(unfinished, bundle);
+    exportBundle(unfinished, bundle);
     const application = dirname(realpathSync(entry));
     const machine = await loadBundle(unfinished, { application }).catch(({ cause }: Error) => {
       const hint = ". Add a file that the machine reads with --include, or give its package as --external";

@@ -8,6 +8,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { removeTree } from "../../base/file-tree.js";
@@ -73,19 +74,33 @@ export async function readBundle(directory: string): Promise<Bundle> {
   return { digest: manifest.digest, files };
 }
 
-/** Replaces a directory. The bundle is durable when this resolves; before that, it has no manifest. */
-export async function writeBundle(directory: string, { files }: Bundle): Promise<void> {
+/** Replaces a directory by a copy that only this user can read. The copy is durable when this resolves; before that, it has no manifest. */
+export async function writeBundle(directory: string, bundle: Bundle): Promise<void> {
   const fs = new CheckedFileSystem(new NodeFileSystem());
   removeBundle(directory);
-  const manifest = Buffer.from(`${JSON.stringify(manifestOf(files), undefined, 2)}\n`);
-  for (const folder of new Set([...files.keys()].map(dirname))) await fs.makeFolder(join(directory, folder));
-  for (const [name, bytes] of [...files, [MANIFEST, manifest] as const])
+  // The top comes first, because a directory that is made as a parent is not private.
+  for (const folder of new Set([".", ...[...bundle.files.keys()].map(dirname)]))
+    await fs.makeFolder(join(directory, folder));
+  for (const [name, bytes] of contentsOf(bundle))
     await replaceFileWith(fs, join(directory, name), (file) => file.write(bytes, 0));
+}
+
+/** Writes the output of a build. Its modes follow the umask, because another user may run it. */
+export function exportBundle(directory: string, bundle: Bundle): void {
+  for (const [name, bytes] of contentsOf(bundle)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), bytes);
+  }
 }
 
 export function removeBundle(directory: string): void {
   removeTree(join(directory, MANIFEST));
   removeTree(directory);
+}
+
+/** All files of a bundle's directory, with the manifest last. */
+function contentsOf({ files }: Bundle): [string, Uint8Array][] {
+  return [...files, [MANIFEST, Buffer.from(`${JSON.stringify(manifestOf(files), undefined, 2)}\n`)]];
 }
 
 function manifestOf(files: Bundle["files"]): Manifest {

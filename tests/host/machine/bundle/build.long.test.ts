@@ -1,7 +1,9 @@
 /** `metalraft bundle`. */
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
+import { readBundle, writeBundle } from "../../../../host/machine/bundle/format.js";
 import { listSource, Project } from "./project.js";
 
 const APPLICATION = {
@@ -30,6 +32,19 @@ it("pins modules, packages and files, and leaves native packages to the applicat
   const state = { items: [] };
   machine.commands["add"]?.(state, undefined, undefined as never);
   expect(state.items).toEqual(["hi322"]);
+});
+
+it.skipIf(process.platform === "win32")("follows the umask, while a member's copy is private", async () => {
+  const project = new Project().write(APPLICATION);
+  const modeOf = (name: string) => statSync(project.path(name)).mode & 0o777;
+  const modesIn = (directory: string) => {
+    const names = [".", ...readdirSync(project.path(directory), { recursive: true, encoding: "utf8" })];
+    return new Set(names.map((name) => modeOf(join(directory, name))));
+  };
+  const { bundle } = await project.build("dist/machine", "--include", "words");
+  expect(modesIn("dist")).toEqual(modesIn("words"));
+  await writeBundle(project.path("kept"), await readBundle(bundle));
+  expect([modeOf("kept"), modeOf("kept/machine.cjs")]).toEqual([0o700, 0o600]);
 });
 
 it.each([
