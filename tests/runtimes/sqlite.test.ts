@@ -192,3 +192,7 @@ it.each([
   const compiled = JSON.parse(await run(projectWithPrograms(installed("better-sqlite3")), program, args));
   expect(compiled).toEqual({ repeated: caches ? 0 : 100, evicted: 1, long: 1 });
 });
+
+it("node:sqlite: no cached statement escapes an authorizer, a function or a session", async () => {
+  expect(await run(projectWithPrograms(), RUNTIMES["Node 24"], ["sqlite-settings.mjs"])).toBe("passed");
+});

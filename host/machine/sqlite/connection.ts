@@ -19,15 +19,11 @@ import { MENTIONS_STATISTICS, statisticsNotice } from "./statistics.js";
 /** Marks a statement whose methods are wrapped. A `prepare` with a cache returns it again. */
 const WRAPPED = Symbol("wrapped");
 const STRUCTURAL = /\b(PRAGMA|CREATE|ALTER|DROP|ATTACH|DETACH|VACUUM|ANALYZE|pragma_optimize)\b/i;
-/** Methods of a connection that change how later statements are compiled. */
-const RECONFIGURING = [
-  "defaultSafeIntegers",
-  "setAuthorizer",
-  "loadExtension",
-  "table",
-  "unsafeMode",
-  "enableDefensive",
-];
+/**
+ * Any other method of a connection may change how later statements are compiled. Even `createSession` does: without a session,
+ * `DELETE FROM t` is compiled to visit no rows.
+ */
+const NEUTRAL_METHODS = new Set(["constructor", "prepare", "exec", "pragma", "transaction", "location", "close"]);
 const ROLLS_BACK = /\bROLLBACK\b(?!\s+TO\b)/i;
 
 export class Connection<Database extends SqliteDatabase> {
@@ -54,7 +50,7 @@ export class Connection<Database extends SqliteDatabase> {
   #isClosed = false;
   /** Whether SQLite may have loaded statistics that a rollback has taken out of the file. */
   #hasAnalyzed = false;
-  readonly #canCache: boolean;
+  #canCache: boolean;
   #cache: StatementCache | undefined;
   #notice: ((notice: StoreNotice) => void) | undefined;
   /** The first notice of each kind. */
@@ -112,8 +108,9 @@ export class Connection<Database extends SqliteDatabase> {
     const sibling = new Connection(db);
     for (const { method, result, text } of calls) {
       if (method === "prepare") sibling.#track(result as Statement, sibling.#describe(text));
+      if (method === "setAuthorizer") sibling.#canCache = false;
       // A statement that is only prepared may be meant for a command.
-      sibling.#report(statisticsNotice(text, method === "prepare"));
+      else sibling.#report(statisticsNotice(text, method === "prepare"));
     }
     sibling.isTrackedFromStart = true;
     return sibling;
@@ -129,11 +126,7 @@ export class Connection<Database extends SqliteDatabase> {
     for (const earlier of this.#notices.values()) notice?.(earlier);
     if (!this.#canCache || !this.isTrackedFromStart) return;
     this.#cache = new StatementCache((text) => this.#runInScope(this.#describe(text), () => this.raw.prepare(text)));
-    for (const method of RECONFIGURING)
-      this.#wrap(method, (args, call) => {
-        this.suspendCache();
-        return call(...args);
-      });
+    this.#watchSettings();
   }
 
   /** No statement is cached until the transaction or the query has ended. */
@@ -215,6 +208,18 @@ export class Connection<Database extends SqliteDatabase> {
 
   get #isWriting(): boolean {
     return this.scope !== undefined && !(this.scope instanceof QueryScope);
+  }
+
+  /** A cached statement must not outlive the settings with which it was compiled. */
+  #watchSettings(): void {
+    for (const method of Object.getOwnPropertyNames(Object.getPrototypeOf(this.db))) {
+      if (NEUTRAL_METHODS.has(method)) continue;
+      this.#wrap(method, (args, call) => {
+        if (method === "setAuthorizer") this.#cache?.disable();
+        else this.suspendCache();
+        return call(...args);
+      });
+    }
   }
 
   #statementOf(sql: string): Statement {

@@ -65,6 +65,7 @@ export class StatementCache {
   #loanCount = 0;
   #prototype: object | undefined;
   #isSuspended = false;
+  #isDisabled = false;
 
   constructor(private readonly compile: (text: string) => Statement) {}
 
@@ -85,9 +86,15 @@ export class StatementCache {
     for (const loan of this.#loans.splice(0)) this.#own(loan);
   }
 
+  /** Suspends the cache for good. SQLite asks an authorizer only while it compiles, and the next caller may get another answer. */
+  disable(): void {
+    this.#isDisabled = true;
+    this.suspend();
+  }
+
   /** Call this outside of a transaction. */
   resume(): void {
-    this.#isSuspended = false;
+    this.#isSuspended = this.#isDisabled;
     this.#loans = [];
     this.#loanCount = 0;
   }
@@ -128,7 +135,7 @@ export class StatementCache {
 
   #call(loan: Loan, method: PropertyKey, args: unknown[]): unknown {
     const { shared } = loan;
-    if (shared !== undefined && !shared.isRunning && EXECUTIONS.has(method)) {
+    if (shared !== undefined && !shared.isRunning && !this.#isDisabled && EXECUTIONS.has(method)) {
       loan.parameters = args;
       shared.isRunning = true;
       try {
