@@ -8,7 +8,6 @@ import { join } from "node:path";
 import ts from "typescript";
 import { copyTree } from "../../host/base/file-tree.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
-import { type Ending, runProgram } from "./child.js";
 import { applyMutant, type Mutant } from "./mutant.js";
 import { rootOfSources } from "./root.js";
 
@@ -30,10 +29,6 @@ const OTHERS = ["build/metalraft.wasm", "build/packages", "docs", "firmware", "R
 /** Of no use to a program that runs. */
 const FOR_DEVELOPMENT = /\.(d\.ts|js\.map)$/;
 const PACKAGES = "node_modules";
-/** Tells assembly/out-of-line.mjs that a function may be gone, with its only caller. */
-const WITHOUT_A_RULE = { METALRAFT_WITHOUT_A_RULE: "1" };
-/** Bound on a compilation, in ms: against hanging. */
-const COMPILE_LIMIT = 300_000;
 
 /** Calls `work` with a temporary directory that is removed afterwards. */
 export async function inWorkshop<T>(work: (directory: string) => Promise<T>): Promise<T> {
@@ -70,27 +65,10 @@ function patchIn(directory: string, mutant: Mutant): Set<string> {
 }
 
 /**
- * Compiles the core as it is shipped, with a rule removed if a mutant is given.
+ * Compiles the core, with a rule removed if a mutant is given. It leaves out the optimizer, which takes nine tenths of the time. The
+ * module behaves like the shipped one, and is too large to ship.
  * @returns the module's path
  * @throws {Error} when it does not compile
- */
-export async function compileIn(directory: string, origin: string, mutant: Mutant | undefined): Promise<string> {
-  copy(origin, directory, CORE_INPUTS);
-  if (mutant !== undefined) patchIn(directory, mutant);
-  mkdirSync(join(directory, "build"));
-  const asc = join(rootOfSources(), PACKAGES, "assemblyscript/bin/asc.js");
-  const ending = await runProgram([asc, "--target", "release", "--transform", "./assembly/out-of-line.mjs"], {
-    cwd: directory,
-    env: mutant === undefined ? {} : WITHOUT_A_RULE,
-    limit: COMPILE_LIMIT,
-  });
-  requireSuccess(ending, mutant);
-  return join(directory, "build/metalraft.wasm");
-}
-
-/**
- * Like `compileIn`, but in this process and without the optimizer, which takes nine tenths of the time. The module behaves the same,
- * and is too large to ship.
  */
 export async function compileQuickly(directory: string, origin: string, mutant: Mutant | undefined): Promise<string> {
   copy(origin, directory, CORE_INPUTS);
@@ -101,11 +79,6 @@ export async function compileQuickly(directory: string, origin: string, mutant: 
   const { error, stderr } = await asc.main(args);
   if (error !== null) throw new Error(`${mutant?.name ?? "the core"} does not compile:\n${stderr.toString()}`);
   return join(directory, "mutant.wasm");
-}
-
-function requireSuccess({ ended, output, status }: Ending, mutant: Mutant | undefined): void {
-  if (ended && status === 0) return;
-  throw new Error(`${mutant?.name ?? "the core"} does not compile:\n${output}`);
 }
 
 /** Makes a checkout, built, with a rule of a host removed if a mutant is given. */
