@@ -7,6 +7,8 @@ on:
   schedule:
     - cron: "43 3 * * 0"
   workflow_dispatch:
+  # A release waits for all jobs. They see the event of its tag, which is a push.
+  workflow_call:
 
 permissions:
   contents: read
@@ -45,8 +47,11 @@ jobs:
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container:
       image: rust:1-bookworm
-      # The weekly power cuts mount a file system.
-      options: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--privileged --volume /dev:/dev' || '--init' }}
+      # Some tests create namespaces, which needs privileges. The tests keep their files in /dev/shm, where Docker's default has only
+      # 64 MiB and forbids programs. The weekly power cuts need the host's loop devices.
+      options: >-
+        --init --privileged --tmpfs /dev/shm:rw,exec,size=6g
+        ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--volume /dev:/dev' || '' }}
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
@@ -54,6 +59,8 @@ jobs:
           # The test of upgrades builds the previous release.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Namespaces work, so no test is skipped for lack of them
+        run: unshare --user --map-root-user --net --mount true
       - uses: actions/setup-node@v4
         with:
           # Pushes use the current LTS, and the weekly run uses the oldest Node that is supported.
@@ -63,3 +70,8 @@ jobs:
         if: github.event_name == 'push' || github.event_name == 'pull_request'
       - run: npm test -- --all ${{ matrix.parts }} ${{ matrix.weekly }}
         if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: timings-${{ strategy.job-index }}
+          path: build/timings/

@@ -6,10 +6,16 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
 
 jobs:
+  tests:
+    uses: ./.github/workflows/ci.yml
+
   package:
+    needs: tests
+    permissions:
+      contents: write
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
@@ -19,7 +25,6 @@ jobs:
           node-version: 26
       - name: The tag names the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
-      - run: npm test -- --portable
       - run: npm test package
       - run: npm pack
       - run: gh release create "$GITHUB_REF_NAME" metalraft-*.tgz --verify-tag --notes "Read CHANGELOG.md before you upgrade."
