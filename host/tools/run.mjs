@@ -27,6 +27,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   format                rewrite everything in the project's format
   reference             write the pages of the library's reference to build/reference/
   advisories            look up security advisories for the packages that users get
+  set-version X.Y.Z [--previous COMMIT]
+                        set the version in all files, and make the tests of upgrades start from the release before it
   package-smoke         pack the npm package, install it in a temporary directory and use it
 `;
 
@@ -149,6 +151,11 @@ const TASKS = {
     await buildExplorer();
     const { checkAdvisories } = await import("./package/advisories.mjs");
     await checkAdvisories();
+  },
+  async "set-version"(args) {
+    const { ROOT } = await import("./process.mjs");
+    const { setVersion } = await import("./release/set-version.mjs");
+    process.stdout.write(setVersion(ROOT, args));
   },
   async "package-smoke"() {
     const { buildOrThrow } = await import("./build.mjs");

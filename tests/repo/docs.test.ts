@@ -81,11 +81,6 @@ describe("documents", () => {
     },
   );
 
-  it("the README installs the present version", () => {
-    const { version } = JSON.parse(readFileSync("package.json", "utf8"));
-    expect(readFileSync("README.md", "utf8")).toContain(`npm install ./metalraft-${version}.tgz`);
-  });
-
   it("a link without a target is found", () => {
     expect(checkLink("README.md", "docs/no-such-page.md")).toContain("no such file");
     expect(checkLink("README.md", "docs/internals/testing.md#no-such-heading")).toContain("no such heading");

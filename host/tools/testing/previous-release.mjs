@@ -3,13 +3,11 @@
 import { existsSync, mkdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
 import { progress, ROOT, run } from "../process.mjs";
+import { releasesIn } from "../release/versions.mjs";
 import { includes } from "./tiers.mjs";
 
 /** The previous release comes first. Only the last tier takes the others. */
-const RELEASES = [
-  { name: "0.5.0", commit: "33ef5370" },
-  { name: "0.4.0", commit: "771052a5" },
-];
+const RELEASES = releasesIn(ROOT);
 /** A built clone of another release, to test in their place. */
 const OTHER = process.env["METALRAFT_EARLIER"];
 

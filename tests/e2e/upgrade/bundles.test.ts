@@ -11,10 +11,12 @@ const ALL = [1, 2, 3];
 const WITH_PREVIOUS =
   'version: 2, previous: defineMachine({ name: "list", initial: () => ({ items: [] }), commands: {} }),';
 
-test.each(["", WITH_PREVIOUS])(
-  "one rolling restart adopts bundles, and the next one deploys an edit (%#)",
-  async (more) => {
-    const earlier: typeof present = await RELEASES.find(({ staysCompatible }) => staysCompatible)?.load("");
+const CASES = RELEASES.flatMap((release) => ["", WITH_PREVIOUS].map((more) => ({ ...release, more })));
+
+test.each(CASES)(
+  "one rolling restart from $name adopts bundles, and the next one deploys an edit (%#)",
+  async ({ load, more }) => {
+    const earlier: typeof present = await load("");
     const project = new Project();
     const build = (item: string, fields: string) =>
       project.write({ "src/machine.ts": listSource(`"${item}"`, fields) }).build(`dist/${item}`);
