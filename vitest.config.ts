@@ -8,7 +8,14 @@ import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
-import { CURRENT_TIER, includes, LONG_FILES, OWN_SUITES, QUICK_FILES } from "./host/tools/testing/tiers.mjs";
+import {
+  CURRENT_TIER,
+  FINISHED_VARIABLE,
+  includes,
+  LONG_FILES,
+  OWN_SUITES,
+  QUICK_FILES,
+} from "./host/tools/testing/tiers.mjs";
 
 /** For one test or hook, in ms. A bound on hanging, not on speed: a loaded machine must not fail a test. */
 const TIMEOUT = 300_000;
@@ -34,7 +41,10 @@ const isQuick = CURRENT_TIER === "quick";
 const apart = APART.filter((file) => !isQuick || QUICK_FILES.includes(file));
 const together = isQuick ? QUICK_FILES : [ALL];
 
+const finished: string[] = JSON.parse(process.env[FINISHED_VARIABLE] ?? "[]");
+
 const exclude = [
+  ...finished,
   ...configDefaults.exclude,
   ...Object.values(OWN_SUITES).map((directory) => `${directory}/**`),
   ...(includes(CURRENT_TIER, "long") ? [] : LONG_FILES),

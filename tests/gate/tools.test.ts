@@ -12,6 +12,7 @@ import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude, planRun } from "../../host/tools/testing/test.mjs";
+import { finishedFiles, slowestFiles } from "../../host/tools/testing/timings.mjs";
 import { readVitest } from "../../host/tools/testing/vitest.mjs";
 import { jsonOf, runProcess, temporaryDirectory } from "../support/processes/harness.js";
 
@@ -93,6 +94,7 @@ describe("vitest's report", () => {
     expect(jsonOf(args, await runProcess(args, { script }))).toMatchObject({
       passed: 1,
       failed: 1,
+      files: [{ file: expect.stringMatching(/\/a.test.mjs$/), seconds: expect.any(Number), hasPassedAll: true }],
       failures: [expect.stringMatching(/^unhandled error during a.test.mjs > adds: Error: stray\n.*a.test.mjs:1/)],
     });
   });
@@ -214,8 +216,8 @@ describe("the end of npm test", () => {
       text: [
         "",
         "failed: a > b: c",
-        "vitest         120 s  3 passed, 0 failed, 1 skipped",
-        "as-pect          7 s  1 passed, 2 failed",
+        "vitest          120 s  3 passed, 0 failed, 1 skipped",
+        "as-pect           7 s  1 passed, 2 failed",
         "left out: wamr: install with apt-get install cmake",
         "",
         "4 passed, 2 failed",
@@ -229,6 +231,27 @@ describe("the end of npm test", () => {
     expect(conclude([passed, leftOut], false).ok).toBe(true);
     expect(conclude([passed, leftOut], true).ok).toBe(false);
     expect(conclude([passed], true).ok).toBe(true);
+  });
+});
+
+describe("the timings of a run", () => {
+  const files = [
+    { file: "tests/gate/gate.test.ts", seconds: 2.4, hasPassedAll: true },
+    { file: "tests/gate/abi.test.ts", seconds: 130, hasPassedAll: false },
+    { file: "tests/core/arena.test.ts", seconds: 7, hasPassedAll: true },
+    { file: "tests/contract/guards.test.ts", seconds: 0.2, hasPassedAll: true },
+  ].map((file) => ({ ...file, slowTests: [] }));
+  const results = [{ name: "vitest", leftOut: undefined, tally: { passed: 9, failed: 0, files }, seconds: 140 }];
+
+  it("show the slowest files first", () => {
+    expect(slowestFiles(results).slice(0, 2)).toEqual([
+      "  130 s  tests/gate/abi.test.ts",
+      "    7 s  tests/core/arena.test.ts",
+    ]);
+  });
+
+  it("spare a later tier only the files that passed whole and depend on no tier or engine", () => {
+    expect(finishedFiles(results)).toEqual(["tests/gate/gate.test.ts"]);
   });
 });
 
@@ -321,6 +344,7 @@ describe("the arguments of npm test", () => {
     expect(partsOf("--portable")).toContain("style");
     expect(partsOf("tests/core")).toEqual(["build", "vitest"]);
     expect(planRun(["tests/core"])).toMatchObject({ tier: "long", selection: ["tests/core"] });
+    expect(planRun(["--long", "--after-quick"])).toMatchObject({ tier: "long", isAfterQuick: true });
     expect(() => planRun(["tests/cor"])).toThrow("tests/cor does not exist");
     expect(() => planRun(["./tests/runtimes/"])).toThrow("npm test -- --long runtimes");
   });

@@ -21,12 +21,14 @@ import { runVitest } from "./vitest.mjs";
  * @property {number} failed
  * @property {number} [skipped]
  * @property {readonly string[]} [failures] A text for each failure that has a name.
+ * @property {readonly import("./timings.mjs").FileTiming[]} [files]
  *
  * @typedef {object} Part
  * @property {string} name Its name on the command line and in the summary.
  * @property {string} title
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
+ * @property {readonly string[]} [usesProgramsOf] Parts whose installations it waits for, if the run has them.
  * @property {Tier} tier The first tier that runs it. A run that names it runs it in any case.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
@@ -158,16 +160,21 @@ function runEtcdClients(/** @type {Tier} */ tier) {
   return runVitest(tier, "--config", "tests/e2e/etcd/vitest.config.ts");
 }
 
-async function runtimesAreMissing() {
-  const { missing } = await import("./runtimes.mjs");
-  const { responds, missingOf } = await import("../packages.mjs");
-  const nginx = { name: "nginx", isThere: () => responds("nginx", "-v"), packages: ["nginx"] };
-  const ip = {
+/** Tests of broadcasts build a network of namespaces with it. */
+async function ipTool() {
+  const { responds } = await import("../packages.mjs");
+  return {
     name: "ip",
     isThere: async () => process.platform !== "linux" || responds("ip", "-V"),
     packages: ["iproute2"],
   };
-  return together([await missing(), await browserIsMissing(), await missingOf([nginx, ip])]);
+}
+
+async function runtimesAreMissing() {
+  const { missing } = await import("./runtimes.mjs");
+  const { responds, missingOf } = await import("../packages.mjs");
+  const nginx = { name: "nginx", isThere: () => responds("nginx", "-v"), packages: ["nginx"] };
+  return together([await missing(), await browserIsMissing(), await missingOf([nginx])]);
 }
 
 async function frameworksAreMissing() {
@@ -177,7 +184,8 @@ async function frameworksAreMissing() {
 
 async function firmwareIsMissing() {
   const { missing } = await import("../firmware.mjs");
-  return missing();
+  const { missingOf } = await import("../packages.mjs");
+  return together([await missing(), await missingOf([await ipTool()])]);
 }
 
 /** @param {readonly import("../firmware.mjs").Image[]} [images] */
@@ -198,6 +206,7 @@ async function guideToolsAreMissing() {
   const { missing } = await import("../firmware.mjs");
   const debian = await missingOf([
     ...(await etcdTools()),
+    await ipTool(),
     { name: "curl", isThere: () => responds("curl"), packages: ["curl"] },
     { name: "script", isThere: () => responds("script"), packages: ["bsdutils"] },
   ]);
@@ -338,6 +347,8 @@ export const PARTS = [
     cores: 2,
     // Tests use the files that these parts build and fetch.
     after: ["firmware", "spec"],
+    // One test of boards drives Chromium.
+    usesProgramsOf: ["explorer"],
     run: (tier, selection) => runVitest(tier, ...selection),
   },
   {

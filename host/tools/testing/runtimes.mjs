@@ -105,7 +105,9 @@ export async function install(title, directory, dependencies, { withScripts = []
   progress(`installing ${title} (npm)`);
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, "package.json"), manifest);
-  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", directory], { capture: true });
+  const optimization = process.env["METALRAFT_SQLITE_CFLAGS"];
+  const env = optimization === undefined ? {} : { CFLAGS: optimization, CXXFLAGS: optimization };
+  const npm = (/** @type {string[]} */ ...args) => runNpm([...args, "--prefix", directory], { capture: true, env });
   // Without their links, the other Nodes do not replace this one in the scripts of the installation.
   const flags = ["--no-audit", "--no-fund", "--no-bin-links", "--ignore-scripts", ...(isForeign ? ["--force"] : [])];
   let outcome = await npm("install", ...flags);

@@ -11,13 +11,19 @@ import { progress, ROOT } from "../process.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
 import { runSideBySide } from "./schedule.mjs";
-import { includes, OWN_SUITES, TIERS } from "./tiers.mjs";
+import { FINISHED_VARIABLE, includes, OWN_SUITES, TIERS } from "./tiers.mjs";
+import { finishedFiles, loadQuickResults, saveResults, slowestFiles, timingsFile } from "./timings.mjs";
 
 /** @import { Part, Tally } from "./parts.mjs" */
 /** @import { Tier } from "./tiers.mjs" */
 
 /** The part that all others need. */
 const BUILD = "build";
+
+/** With this flag, a run leaves out what the latest run of the quick tier has finished, and includes that run in its summary. */
+const AFTER_QUICK = "--after-quick";
+/** The parts of the quick tier that such a run still needs. */
+const GROWING = [BUILD, "vitest"];
 
 const MORE_TESTS = "more tests: npm test -- DIRECTORY, bash .ci/run, npm run test:all";
 
@@ -29,27 +35,31 @@ const MORE_TESTS = "more tests: npm test -- DIRECTORY, bash .ci/run, npm run tes
  * @property {number} seconds How long it took.
  */
 
-/** @type {Promise<unknown>} */
-let lastInstallation = Promise.resolve();
-
 /**
- * Parts install their programs one after the other, because package managers hold locks. A part without programs of its own waits
- * for the installations that have begun, so that its tests find those of other parts.
- * @param {Part} part
+ * Installs the programs of the parts one after the other, because package managers hold locks.
+ * @param {readonly Part[]} parts
+ * @returns {Map<string, Promise<string | undefined>>} By the name of a part, the command line that installs what it still lacks.
  */
-function missingAfterInstalling({ missing = async () => undefined }) {
-  const installation = lastInstallation.then(missing, missing);
-  lastInstallation = installation;
-  return installation;
+function startInstalling(parts) {
+  /** @type {Promise<unknown>} */
+  let last = Promise.resolve();
+  return new Map(
+    parts.map((part) => {
+      const installation = last.then(() => part.missing?.());
+      last = installation.catch(() => undefined);
+      return [part.name, installation];
+    }),
+  );
 }
 
 /**
  * @param {Part} part
+ * @param {Promise<string | undefined> | undefined} installation
  * @param {Tier} tier
  * @param {readonly string[]} selection
  * @returns {Promise<Result>}
  */
-async function runPart(part, tier, selection) {
+async function runPart(part, installation, tier, selection) {
   const { name } = part;
   const begun = performance.now();
   const ended = (/** @type {Tally} */ tally, /** @type {string | undefined} */ leftOut = undefined) => {
@@ -57,7 +67,7 @@ async function runPart(part, tier, selection) {
     return { name, leftOut, tally, seconds };
   };
   try {
-    const leftOut = await missingAfterInstalling(part);
+    const leftOut = await installation;
     if (leftOut !== undefined) return ended({ passed: 0, failed: 0 }, leftOut);
     progress(`${name}: ${part.title}`);
     return ended(await part.run(tier, selection));
@@ -65,6 +75,30 @@ async function runPart(part, tier, selection) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     return ended({ passed: 0, failed: 1 });
   }
+}
+
+/**
+ * Runs the parts. A part takes its cores only once its programs are installed, so other parts run meanwhile.
+ * @param {readonly Part[]} parts
+ * @param {Tier} tier
+ * @param {readonly string[]} selection
+ * @returns {Promise<Result[]>}
+ */
+async function runParts(parts, tier, selection) {
+  const installations = startInstalling(parts.filter(({ missing }) => missing !== undefined));
+  /** @type {import("./schedule.mjs").Job<Result | undefined>[]} */
+  const jobs = parts.flatMap((part) => {
+    const { cores, name, usesProgramsOf = [] } = part;
+    const awaited = [name, ...usesProgramsOf].map((each) => installations.get(each));
+    const waitForPrograms = async () => void (await Promise.allSettled(awaited));
+    const after = [`programs of ${name}`, ...(name === BUILD ? [] : [BUILD]), ...(part.after ?? [])];
+    return [
+      { name: `programs of ${name}`, cores: 0, after: [], run: waitForPrograms },
+      { name, cores, after, run: () => runPart(part, installations.get(name), tier, selection) },
+    ];
+  });
+  const results = await runSideBySide(jobs, availableParallelism());
+  return results.filter((result) => result !== undefined);
 }
 
 /**
@@ -88,7 +122,7 @@ function chosenParts(names, tier) {
 function summaryLine({ name, tally, leftOut, seconds }) {
   if (leftOut !== undefined) return `left out: ${name}: install with ${leftOut}`;
   const skipped = (tally.skipped ?? 0) > 0 ? `, ${tally.skipped} skipped` : "";
-  return `${name.padEnd(12)} ${`${seconds}`.padStart(5)} s  ${tally.passed} passed, ${tally.failed} failed${skipped}`;
+  return `${name.padEnd(13)} ${`${seconds}`.padStart(5)} s  ${tally.passed} passed, ${tally.failed} failed${skipped}`;
 }
 
 /** Whether this is a run whose outcome decides something, in which nothing may be left out. */
@@ -131,16 +165,16 @@ async function announceInstalling(parts) {
 /**
  * Reads the arguments of `npm test`: a tier as a flag, names of parts, and paths or `--shard=1/3` for vitest's main suite.
  * @param {readonly string[]} args
- * @returns {{ tier: Tier, parts: readonly Part[], selection: readonly string[] }}
+ * @returns {{ tier: Tier, parts: readonly Part[], selection: readonly string[], isAfterQuick: boolean }}
  */
 export function planRun(args) {
   const selection = args.filter((argument) => /[\\/]/.test(argument));
-  const names = args.filter(
-    (argument) => !selection.includes(argument) && !TIERS.some((tier) => argument === `--${tier}`),
-  );
+  const flags = [AFTER_QUICK, ...TIERS.map((tier) => `--${tier}`)];
+  const names = args.filter((argument) => !selection.includes(argument) && !flags.includes(argument));
   const tier = TIERS.findLast((each) => args.includes(`--${each}`)) ?? (selection.length > 0 ? "long" : "quick");
   for (const path of selection.filter((argument) => !argument.startsWith("--"))) checkPath(path);
-  return { tier, parts: chosenParts(selection.length > 0 ? ["vitest", ...names] : names, tier), selection };
+  const parts = chosenParts(selection.length > 0 ? ["vitest", ...names] : names, tier);
+  return { tier, parts, selection, isAfterQuick: args.includes(AFTER_QUICK) };
 }
 
 /** @param {string} path */
@@ -158,17 +192,22 @@ function checkPath(path) {
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
 export async function test(args) {
-  const { parts, selection, tier } = planRun(args);
+  const { isAfterQuick, parts, selection, tier } = planRun(args);
+  const quick = isAfterQuick ? loadQuickResults() : [];
+  process.env[FINISHED_VARIABLE] = JSON.stringify(finishedFiles(quick));
+  const remaining = parts.filter(({ name }) => GROWING.includes(name) || !quick.some((done) => done.name === name));
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
-  if (includes(tier, "long")) await announceInstalling(parts);
-  const jobs = parts.map((part) => {
-    const after = part.name === BUILD ? [] : [BUILD, ...(part.after ?? [])];
-    return { name: part.name, cores: part.cores, after, run: () => runPart(part, tier, selection) };
-  });
-  const results = await runSideBySide(jobs, availableParallelism());
-  const { text, ok } = conclude(results, underCi());
+  if (includes(tier, "long")) await announceInstalling(remaining);
+  const results = [
+    ...quick.map((result) => ({ ...result, name: `quick ${result.name}` })),
+    ...(await runParts(remaining, tier, selection)),
+  ];
+  saveResults(tier, results);
   if (args.length === 0) progress(MORE_TESTS);
+  const slowest = tier === "quick" ? [] : slowestFiles(results);
+  if (slowest.length > 0) progress(`the slowest files; ${timingsFile(tier)} has all:\n${slowest.join("\n")}`);
+  const { text, ok } = conclude(results, underCi());
   process.stdout.write(text);
   return ok;
 }

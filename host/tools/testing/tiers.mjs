@@ -18,6 +18,9 @@ export const TIER_VARIABLE = "METALRAFT_TESTS";
 /** The tier of this process of vitest. Started by hand, vitest runs what CI runs. */
 export const CURRENT_TIER = process.env[TIER_VARIABLE] ?? "long";
 
+/** Tells vitest's main suite which files to leave out, as a JSON array, because the quick tier has just run them. */
+export const FINISHED_VARIABLE = "METALRAFT_FINISHED";
+
 /** The files of vitest's main suite that the quick tier runs, apart from the long files among them. */
 export const QUICK_FILES = [
   "tests/{smoke,repo}/**/*.test.ts",

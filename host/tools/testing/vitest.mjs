@@ -8,6 +8,7 @@ import { stripVTControlCharacters } from "node:util";
 import { ROOT, runNode } from "../process.mjs";
 import { BUILT_VARIABLE } from "./built-modules.mjs";
 import { TIER_VARIABLE } from "./tiers.mjs";
+import { TIMINGS_VARIABLE } from "./timing-reporter.mjs";
 import { UNHANDLED_VARIABLE } from "./unhandled-reporter.mjs";
 
 /** @import { Tally } from "./parts.mjs" */
@@ -20,7 +21,7 @@ import { UNHANDLED_VARIABLE } from "./unhandled-reporter.mjs";
 
 const REPORTERS = [
   "json",
-  ...["progress", "unhandled"].map((name) => join(ROOT, `host/tools/testing/${name}-reporter.mjs`)),
+  ...["progress", "unhandled", "timing"].map((name) => join(ROOT, `host/tools/testing/${name}-reporter.mjs`)),
 ];
 const MAX_REASON_LENGTH = 200;
 const SHARED_MEMORY = "/dev/shm";
@@ -95,12 +96,14 @@ export async function runVitest(tier, ...args) {
   const directory = mkdtempSync(join(root, "metalraft-test-"));
   const file = join(directory, "vitest.json");
   const unhandledFile = join(directory, "unhandled.json");
+  const timingsFile = join(directory, "timings.json");
   try {
     const reporters = [...REPORTERS.map((name) => `--reporter=${name}`), `--outputFile.json=${file}`];
     const env = {
       [TIER_VARIABLE]: tier,
       [BUILT_VARIABLE]: "yes",
       [UNHANDLED_VARIABLE]: unhandledFile,
+      [TIMINGS_VARIABLE]: timingsFile,
       TMPDIR: root,
     };
     // All tests of a group may belong to a later tier. A run without any test still fails, in readVitest.
@@ -108,7 +111,7 @@ export async function runVitest(tier, ...args) {
     const { status } = await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...flags], { env });
     const report = readIfThere(file);
     const unhandled = JSON.parse(readIfThere(unhandledFile) ?? "[]");
-    return readVitest(report, status, unhandled);
+    return { ...readVitest(report, status, unhandled), files: JSON.parse(readIfThere(timingsFile) ?? "[]") };
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
