@@ -4,7 +4,7 @@ import { UsageError } from "../base/usage-error.js";
 import { DirectoryReader } from "../member/directory/reader.js";
 import { type MemberFacts, MemberRecord, NO_FACTS } from "../member/directory/record.js";
 import { RECORD_FILE } from "../member/directory/replica-record.js";
-import { ProgressFile } from "../replica/history/progress-file.js";
+import { ProgressFile } from "../replica/faulty-code/progress-file.js";
 import { decodeEntry, type Entry, isEntry } from "../replica/state/entry.js";
 import { OutcomeFile } from "../replica/state/outcome-file.js";
 import { SKIPPED } from "../replica/state/outcome-journal.js";

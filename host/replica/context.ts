@@ -23,7 +23,7 @@ export interface ProgramContext extends ClusterContext {
 /** The remedy for members that differ. */
 export const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a member whose state is right';
 
-/** Whether a member, by default this one, differs and has yet to finish a resync (history/resync.ts). Its state and its outcomes do not count until then. */
+/** Whether a member, by default this one, differs and has yet to finish a resync (divergence/resync.ts). Its state and its outcomes do not count until then. */
 export function isResyncPending({ id, record }: ProgramContext, member = id): boolean {
   const { resync } = record.facts;
   return resync?.differing.includes(member) === true && resync.unsaved.includes(member);

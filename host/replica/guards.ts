@@ -1,25 +1,25 @@
 /** Puts together the parts that keep a machine's past as it was while its programs change. */
 
 import { ClusterClock } from "./cluster/cluster-clock.js";
+import { PeerMonitor, type PeerMonitorOptions } from "./cluster/peer-monitor.js";
+import { platformOf } from "./cluster/platforms.js";
 import type { ProgramContext } from "./context.js";
-import { EarlierPrograms } from "./history/earlier-programs.js";
-import { EditDetector } from "./history/edit-detector.js";
-import { platformOf } from "./history/platforms.js";
-import type { ProgressFile } from "./history/progress-file.js";
-import { ReplayTracer } from "./history/replay-tracer.js";
-import { Resync } from "./history/resync.js";
-import { SkipExchange } from "./history/skip-exchange.js";
-import { StateChecks } from "./history/state-checks.js";
-import { StateRecovery } from "./history/state-recovery.js";
-import { StuckHandlers } from "./history/stuck-handlers.js";
+import { EarlierPrograms } from "./copying/earlier-programs.js";
+import { EditDetector } from "./divergence/edit-detector.js";
+import { PreviousGuard, type PreviousGuardOptions } from "./divergence/previous-guard.js";
+import { Resync } from "./divergence/resync.js";
+import { StateChecks } from "./divergence/state-checks.js";
+import type { ProgressFile } from "./faulty-code/progress-file.js";
+import { ReplayTracer } from "./faulty-code/replay-tracer.js";
+import { SkipExchange } from "./faulty-code/skip-exchange.js";
+import { StuckHandlers } from "./faulty-code/stuck-handlers.js";
 import type { KeptBundles } from "./state/bundles.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
+import { StateRecovery } from "./state-recovery.js";
 import { BundleGuard, type BundleGuardOptions } from "./upgrades/bundle-guard.js";
 import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 import { FailedActivations } from "./upgrades/failed-activations.js";
 import { MissingNames } from "./upgrades/missing-names.js";
-import { PeerMonitor, type PeerMonitorOptions } from "./upgrades/peer-monitor.js";
-import { PreviousGuard, type PreviousGuardOptions } from "./upgrades/previous/previous-guard.js";
 import { Rehearsals } from "./upgrades/rehearsals.js";
 import { SchemaGuard } from "./upgrades/schema-guard.js";
 import { Upgrades, type UpgradesOptions } from "./upgrades/upgrades.js";

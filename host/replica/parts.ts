@@ -18,7 +18,7 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { CredentialSource } from "../transport/tls/credentials.js";
 import type { Member } from "./cluster/membership.js";
 import type { Events } from "./events.js";
-import type { ProgressFile } from "./history/progress-file.js";
+import type { ProgressFile } from "./faulty-code/progress-file.js";
 import type { KeptBundles } from "./state/bundles.js";
 import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";

@@ -26,13 +26,13 @@ import { type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.
 import { monitorIdentity } from "./cluster/identity.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
+import { platformOf } from "./cluster/platforms.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
 import { checkLeaderStore, checkRecoveredStore, recordCopiedStore } from "./cluster/store-position.js";
 import type { ProgramContext } from "./context.js";
+import { saveState } from "./divergence/clean-stop.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
 import { ProgramGuards } from "./guards.js";
-import { saveState } from "./history/clean-stop.js";
-import { platformOf } from "./history/platforms.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { restoreIfNew } from "./operations/restore.js";

@@ -5,7 +5,7 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { escapeControls } from "../../base/text.js";
 import { checkBackupName } from "../../member/backup-file.js";
 import { DirectoryReader } from "../../member/directory/reader.js";
-import { ProgressFile } from "../../replica/history/progress-file.js";
+import { ProgressFile } from "../../replica/faulty-code/progress-file.js";
 import { type ListedCommand, type Rehearsal, rehearse } from "../../replica/inspection/inspection.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { formatCluster } from "../../transport/cluster-identity.js";

@@ -14,7 +14,7 @@ const FACTS_OF_FORMAT_2 = ["skipped"];
 /** By index, the low word of each entry's seed. It tells the entry from one that replaces it in the log. */
 export type SkippedCommands = Readonly<Record<number, number>>;
 
-/** See replica/history/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
+/** See replica/divergence/resync.ts. Of two orders, that with the higher term counts, and then that with the higher number. */
 export interface ResyncOrder {
   readonly term: number;
   readonly number: number;

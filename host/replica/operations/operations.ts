@@ -11,7 +11,7 @@ import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
-import type { Resync } from "../history/resync.js";
+import type { Resync } from "../divergence/resync.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
 import { CallMonitor } from "./call-monitor.js";

@@ -12,7 +12,7 @@ import { NotLeaderError, OutcomeUnknownError, RaftError, StoppedError } from "..
 import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { MemberPlatform } from "../history/platforms.js";
+import type { MemberPlatform } from "../cluster/platforms.js";
 
 export interface ProgramView {
   /** The version of the machine in this member's program, and the active one as far as it knows. */

@@ -12,7 +12,7 @@ import { OwnerFile } from "../../storage/fs/owner-file.js";
 import { DiskSnapshotStore } from "../../storage/snapshot/disk.js";
 import { type WalOptions, WalStorage } from "../../storage/wal/wal.js";
 import type { NodeId } from "../../traits/transport.js";
-import { ProgressFile } from "../history/progress-file.js";
+import { ProgressFile } from "../faulty-code/progress-file.js";
 import { clusterOf, fullNameOf, type ReplicaData } from "../parts.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ResponseFiles } from "../state/response-files.js";

@@ -18,7 +18,7 @@ import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
 import { Events, type ReplicaNotice } from "../events.js";
-import { watchInitial } from "../history/stuck-handlers.js";
+import { watchInitial } from "../faulty-code/stuck-handlers.js";
 import {
   COMPARE_MODES,
   clusterOf,

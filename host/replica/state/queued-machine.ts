@@ -39,7 +39,7 @@ export interface QueuedMachineOptions {
   readonly onReadError: (error: unknown) => void;
 }
 
-/** See history/replay-tracer.ts. */
+/** See faulty-code/replay-tracer.ts. */
 export interface EntryTracer {
   /** Whether this entry is to be applied alone, through {@link trace}. */
   covers(index: number): boolean;

@@ -12,9 +12,9 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import type { ActivationFailure } from "../../member/directory/replica-record.js";
+import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 import type { ActivationError } from "../state/versions.js";
-import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
 import type { Rehearsals } from "./rehearsals.js";
 
 export class FailedActivations {

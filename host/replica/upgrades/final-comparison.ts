@@ -4,8 +4,8 @@
  */
 
 import { sleep } from "../../base/runtime.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
-import type { PeerMonitor } from "./peer-monitor.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not bar the activation. */
 const MAX_ROUNDS = 3;

@@ -16,6 +16,7 @@ import { sleep } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
 import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
@@ -23,7 +24,6 @@ import { EntryKind, encodeEntry } from "../state/entry.js";
 import { type Activation, type MachineVersion, supports, versionOf } from "../state/versions.js";
 import type { BundleGuard } from "./bundle-guard.js";
 import { FinalComparison } from "./final-comparison.js";
-import type { PeerMonitor, ProgramStatus } from "./peer-monitor.js";
 import type { Rehearsals } from "./rehearsals.js";
 
 export interface UpgradesOptions {

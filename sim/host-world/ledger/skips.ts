@@ -3,7 +3,7 @@
 import { UsageError } from "../../../host/base/usage-error.js";
 import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { skipCommand } from "../../../host/recovery/skip.js";
-import { ProgressFile } from "../../../host/replica/history/progress-file.js";
+import { ProgressFile } from "../../../host/replica/faulty-code/progress-file.js";
 import { DIRECTORY } from "../disk/directory.js";
 import { Mount } from "../disk/mount.js";
 import type { Incarnation } from "../kernel/incarnation.js";

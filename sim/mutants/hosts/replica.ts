@@ -90,7 +90,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-stop-takes-no-snapshot",
     rule: "A clean stop leaves no command for edited code to replay.",
-    file: "host/replica/history/clean-stop.ts",
+    file: "host/replica/divergence/clean-stop.ts",
     text: "node.snapshot().then(abort, abort);",
     instead: "abort();",
     ...FOUND_BY_REPLICAS,
@@ -138,7 +138,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-serves-with-a-wrong-previous",
     rule: "A member whose previous has other outcomes than the deployed program serves no calls.",
-    file: "host/replica/upgrades/previous/previous-guard.ts",
+    file: "host/replica/divergence/previous-guard.ts",
     text: "return index <= status.deployedUpTo;",
     instead: "return index > status.deployedUpTo;",
     ...FOUND_BY_REPLICAS,
@@ -186,7 +186,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-rollback-stops-at-a-newer-command",
     rule: "A member whose program lacks a command of the log takes the state of a peer.",
-    file: "host/replica/history/state-recovery.ts",
+    file: "host/replica/state-recovery.ts",
     text: "isDamage || error instanceof StateNeededError",
     instead: "isDamage",
     ...FOUND_BY_REPLICAS,
@@ -194,7 +194,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-resync-takes-no-snapshot",
     rule: "After a resync, no restart brings the old state back.",
-    file: "host/replica/history/resync.ts",
+    file: "host/replica/divergence/resync.ts",
     text: "await node.renewSnapshot()",
     instead: "{ index: node.status.applied }",
     ...FOUND_BY_REPLICAS,

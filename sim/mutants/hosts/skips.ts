@@ -7,7 +7,7 @@ export const SKIP_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-keeps-a-skip-to-itself",
     rule: "A member takes over the skips of its peers.",
-    file: "host/replica/history/skip-exchange.ts",
+    file: "host/replica/faulty-code/skip-exchange.ts",
     text: "interpreter.skips.add({ [index]: seedLow });",
     instead: "",
     ...FOUND_BY_REPLICAS,

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from "vitest";
 import { defineMachine, type Machine } from "../../../../host/index.js";
-import { describePlatforms } from "../../../../host/replica/history/platforms.js";
-import { mergeOrders } from "../../../../host/replica/history/resync.js";
+import { describePlatforms } from "../../../../host/replica/cluster/platforms.js";
+import { mergeOrders } from "../../../../host/replica/divergence/resync.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { durableJournal, ledgers } from "../machines.js";
 import { Deployment } from "../upgrades/deployment.js";

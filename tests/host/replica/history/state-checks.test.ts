@@ -2,7 +2,7 @@
 
 import { expect, it } from "vitest";
 import { defineMachine, type Machine } from "../../../../host/index.js";
-import { missingFields } from "../../../../host/replica/history/state-checks.js";
+import { missingFields } from "../../../../host/replica/divergence/state-checks.js";
 import { Deployment } from "../upgrades/deployment.js";
 
 const tillWith = (more: object) =>

@@ -10,12 +10,12 @@ import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import type { ClusterClock } from "../cluster/cluster-clock.js";
 import type { ProgramContext } from "../context.js";
-import type { CodeStatus, EditDetector, OutcomeRange } from "../history/edit-detector.js";
-import type { MemberPlatform } from "../history/platforms.js";
+import type { CodeStatus, EditDetector, OutcomeRange } from "../divergence/edit-detector.js";
 import type { BundleState } from "../state/bundles.js";
 import type { MachineVersion } from "../state/versions.js";
+import type { ClusterClock } from "./cluster-clock.js";
+import type { MemberPlatform } from "./platforms.js";
 
 /** One poll for the status, and one for each of the two laps that the journal may span. */
 const MAX_POLLS = 3;

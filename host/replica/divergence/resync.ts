@@ -20,15 +20,15 @@ import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
+import type { StateRecovery } from "../state-recovery.js";
 import type { EditDetector } from "./edit-detector.js";
-import type { StateRecovery } from "./state-recovery.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
 const MAX_ROUNDS = 3;
 /** The longest pause after a failed snapshot, in election timeouts. */
 const MAX_BACKOFF = 16;
 
-/** See upgrades/peer-monitor.ts. */
+/** See cluster/peer-monitor.ts. */
 interface Peers {
   compareAll(): Promise<void>;
   round(): Promise<void>;

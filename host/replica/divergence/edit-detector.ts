@@ -6,9 +6,9 @@
 import { hashOf } from "../../machine/equality.js";
 import type { Machine } from "../../machine/machine.js";
 import type { NodeId } from "../../traits/transport.js";
+import { Platforms } from "../cluster/platforms.js";
 import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
-import { Platforms } from "./platforms.js";
 
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;
@@ -32,7 +32,7 @@ export interface OutcomeRange {
   readonly hash: number;
 }
 
-/** See upgrades/previous-guard.ts. */
+/** See divergence/previous-guard.ts. */
 export interface PreviousListener {
   readonly previousSince: number | undefined;
   readonly deployedUpTo: number;

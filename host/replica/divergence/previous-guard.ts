@@ -10,16 +10,16 @@
  * The record says "wrong" until a snapshot has the healed state, because the older ones may not.
  */
 
-import { invariant } from "../../../base/invariant.js";
-import { sleep } from "../../../base/runtime.js";
-import { MemberRole } from "../../../core/abi.js";
-import type { Facts } from "../../../member/directory/replica-record.js";
-import type { NodeId } from "../../../traits/transport.js";
-import { nameCommands, type ProgramContext } from "../../context.js";
-import type { Platforms } from "../../history/platforms.js";
-import type { StateRecovery } from "../../history/state-recovery.js";
-import { StateNeededError } from "../../state/interpreter.js";
-import type { PeerMonitor, ProgramStatus } from "../peer-monitor.js";
+import { invariant } from "../../base/invariant.js";
+import { sleep } from "../../base/runtime.js";
+import { MemberRole } from "../../core/abi.js";
+import type { Facts } from "../../member/directory/replica-record.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
+import type { Platforms } from "../cluster/platforms.js";
+import { nameCommands, type ProgramContext } from "../context.js";
+import { StateNeededError } from "../state/interpreter.js";
+import type { StateRecovery } from "../state-recovery.js";
 
 type State = "sound" | "wrong" | "healing";
 

@@ -1,15 +1,15 @@
 /** A member whose state cannot follow the log, or whose database is damaged, takes the state of a peer. */
 
-import { reasonOf } from "../../base/fs-errors.js";
-import { sleep } from "../../base/runtime.js";
-import { isMalformed } from "../../machine/store-errors.js";
-import type { NodeId } from "../../traits/transport.js";
-import { type ProgramContext, RESYNC_HINT } from "../context.js";
-import { StateNeededError } from "../state/interpreter.js";
-import { ChangedOutcomeError } from "../state/outcome-journal.js";
-import { ActivationError } from "../state/versions.js";
-import type { Platforms } from "./platforms.js";
-import { StateTransfer } from "./state-transfer.js";
+import { reasonOf } from "../base/fs-errors.js";
+import { sleep } from "../base/runtime.js";
+import { isMalformed } from "../machine/store-errors.js";
+import type { NodeId } from "../traits/transport.js";
+import type { Platforms } from "./cluster/platforms.js";
+import { type ProgramContext, RESYNC_HINT } from "./context.js";
+import { StateTransfer } from "./copying/state-transfer.js";
+import { StateNeededError } from "./state/interpreter.js";
+import { ChangedOutcomeError } from "./state/outcome-journal.js";
+import { ActivationError } from "./state/versions.js";
 
 export interface StateRecoveryOptions {
   /** Resolves with whether all members skip the entry (upgrades/failed-activations.ts). */

@@ -3,9 +3,9 @@
 import { sleep } from "../../base/runtime.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { ProgramContext } from "../context.js";
-import type { StateRecovery } from "./state-recovery.js";
+import type { StateRecovery } from "../state-recovery.js";
 
-/** See upgrades/peer-monitor.ts. */
+/** See cluster/peer-monitor.ts. */
 interface Peers {
   /** @returns undefined without a response */
   poll(peer: NodeId): Promise<{ readonly resumedAt?: number } | undefined>;
