@@ -5,6 +5,7 @@ import type { ClusterContext } from "../member/context.js";
 import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { NodeId } from "../traits/transport.js";
 import type { KnownNotice } from "./events.js";
+import type { Notices } from "./notices.js";
 import type { Interpreter } from "./state/interpreter.js";
 import type { QueuedMachine } from "./state/queued-machine.js";
 
@@ -15,6 +16,8 @@ export interface ProgramContext extends ClusterContext {
   readonly store: StateStore;
   readonly interpreter: Interpreter;
   readonly queue: QueuedMachine;
+  readonly notices: Notices;
+  /** Short for `notices.emit`. */
   notice(notice: KnownNotice): void;
   /** The other members. */
   peers(): NodeId[];

@@ -1,12 +1,12 @@
 /** The events of a replica. */
 
-import { escapeControls } from "../base/text.js";
 import type { StoreNotice } from "../machine/machine.js";
 import { type MemberNotice, warnUnlessRoutine } from "../member/notices.js";
 import type { NodeNotice } from "../node/options.js";
 import type { NodeId } from "../traits/transport.js";
 import type { NoticeKind } from "../transport/notice.js";
 import type { Member } from "./cluster/membership.js";
+import { Notices } from "./notices.js";
 
 export interface LeaderEvent {
   /** 0 while no leader is known. */
@@ -122,6 +122,9 @@ export type Listener<Name extends keyof ReplicaEvents, Change = ChangeEvent> = (
 ) => void;
 
 export class Events {
+  readonly notices = new Notices((notice) =>
+    this.has("notice") ? this.emit("notice", notice) : warnUnlessRoutine(notice),
+  );
   readonly #listeners: { readonly [Name in keyof ReplicaEvents]: Set<Listener<Name>> } = {
     leader: new Set(),
     members: new Set(),
@@ -152,11 +155,8 @@ export class Events {
     for (const listener of this.#listeners[name]) this.#deliver(name, listener, event);
   }
 
-  /** A message may quote a caller's text, which must not forge a line of a log, or control a terminal. */
-  notice({ frames = [], ...known }: KnownNotice): void {
-    const notice = { ...known, message: [known.message, ...frames].map(escapeControls).join("\n    ") };
-    if (this.has("notice")) this.emit("notice", notice);
-    else warnUnlessRoutine(notice);
+  notice(notice: KnownNotice): void {
+    this.notices.emit(notice);
   }
 
   /** Each call has a microtask of its own: a listener may call the replica, and its exception does not reach the node. */

@@ -140,7 +140,16 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     };
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
     const member = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal, notice };
-    const context = { ...member, machine, store, interpreter, queue, peers: () => this.#lifecycle.roster.peers() };
+    const { notices } = this.#events;
+    const context = {
+      ...member,
+      machine,
+      store,
+      interpreter,
+      queue,
+      notices,
+      peers: () => this.#lifecycle.roster.peers(),
+    };
     this.node = node;
     this.#context = context;
     this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
@@ -163,7 +172,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
       monitor: this.operations.calls,
       keys: parts.keys,
-      notice,
+      notices,
     });
     this.commands = this.calls.commands;
     this.queries = this.calls.queries;

@@ -12,6 +12,7 @@
 export const NO_IDENTITY = 0n;
 const HALF_BITS = 32n;
 const LOWER_HALF = 0xffffffffn;
+const OTHER_NAME = "belongs to cluster";
 const OTHER_IDENTITY = "belongs to another cluster of the same name";
 
 export interface ClusterIds {
@@ -28,7 +29,12 @@ export function formatCluster(cluster: bigint): string {
 
 /** Why nothing is exchanged with a node whose cluster has another name. */
 export function otherCluster(theirs: bigint, own: bigint): string {
-  return `belongs to cluster ${formatCluster(theirs)}, this node to cluster ${formatCluster(own)}`;
+  return `${OTHER_NAME} ${formatCluster(theirs)}, this node to cluster ${formatCluster(own)}`;
+}
+
+/** Whether a transport's reason for a refusal is that of {@link otherCluster}. */
+export function isOtherCluster(reason: string): boolean {
+  return reason.includes(OTHER_NAME);
 }
 
 /**

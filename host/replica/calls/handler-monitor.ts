@@ -4,9 +4,8 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { hasEngineMessage } from "../../machine/engine-errors.js";
 import { DataError } from "../../machine/plain-data.js";
 import type { KnownNotice } from "../events.js";
+import type { Notices } from "../notices.js";
 
-/** A kind of notice is given once in this many ms for each handler. */
-const NOTICE_INTERVAL_MS = 60_000;
 const MAX_TEXT_LENGTH = 500;
 const MAX_FRAMES = 10;
 
@@ -15,15 +14,12 @@ export type HandlerKind = "command" | "query" | "due" | "schema";
 export interface HandlerMonitorOptions {
   readonly runtime: { now(): number };
   readonly electionTimeout: number;
-  notice(notice: KnownNotice): void;
+  readonly notices: Notices;
   /** Gets every error of a command or a query. */
   onThrow?(error: unknown): void;
 }
 
 export class HandlerMonitor {
-  /** By kind of notice and handler: the time of the last notice, and the cases since. */
-  readonly #notices = new Map<string, { time: number; skipped: number }>();
-
   constructor(private readonly options: HandlerMonitorOptions) {}
 
   now(): number {
@@ -59,15 +55,8 @@ export class HandlerMonitor {
   }
 
   #report(kind: KnownNotice["kind"], subject: string, describe: () => string, error?: unknown): void {
-    const [key, time] = [`${kind} ${subject}`, this.now()];
-    const last = this.#notices.get(key);
-    if (last !== undefined && time - last.time < NOTICE_INTERVAL_MS) {
-      last.skipped++;
-      return;
-    }
-    this.#notices.set(key, { time, skipped: 0 });
-    const more = last === undefined || last.skipped === 0 ? "" : ` (and ${last.skipped} more since the last notice)`;
-    this.options.notice({ kind, message: `${describe()}${more}`, frames: framesOf(error) });
+    const notice = () => ({ kind, message: describe(), frames: framesOf(error) });
+    this.options.notices.throttled(`${kind} ${subject}`, this.now(), notice);
   }
 }
 

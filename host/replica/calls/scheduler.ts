@@ -14,7 +14,7 @@ import { isPromise, type StateStore } from "../../machine/machine.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
-import type { KnownNotice } from "../events.js";
+import type { Notices } from "../notices.js";
 import { EntryKind, encodeEntry, setSession } from "../state/entry.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { decodeOutcome, type Outcome } from "../state/outcome.js";
@@ -54,7 +54,7 @@ export interface SchedulerOptions {
   readonly interpreter: Interpreter;
   readonly store: StateStore;
   readonly runtime: MemberRuntime;
-  notice(notice: KnownNotice): void;
+  readonly notices: Notices;
 }
 
 interface Backoff {
@@ -161,7 +161,7 @@ export class Scheduler {
 
   /** Reads a timer after all entries that the node has passed on. */
   async #read(name: string): Promise<number | undefined> {
-    const { counts, handlers, interpreter, notice, queue, runtime, store } = this.#options;
+    const { counts, handlers, interpreter, notices, queue, runtime, store } = this.#options;
     const read = () => {
       const begun = runtime.now();
       try {
@@ -181,7 +181,7 @@ export class Scheduler {
         this.#unreadable.delete(name);
       } catch (error) {
         const message = `command "${name}" is not scheduled, because due.${name} failed: ${textOf(error)}`;
-        if (!this.#unreadable.has(name)) notice({ kind: "due-failed", message, frames: framesOf(error) });
+        if (!this.#unreadable.has(name)) notices.emit({ kind: "due-failed", message, frames: framesOf(error) });
         this.#unreadable.add(name);
         increment(counts.timerErrors, name);
       }
@@ -275,7 +275,7 @@ export class Scheduler {
   }
 
   #account(name: string, outcome: Outcome, isStuck: boolean): void {
-    const { counts, notice, runtime } = this.#options;
+    const { counts, notices, runtime } = this.#options;
     increment(counts.timerRuns, name);
     if ("error" in outcome) increment(counts.timerErrors, name);
     const failures = (this.#backoffs.get(name)?.failures ?? 0) + 1;
@@ -287,10 +287,10 @@ export class Scheduler {
     const pauses = `the leader pauses up to ${MAX_BACKOFF_MS / 1000} s between runs`;
     if ("error" in outcome) {
       const message = `the due command "${name}" threw, so ${pauses}: ${textOf(outcome.error)}`;
-      if (failures === 1 || ms === MAX_BACKOFF_MS) notice({ kind: "due-failed", message });
+      if (failures === 1 || ms === MAX_BACKOFF_MS) notices.emit({ kind: "due-failed", message });
     } else if (stays === RUNS_BEFORE_NOTICE || ms === MAX_BACKOFF_MS) {
       const message = `command "${name}" is still due after ${failures} runs, so ${pauses}: let it handle everything up to context.now`;
-      notice({ kind: "due-stuck", message });
+      notices.emit({ kind: "due-stuck", message });
     }
   }
 }

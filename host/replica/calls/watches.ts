@@ -18,7 +18,7 @@ import { checkData, decodeData, encodeData } from "../../machine/codec.js";
 import { hashOf } from "../../machine/equality.js";
 import type { MaybePromise } from "../../machine/machine.js";
 import { type CallTags, tagsOf } from "../../machine/tags.js";
-import type { KnownNotice } from "../events.js";
+import type { Notices } from "../notices.js";
 import type { Entry } from "../state/entry.js";
 import type { ChangeListener } from "../state/interpreter.js";
 import { decodeOutcome } from "../state/outcome.js";
@@ -35,7 +35,7 @@ export type { WatchResult };
 export interface WatchesOptions extends Pick<QueriesOptions, "handlers" | "interpreter" | "queue" | "runtime"> {
   readonly queries: QueryRunner;
   readonly validation: Validation;
-  notice(notice: KnownNotice): void;
+  readonly notices: Notices;
 }
 
 export class Watches implements ChangeListener {
@@ -49,9 +49,9 @@ export class Watches implements ChangeListener {
   #isClosed = false;
 
   constructor(private readonly options: WatchesOptions) {
-    const { notice, queue, runtime } = options;
+    const { notices, queue, runtime } = options;
     this.#refreshes = new RefreshQueue({ queue, runtime, refresh: (each, lag) => this.#refresh(each, lag) });
-    this.#lag = new LagMonitor(runtime, notice);
+    this.#lag = new LagMonitor(runtime, notices);
   }
 
   /** The number of watchers. */

@@ -27,8 +27,6 @@ export class ClusterClock {
   #epoch = 0;
   /** The ms by which this clock is ahead of a majority, or negative; undefined while too few clocks are known. */
   #lead: number | undefined;
-  #wasWrong = false;
-  #wasFrozen = false;
 
   constructor(context: ProgramContext) {
     this.#context = context;
@@ -51,26 +49,23 @@ export class ClusterClock {
 
   /** Gives a notice when a problem begins. */
   check(): void {
-    const { id, interpreter, notice } = this.#context;
+    const { id, interpreter, notices } = this.#context;
     this.#lead = this.#measureLead();
     const now = this.now();
     if (now === undefined) return;
     const lead = this.#lead ?? 0;
-    const isWrong = Math.abs(lead) > CLOCK_TOLERANCE_MS;
-    const isFrozen = interpreter.time > now + CLOCK_TOLERANCE_MS;
-    if (isWrong && !this.#wasWrong) {
+    if (Math.abs(lead) > CLOCK_TOLERANCE_MS) {
       const distance = `${Math.round(Math.abs(lead) / 1000)} s ${lead > 0 ? "ahead of" : "behind"}`;
       const message = `the clock of member ${id} is ${distance} the others', so it uses their time: correct the clocks`;
-      notice({ kind: lead > 0 ? "clock-ahead" : "clock-behind", message });
-    }
-    if (isFrozen && !this.#wasFrozen) {
+      notices.once({ kind: lead > 0 ? "clock-ahead" : "clock-behind", message }, "own clock");
+    } else notices.clear("own clock");
+    if (interpreter.time > now + CLOCK_TOLERANCE_MS) {
       const [stamped, shown] = [interpreter.time, now].map((time) => new Date(time).toISOString());
       const message =
         `context.now stands still at ${stamped} until the leader's clock reaches that time, and the clock of member ${id} shows ${shown}: ` +
         "a leader's clock was ahead, or this one is behind";
-      notice({ kind: "time-frozen", message });
-    }
-    [this.#wasWrong, this.#wasFrozen] = [isWrong, isFrozen];
+      notices.once({ kind: "time-frozen", message }, "time of the log");
+    } else notices.clear("time of the log");
   }
 
   #read(): number {

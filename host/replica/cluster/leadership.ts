@@ -112,9 +112,8 @@ export class Leadership {
 
   /** Catches up, and then keeps the log in step with the members' programs. */
   async #lead(leaderTerm: LeaderTerm): Promise<void> {
-    const { heartbeat, id, node, notice, queue, runtime } = this.#context;
+    const { heartbeat, id, node, notices, queue, runtime } = this.#context;
     const { signal } = leaderTerm.controller;
-    let reported: string | undefined;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
         await node.read("index");
@@ -126,10 +125,9 @@ export class Leadership {
       } catch (error) {
         // The leader is not ready yet, or is no leader any more.
         const isExpected = error instanceof RaftError || signal.aborted || !node.status.running;
-        if (!isExpected && reasonOf(error) !== reported) {
-          reported = reasonOf(error);
-          const message = `member ${id} leads, but cannot found the cluster or activate a version, and tries again: ${reported}`;
-          notice({ kind: "leader-stuck", message });
+        if (!isExpected) {
+          const message = `member ${id} leads, but cannot found the cluster or activate a version, and tries again: ${reasonOf(error)}`;
+          notices.onChange("leader", { kind: "leader-stuck", message });
           this.options.onStuck(message);
         }
       }

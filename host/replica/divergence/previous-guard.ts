@@ -40,7 +40,6 @@ export class PreviousGuard {
   #state: State;
   #isTransferring = false;
   #hasCaughtUp = false;
-  #reportedMisfit: string | undefined;
 
   constructor(
     private readonly context: ProgramContext,
@@ -154,9 +153,10 @@ export class PreviousGuard {
 
   #reportMisfit(): void {
     const message = this.misfit;
-    if (message !== undefined && message !== this.#reportedMisfit)
-      this.context.notice({ kind: "previous-differs", message });
-    this.#reportedMisfit = message;
+    this.context.notices.onChange(
+      "previous",
+      message === undefined ? undefined : { kind: "previous-differs", message },
+    );
   }
 
   #ranPrevious(index: number): boolean {

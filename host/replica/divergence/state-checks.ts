@@ -3,14 +3,10 @@
 import { shortList } from "../../base/short-list.js";
 import type { Machine } from "../../machine/machine.js";
 import type { ProgramContext } from "../context.js";
-import type { KnownNotice } from "../events.js";
 
 const MAX_NAMED_FIELDS = 10;
 
 export class StateChecks {
-  /** A member may load many snapshots in one run. */
-  readonly #given = new Set<string>();
-
   constructor(private readonly context: ProgramContext) {}
 
   /** @param stateVersion the version whose shape the snapshot had */
@@ -21,7 +17,7 @@ export class StateChecks {
       const message =
         `version ${version} of machine "${name}" takes a state of version ${stateVersion} as it is, because it has no migrate. If the state has ` +
         `changed its shape or meaning since then, stop now, and start the backup or snapshot with a program that has migrate and previous`;
-      this.#warn({ kind: "not-migrated", message });
+      this.context.notices.once({ kind: "not-migrated", message });
     }
     this.checkFields();
   }
@@ -41,7 +37,7 @@ export class StateChecks {
     const message =
       `the stored state of machine "${machine.name}" lacks ${names}, which initial() has. initial() runs only for a new cluster: ` +
       "add a field with a higher version, and a migrate that sets it";
-    this.#warn({ kind: "fields-missing", message });
+    this.context.notices.once({ kind: "fields-missing", message });
   }
 
   /** Without a digest, a wrong `previous` can write other rows unnoticed. */
@@ -51,12 +47,7 @@ export class StateChecks {
     const message =
       `version ${machine.version} of machine "${machine.name}" has no digest, so members whose stores differ go unnoticed while it is ` +
       "active: give it strict: true, or a digest of its own. That needs no new version";
-    this.#warn({ kind: "digest-missing", message });
-  }
-
-  #warn(notice: KnownNotice): void {
-    if (!this.#given.has(notice.message)) this.context.notice(notice);
-    this.#given.add(notice.message);
+    this.context.notices.once({ kind: "digest-missing", message });
   }
 }
 

@@ -9,8 +9,6 @@ import type { ReplayTracer } from "./replay-tracer.js";
 import type { StuckHandlers } from "./stuck-handlers.js";
 
 export class SkipExchange {
-  readonly #given = new Set<string>();
-
   constructor(
     private readonly context: ProgramContext,
     private readonly stuck: StuckHandlers,
@@ -53,7 +51,6 @@ export class SkipExchange {
   }
 
   #tell(kind: KnownNotice["kind"], message: string): void {
-    if (!this.#given.has(message)) this.context.notice({ kind, message });
-    this.#given.add(message);
+    this.context.notices.once({ kind, message });
   }
 }

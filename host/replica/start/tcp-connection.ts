@@ -7,6 +7,7 @@ import { MAX_REDIAL_MS } from "../../member/roster.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { TransportError } from "../../traits/transport.js";
 import { formatAddress, parseAddress } from "../../transport/address.js";
+import { isOtherCluster } from "../../transport/cluster-identity.js";
 import { Names } from "../../transport/names.js";
 import type { Notice } from "../../transport/notice.js";
 import { type Greeting, greet } from "../../transport/tcp/greet.js";
@@ -45,7 +46,7 @@ export async function connectOverTcp(request: ConnectionRequest): Promise<Connec
   const { listen = address } = options;
   if (tls === undefined && isExposed(parseAddress(listen).host)) events.notice(exposureNotice(listen, "tls"));
   const onNotice = (notice: Notice) => {
-    const hint = notice.message.includes("belongs to cluster") ? `. Its machine is not "${machine.name}"` : "";
+    const hint = isOtherCluster(notice.message) ? `. Its machine is not "${machine.name}"` : "";
     events.notice({ ...notice, message: `member ${id}: ${notice.message}${hint}` });
   };
   const transport = new TcpTransport({

@@ -57,7 +57,6 @@ export class BundleGuard {
   #hasCaughtUp = false;
   /** The last check, with the active release at that time. */
   #checked: { readonly release: string; readonly refusal: string | undefined } | undefined;
-  #reported: string | undefined;
   /** The digests that are still on the disk. */
   readonly #digests: Set<string>;
 
@@ -123,12 +122,11 @@ export class BundleGuard {
   }
 
   async #checkOwn(): Promise<void> {
-    const { id, interpreter, machine, notice, record } = this.context;
+    const { id, interpreter, machine, notices, record } = this.context;
     const release = this.#release;
     const problem = await this.#findProblem();
     const refusal = problem && `bundle ${machine.bundle} of member ${id} is not activated, because ${problem}`;
-    if (refusal !== undefined && refusal !== this.#reported) notice({ kind: "bundle-refused", message: refusal });
-    this.#reported = refusal;
+    notices.onChange("own bundle", refusal === undefined ? undefined : { kind: "bundle-refused", message: refusal });
     // This bundle has run the program's last entries, and must run them again whichever bundle comes next.
     if (interpreter.versions.bundle === undefined && record.facts.bundles?.standIn === undefined)
       this.#keep({ standIn: machine.bundle });

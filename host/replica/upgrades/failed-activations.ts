@@ -54,10 +54,11 @@ export class FailedActivations {
   }
 
   async #hasFailedEverywhere(error: ActivationError): Promise<boolean> {
-    const { electionTimeout, heartbeat, notice, peers, record, runtime, signal } = this.context;
+    const { electionTimeout, heartbeat, notices, peers, record, runtime, signal } = this.context;
     const failureOf = (status: Pick<ProgramStatus, "failedActivations"> | undefined) =>
       status?.failedActivations?.[error.index];
-    for (let noticeAt = runtime.now() + electionTimeout; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
+    const noticeAt = runtime.now() + electionTimeout;
+    for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
       const members = peers();
       const statuses = await Promise.all(members.map((peer) => this.monitor.poll(peer)));
       if (statuses.some((status) => failureOf(status) === "cancelled")) return true;
@@ -68,9 +69,8 @@ export class FailedActivations {
       const awaited = members.filter((_, at) => failureOf(statuses[at]) === undefined);
       if (awaited.length === 0) return [record.facts, ...statuses].every((each) => failureOf(each) === "failed");
       if (runtime.now() < noticeAt) continue;
-      noticeAt = Number.POSITIVE_INFINITY;
       const message = `${reasonOf(error)}. Commands wait for its result on ${nameMembers(awaited)}: start each. Remove only a member that is lost: if it had passed, the commands that it has acknowledged since then run under the old version`;
-      notice({ kind: "upgrade-waits", message });
+      notices.once({ kind: "upgrade-waits", message }, `activation ${error.index}`);
     }
     return false;
   }

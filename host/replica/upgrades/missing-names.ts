@@ -15,7 +15,6 @@ import { readColumns } from "./schema-guard.js";
 const MAX_NAME_LENGTH = 64;
 
 export class MissingNames {
-  #hasReported = false;
   /** The tables and columns that the migration creates. It is tried only once. */
   #created: Missing[] | undefined;
   #fault: { readonly version: number; readonly reason: string } | undefined;
@@ -35,16 +34,15 @@ export class MissingNames {
     if (name === undefined) return;
     const runsPrevious = interpreter.versions.bundle === undefined && interpreter.versions.migratesTo(machine.version);
     if (runsPrevious) queue.run(() => this.#checkPrevious(name));
-    else if (!this.#hasReported) this.#report(name);
+    else this.#report(name);
   }
 
   #report(name: string): void {
-    const { id, notice } = this.context;
-    this.#hasReported = true;
+    const { id, notices } = this.context;
     const message =
       `on member ${id}, a call needs the table or column ${JSON.stringify(name.slice(0, MAX_NAME_LENGTH))}, which the database lacks. If you have ` +
       "added it to initial(), which runs only for a new cluster, change the schema with a higher version and migrate";
-    notice({ kind: "schema-differs", message });
+    notices.once({ kind: "schema-differs", message }, "missing names");
   }
 
   async #checkPrevious(name: string): Promise<void> {

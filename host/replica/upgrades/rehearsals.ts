@@ -59,7 +59,6 @@ export interface RehearsalsOptions {
 export class Rehearsals {
   readonly #context: ProgramContext;
   #state: State = { name: "untried" };
-  #lastProblem = "";
   /** The ms that the last rehearsal took. */
   #cost = 0;
   #failedActivations = 0;
@@ -96,6 +95,8 @@ export class Rehearsals {
     if (hasOtherData && ++this.#failedActivations < MAX_FAILED_ACTIVATIONS) this.#backOff();
     else this.#enter({ name: "given up" });
     this.#savepoint = undefined;
+    // Each failed activation is news, even with the same error.
+    this.#context.notices.clear("migration");
     await undo?.();
     return undo !== undefined;
   }
@@ -120,7 +121,7 @@ export class Rehearsals {
   }
 
   reportFailure(message: string): void {
-    this.#context.notice({ kind: "migration-failed", message });
+    this.#context.notices.onChange("migration", { kind: "migration-failed", message });
     this.options.onFailure(message);
   }
 
@@ -176,8 +177,7 @@ export class Rehearsals {
     }
     this.#backOff();
     const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
-    if (result !== this.#lastProblem) this.reportFailure(message);
-    this.#lastProblem = result;
+    this.reportFailure(message);
     return "failed";
   }
 

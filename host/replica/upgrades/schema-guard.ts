@@ -21,7 +21,6 @@ interface Finding {
 
 export class SchemaGuard {
   #finding: Finding | undefined;
-  readonly #reported = new Set<string>();
 
   constructor(
     private readonly context: ProgramContext,
@@ -98,9 +97,8 @@ export class SchemaGuard {
   }
 
   #report(problem: string): void {
-    const { id, notice } = this.context;
-    if (!this.#reported.has(problem)) notice({ kind: "schema-differs", message: `on member ${id}, ${problem}` });
-    this.#reported.add(problem);
+    const { id, notices } = this.context;
+    notices.once({ kind: "schema-differs", message: `on member ${id}, ${problem}` });
   }
 }
 

@@ -47,7 +47,6 @@ export class Upgrades {
   readonly #comparison: FinalComparison;
   /** The state, with the signal of the term that has set it. The work of an earlier term may still be ending. */
   #latest: { readonly state: State; readonly term: AbortSignal } | undefined;
-  #lastWait = "";
   /** The index that the members were asked to rehearse on, in an attempt that has ended before they did. */
   #slowRehearsal: number | undefined;
 
@@ -84,13 +83,12 @@ export class Upgrades {
 
   /** On any member: gives a notice when an activation begins to wait, or waits for other members than before. */
   reportWait(): void {
-    const { interpreter, node, notice } = this.#context;
+    const { interpreter, node, notices } = this.#context;
     const { active } = interpreter.versions;
     if (active.version === 0 || node.status.leader === 0) return;
     const wanted = this.#releases().find((release) => !supports(active, release));
     const wait = wanted === undefined ? "" : this.#describeWait(active, wanted);
-    if (wait !== "" && wait !== this.#lastWait) notice({ kind: "upgrade-waits", message: wait });
-    this.#lastWait = wait;
+    notices.onChange("activation", wait === "" ? undefined : { kind: "upgrade-waits", message: wait });
   }
 
   reportActivation(before: MachineVersion, index: number): void {

@@ -1,22 +1,20 @@
 /** Tells the operator when live queries fall behind, and which query takes the time. */
 
-import type { KnownNotice } from "../../events.js";
+import type { Notices } from "../../notices.js";
 
 /** A refresh that has waited this long is late. */
 const MAX_LAG_MS = 2000;
 /** A query is blamed only if its runs have taken this share of the wait. */
 const MIN_COST_SHARE = 0.005;
-const NOTICE_INTERVAL_MS = 60_000;
 
 export class LagMonitor {
   /** By query: the ms that its recent runs have taken. */
   readonly #costs = new Map<string, number>();
   #countedSince = 0;
-  #noticedAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly clock: { now(): number },
-    private readonly notice: (notice: KnownNotice) => void,
+    private readonly notices: Notices,
   ) {}
 
   ran(name: string, ms: number): void {
@@ -26,7 +24,7 @@ export class LagMonitor {
   /** The refresh that has waited longest is about to run. */
   waited(lag: number): void {
     const now = this.clock.now();
-    if (lag >= MAX_LAG_MS && now - this.#noticedAt >= NOTICE_INTERVAL_MS) this.#report(lag, now);
+    if (lag >= MAX_LAG_MS) this.#report(lag, now);
     // Only the runs during its wait can have delayed it.
     if (now - lag - this.#countedSince < MAX_LAG_MS) return;
     this.#costs.clear();
@@ -37,10 +35,9 @@ export class LagMonitor {
     const [name, ms = 0] = [...this.#costs].sort(([, one], [, other]) => other - one)[0] ?? [];
     // Otherwise something else has held the machine, such as a snapshot or a migration.
     if (ms < lag * MIN_COST_SHARE) return;
-    this.#noticedAt = now;
     const message =
       `live queries are ${(lag / 1000).toFixed(1)} s behind, and query "${name}" takes the most time: give it and all frequent commands ` +
       "an entry in the machine's tags, so that a command reruns fewer queries, or spread the clients over more members";
-    this.notice({ kind: "live-queries-behind", message });
+    this.notices.throttled("live queries", now, () => ({ kind: "live-queries-behind", message }));
   }
 }

@@ -1,0 +1,59 @@
+/** The one way out for a replica's notices. It decides which of them are repeats, and counts the others by kind. */
+
+import { escapeControls } from "../base/text.js";
+import type { KnownNotice, ReplicaNotice } from "./events.js";
+
+/** The shortest time between two throttled notices on one topic. */
+const THROTTLE_MS = 60_000;
+
+export class Notices {
+  /** By kind, the notices since the start. Metrics read this, because a listener would turn off the process warnings. */
+  readonly counts = new Map<string, number>();
+  /** By topic, the identity of the problem that was reported last. */
+  readonly #problems = new Map<string, string>();
+  /** By topic, the time of the last notice, and the number of cases since then. */
+  readonly #throttles = new Map<string, { readonly time: number; withheld: number }>();
+
+  constructor(private readonly deliver: (notice: ReplicaNotice) => void) {}
+
+  /** A message may quote a caller's text, which must not forge a line of a log, or control a terminal. */
+  emit({ frames = [], ...notice }: KnownNotice): void {
+    this.counts.set(notice.kind, (this.counts.get(notice.kind) ?? 0) + 1);
+    this.deliver({ ...notice, message: [notice.message, ...frames].map(escapeControls).join("\n    ") });
+  }
+
+  /** Emits only the first notice on a topic, until {@link clear} is called. */
+  once(notice: KnownNotice, topic = notice.message): void {
+    if (!this.#problems.has(topic)) this.onChange(topic, notice);
+  }
+
+  /** Emits a notice if its message is not the last one on its topic. An undefined notice says that the problem has ended. */
+  onChange(topic: string, notice: KnownNotice | undefined): void {
+    if (notice === undefined) this.clear(topic);
+    else if (this.#problems.get(topic) !== notice.message) {
+      this.#problems.set(topic, notice.message);
+      this.emit(notice);
+    }
+  }
+
+  /** The problem has ended, so the next notice on its topic is news. */
+  clear(topic: string): void {
+    this.#problems.delete(topic);
+  }
+
+  /**
+   * Emits at most one notice a minute on a topic, and adds the number of those that it has withheld.
+   * @param now the monotonic time, in ms
+   */
+  throttled(topic: string, now: number, describe: () => KnownNotice): void {
+    const last = this.#throttles.get(topic);
+    if (last !== undefined && now - last.time < THROTTLE_MS) {
+      last.withheld++;
+      return;
+    }
+    this.#throttles.set(topic, { time: now, withheld: 0 });
+    const notice = describe();
+    const more = last === undefined || last.withheld === 0 ? "" : ` (and ${last.withheld} more since the last notice)`;
+    this.emit({ ...notice, message: notice.message + more });
+  }
+}
