@@ -6,6 +6,7 @@ import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { NodeId } from "../traits/transport.js";
 import type { KnownNotice } from "./events.js";
 import type { Notices } from "./notices.js";
+import type { StartPhases } from "./start/phases.js";
 import type { Interpreter } from "./state/interpreter.js";
 import type { QueuedMachine } from "./state/queued-machine.js";
 
@@ -14,8 +15,9 @@ export interface ProgramContext extends ClusterContext {
   readonly machine: Machine;
   readonly record: ReplicaRecord;
   readonly store: StateStore;
-  readonly interpreter: Interpreter;
-  readonly queue: QueuedMachine;
+  readonly interpreter: Readonly<Interpreter>;
+  readonly queue: Readonly<QueuedMachine>;
+  readonly phases: StartPhases;
   readonly notices: Notices;
   /** Short for `notices.emit`. */
   notice(notice: KnownNotice): void;

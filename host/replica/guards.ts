@@ -2,7 +2,8 @@
 
 import { ClusterClock } from "./cluster/cluster-clock.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./cluster/peer-monitor.js";
-import { platformOf } from "./cluster/platforms.js";
+import type { ProgramStatus } from "./cluster/peer-status.js";
+import { Platforms, platformOf } from "./cluster/platforms.js";
 import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./copying/earlier-programs.js";
 import { EditDetector } from "./divergence/edit-detector.js";
@@ -14,6 +15,7 @@ import { ReplayTracer } from "./faulty-code/replay-tracer.js";
 import { SkipExchange } from "./faulty-code/skip-exchange.js";
 import { StuckHandlers } from "./faulty-code/stuck-handlers.js";
 import type { KeptBundles } from "./state/bundles.js";
+import type { StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { StateRecovery } from "./state-recovery.js";
 import { BundleGuard, type BundleGuardOptions } from "./upgrades/bundle-guard.js";
@@ -31,6 +33,7 @@ export interface GuardsOptions
     Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
+  readonly stalls: StallMonitor;
   readonly kept: KeptBundles | undefined;
   readonly schemas: ExpectedSchemas | undefined;
   readonly progress: ProgressFile | undefined;
@@ -50,64 +53,32 @@ export class ProgramGuards {
   readonly schema: SchemaGuard;
   readonly missingNames: MissingNames;
   readonly stuck: StuckHandlers;
-  readonly #tracer: ReplayTracer | undefined;
+  readonly tracer: ReplayTracer | undefined;
+  readonly rehearsals: Rehearsals;
+  readonly #platforms: Platforms;
+  readonly #skips: SkipExchange;
   readonly #context: ProgramContext;
   readonly #clock: ClusterClock;
-  readonly #rehearsals: Rehearsals;
-  /** The end of the log at the start. Activations up to here are no news. */
-  #replayEnd = Number.POSITIVE_INFINITY;
+  readonly #release: MachineVersion;
 
   constructor(context: ProgramContext, options: GuardsOptions) {
-    const { interpreter, machine, record } = context;
-    const clock = new ClusterClock(context);
-    const edits = new EditDetector(context, () => this.previous);
-    const { platforms } = edits;
-    const agrees = async () => {
-      await this.monitor.compareAll();
-      return !this.seesDifference;
-    };
+    const monitor = new PeerMonitor(context, { ownStatus: () => this.#status(), versionOf: options.versionOf });
+    const platforms = new Platforms(context);
+    this.#context = context;
+    this.#release = versionOf(context.machine);
+    this.#clock = new ClusterClock(context);
+    this.#platforms = platforms;
+    this.monitor = monitor;
+    this.stuck = new StuckHandlers(context, options.stalls, options.progress);
+    this.tracer = options.progress && new ReplayTracer(context, options.progress, () => monitor.round());
+    this.#skips = new SkipExchange(context, options.stalls, this.tracer);
+    this.stateChecks = new StateChecks(context);
     this.schema = new SchemaGuard(context, options.schemas);
     this.missingNames = new MissingNames(context);
+    const agrees = () => monitor.compareAll().then(() => !this.seesDifference);
     const rehearsals = new Rehearsals(context, { agrees, schema: this.schema, onFailure: options.onMigrationFailed });
-    this.stuck = new StuckHandlers(context, options.progress);
-    this.#tracer = options.progress && new ReplayTracer(context, options.progress, () => monitor.round());
-    const skips = new SkipExchange(context, this.stuck, this.#tracer);
-    const release = versionOf(machine);
-    const ownStatus = () => ({
-      release,
-      code: edits.status(),
-      resumedAt: interpreter.resumedAt,
-      stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
-      failedActivations: record.facts.failedActivations,
-      skipped: record.facts.skipped,
-      hasFirstState: interpreter.hasFirstState,
-      cannotMigrate: rehearsals.isBackingOff,
-      bundleState: this.bundles?.state,
-      deployedUpTo: this.previous.deployedUpTo,
-      hasWrongState: this.previous.fault !== undefined,
-      seesDifference: this.seesDifference,
-      platform: platformOf(context),
-      resync: this.resync.order,
-      canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
-    });
-    const monitor: PeerMonitor = new PeerMonitor(context, {
-      clock,
-      edits,
-      ownStatus,
-      onStatus: (peer, { platform, resync, skipped }) => {
-        skips.learn(peer, skipped);
-        this.resync.learn(resync);
-        platforms.learn(peer, platform);
-      },
-      versionOf: options.versionOf,
-    });
     const failedActivations = new FailedActivations(context, monitor, rehearsals);
-    this.#context = context;
-    this.#clock = clock;
-    this.#rehearsals = rehearsals;
-    this.edits = edits;
-    this.stateChecks = new StateChecks(context);
-    this.monitor = monitor;
+    this.rehearsals = rehearsals;
     this.bundles =
       options.kept &&
       new BundleGuard(context, {
@@ -123,10 +94,22 @@ export class ProgramGuards {
       rescue: () => this.resync.rescue(),
       platforms,
     });
-    this.resync = new Resync(context, monitor, this.recovery, edits);
-    this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
-    // It comes last: a wrong state needs no other step before the first entry.
     this.previous = new PreviousGuard(context, { ...options, monitor, platforms, recovery: this.recovery });
+    this.edits = new EditDetector(context, this.previous, platforms);
+    this.resync = new Resync(context, monitor, this.recovery, this.edits);
+    this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
+  }
+
+  /** The phase "opening" begins. */
+  open(): void {
+    for (const part of [this.#skips, this.previous, this.schema, this.bundles, this.rehearsals, this.recovery])
+      part?.open();
+    this.monitor.open([this.#clock, this.#platforms, this.#skips, this.resync, this.edits]);
+  }
+
+  /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
+  beforeEntries(): Promise<void> {
+    return this.previous.isHealing ? this.previous.heal() : this.earlierPrograms.prepareReplay();
   }
 
   /** Why this member's state must not be used; undefined if it may. */
@@ -145,29 +128,29 @@ export class ProgramGuards {
     );
   }
 
+  /** The phase "loaded" has begun. */
   start(): void {
-    this.#replayEnd = this.#context.node.status.lastIndex;
-    this.#tracer?.start();
+    this.tracer?.start();
     this.previous.start();
-    this.resync.start();
+    this.resync.check();
     this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();
     void this.monitor.run(() => {
       this.previous.check();
       this.resync.check();
       this.#clock.check();
-      this.#rehearsals.forgetStale();
+      this.rehearsals.forgetStale();
       this.upgrades.reportWait();
       void this.bundles?.check();
       void this.schema.check();
     });
   }
 
-  /** The member has caught up after its start, and is not ready before this has resolved. */
-  async caughtUp(): Promise<void> {
+  /** The work of the phase "checking". */
+  async checkProgram(): Promise<void> {
     const { interpreter, peers } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
-    await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.caughtUp()]);
+    await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.check()]);
   }
 
   /** The time for the leader's next commands; undefined if it must take none now. */
@@ -179,7 +162,7 @@ export class ProgramGuards {
   }
 
   activated(before: MachineVersion, index: number): void {
-    if (before.version > 0 && index > this.#replayEnd) this.upgrades.reportActivation(before, index);
+    if (before.version > 0 && index > this.#context.phases.logEnd) this.upgrades.reportActivation(before, index);
     const { bundle, version } = this.#context.interpreter.versions;
     if (before.version > 0 && (before.version < version || before.bundle !== bundle)) this.stateChecks.checkFields();
     this.previous.noteActivation(index);
@@ -187,5 +170,26 @@ export class ProgramGuards {
     void this.schema.check();
     // The log does not hold a first state.
     if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();
+  }
+
+  #status(): ProgramStatus {
+    const { interpreter, record } = this.#context;
+    return {
+      release: this.#release,
+      code: this.edits.status(),
+      resumedAt: interpreter.resumedAt,
+      stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
+      failedActivations: record.facts.failedActivations,
+      skipped: record.facts.skipped,
+      hasFirstState: interpreter.hasFirstState,
+      cannotMigrate: this.rehearsals.isBackingOff,
+      bundleState: this.bundles?.state,
+      deployedUpTo: this.previous.deployedUpTo,
+      hasWrongState: this.previous.fault !== undefined,
+      seesDifference: this.seesDifference,
+      platform: platformOf(this.#context),
+      resync: this.resync.order,
+      canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
+    };
   }
 }

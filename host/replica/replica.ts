@@ -22,6 +22,7 @@ import { NO_IDENTITY } from "../transport/cluster-identity.js";
 import type { Replica, ReplicaMembers } from "./api.js";
 import { Calls } from "./calls/calls.js";
 import { Forwarding } from "./calls/forwarding.js";
+import { KeyLimiter } from "./calls/key-limiter.js";
 import { type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.js";
 import { monitorIdentity } from "./cluster/identity.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
@@ -40,11 +41,13 @@ import { DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts
 import { Shutdown } from "./shutdown.js";
 import { LoneStart } from "./start/lone-start.js";
 import { followsSnapshots, nodeOptionsOf } from "./start/node-options.js";
+import { StartPhases } from "./start/phases.js";
 import { StartSteps } from "./start/start-steps.js";
 import type { BundleCode } from "./state/bundles.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
 import { Skips } from "./state/skips.js";
+import { StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { noteBundle } from "./upgrades/bundle-guard.js";
 
@@ -104,6 +107,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly #initial: readonly NodeId[] | undefined;
   readonly #membership: MemberChanges;
   readonly #leadership: Leadership;
+  readonly #forwarding: Forwarding;
   readonly #guards: ProgramGuards;
   readonly #identity: IdentityMonitor;
   readonly #lone: LoneStart;
@@ -122,9 +126,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.stopped = this.#shutdown.stopped;
     const { fail, signal } = this.#shutdown;
     const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
-    parts.disk?.noticeListeners.add(notice);
 
-    const interpreter = this.#createInterpreter(machine, loaded);
+    const stalls = new StallMonitor(runtime, {
+      stalled: (handler) => this.#guards.stuck.stalled(handler),
+      finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
+    });
+    const interpreter = this.#createInterpreter(machine, loaded, stalls);
     const queue = this.#createQueue(interpreter, store, slicer);
     const joins = parts.join !== undefined;
     const listed = joins ? [] : parts.members;
@@ -141,20 +148,16 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const node = new RaftNode(parts.wrapNodeOptions?.(options) ?? options);
     const member = { id, node, transport, record, runtime, electionTimeout, heartbeat, signal, notice };
     const { notices } = this.#events;
-    const context = {
-      ...member,
-      machine,
-      store,
-      interpreter,
-      queue,
-      notices,
-      peers: () => this.#lifecycle.roster.peers(),
-    };
+    const phases = new StartPhases({ node, queue, runtime, signal }, () => this.#guards.checkProgram());
+    const peers = () => this.#lifecycle.roster.peers();
+    const context = { ...member, machine, store, interpreter, queue, notices, phases, peers };
     this.node = node;
     this.#context = context;
     this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
 
-    const forwarding = new Forwarding(node, runtime, electionTimeout / 2, () => this.#guards.stampTime());
+    const keyLimiter = new KeyLimiter(node, interpreter);
+    const forwarding = new Forwarding(node, runtime, keyLimiter, electionTimeout / 2, () => this.#guards.stampTime());
+    this.#forwarding = forwarding;
     this.operations = this.#createOperations(snapshots);
     this.calls = new Calls({
       machine,
@@ -167,6 +170,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       timeout,
       electionTimeout,
       maxPending,
+      phases,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
@@ -189,7 +193,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onFailure: fail,
     });
     const propose = (entry: Uint8Array) => forwarding.propose(entry);
-    const guards = this.#createGuards(propose, snapshots);
+    const guards = this.#createGuards(propose, snapshots, stalls);
     this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
     this.#leadership = new Leadership(context, guards.upgrades, {
@@ -197,7 +201,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onStuck: (message) => this.#lone.upgradeFailed(message),
     });
     this.#identity = monitorIdentity(context, propose);
-    parts.outcomes?.start();
     if (Symbol.asyncDispose !== undefined)
       Object.defineProperty(this, Symbol.asyncDispose, { value: () => this.stop() });
   }
@@ -251,6 +254,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       },
     });
     return this.#shutdown.guardStart(async () => {
+      this.#open();
       steps.beforeNode();
       await this.node.start();
       await this.#lifecycle.start(this.#initial, steps);
@@ -296,8 +300,16 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     return this.#shutdown.stop(true);
   }
 
-  #createInterpreter(machine: Machine, loaded: Loaded): Interpreter {
+  /** The constructors have had no effects. From now on, the parts write their files, and respond to their peers. */
+  #open(): void {
+    this.#parts.disk?.noticeListeners.add(this.#context.notice);
+    this.#parts.outcomes?.start();
+    for (const part of [this.#forwarding, this.#membership, this.#leadership, this.operations.admin, this.#guards]) part.open();
+  }
+
+  #createInterpreter(machine: Machine, loaded: Loaded, stalls: StallMonitor): Interpreter {
     const parts = this.#parts;
+    const isDevelopment = parts.development === true;
     const changed = (index: number, command?: AppliedCommand) =>
       this.#events.emit(
         "change",
@@ -312,6 +324,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       journal: parts.outcomes?.journal,
       failedActivations: parts.record.facts.failedActivations,
       skips: new Skips(parts.record),
+      stalls,
+      responses: loaded.store.durability && parts.responses,
+      calls: () => this.calls,
+      ignoresBundles: isDevelopment,
+      mayLackCode: () => this.#lone.isAlone,
+      acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
       onActivated: (before, index) => this.#guards.activated(before, index),
       onLoaded: (stateVersion) => this.#guards.stateChecks.loaded(stateVersion),
       beforeCopy: (index) => recordCopiedStore(parts.record, index),
@@ -338,6 +356,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       store,
       slicer,
       now: () => runtime.now(),
+      beforeEntries: () => this.#guards.beforeEntries(),
+      beforeActivation: () => this.#guards.rehearsals.renewSavepoint(),
+      tracer: () => this.#guards.tracer,
       recover: (error) => this.#guards.recovery.applyFailed(error),
       onFailure,
       onDigestError,
@@ -361,12 +382,16 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       platform: () => platformOf(this.#context),
       seesDifference: () => this.#guards.seesDifference,
       misfit: () => this.#guards.misfit,
-      onCaughtUp: () => this.#guards.caughtUp(),
     });
   }
 
-  #createGuards(propose: (entry: Uint8Array) => Promise<void>, snapshots: PinnedSnapshots): ProgramGuards {
+  #createGuards(
+    propose: (entry: Uint8Array) => Promise<void>,
+    snapshots: PinnedSnapshots,
+    stalls: StallMonitor,
+  ): ProgramGuards {
     return new ProgramGuards(this.#context, {
+      stalls,
       schemas: this.#parts.schemas,
       kept: this.#parts.bundles,
       oldestBase: () => snapshots.oldestBase,
@@ -413,7 +438,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#guards.resync.check();
     this.#leadership.changed();
     this.#identity.check();
-    this.operations.leaderChanged();
+    this.#context.phases.leaderChanged();
     this.calls.submitter.wake();
     this.#events.emit("leader", this.#leaderEvent(leader, term));
   }

@@ -31,6 +31,10 @@ export class StateRecovery {
     this.#transfer = new StateTransfer(context);
   }
 
+  open(): void {
+    this.#transfer.open();
+  }
+
   /**
    * An entry could not be applied. Resolves if the state of a peer has made up for it, or all members skip the entry.
    * @throws the reason for stopping

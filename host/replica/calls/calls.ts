@@ -2,10 +2,10 @@
 
 import type { Machine } from "../../machine/machine.js";
 import type { KeySettings } from "../state/deduplication.js";
+import type { CallListeners } from "../state/interpreter.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
 import type { DeliveryOption } from "./delivery.js";
 import { HandlerMonitor, type HandlerMonitorOptions } from "./handler-monitor.js";
-import { KeyLimiter } from "./key-limiter.js";
 import { type CallerOption, CallLimits, type CallOptions } from "./limits.js";
 import { type QueriesOptions, type QueryOptions, QueryRunner } from "./queries.js";
 import { Scheduler, type SchedulerOptions, type TimerCounts } from "./scheduler.js";
@@ -18,7 +18,7 @@ type ByName<Value> = Readonly<Record<string, Value>>;
 export interface CallsOptions
   extends Omit<SchedulerOptions, "handlers" | "counts">,
     Pick<HandlerMonitorOptions, "onThrow">,
-    Pick<QueriesOptions, "replayEnd" | "onError"> {
+    Pick<QueriesOptions, "replayEnd" | "onError" | "phases"> {
   readonly machine: Machine;
   /** Counts calls for the metrics. */
   readonly monitor: {
@@ -38,16 +38,16 @@ export interface CallStats extends TimerCounts {
   readonly liveQueries: number;
 }
 
-export class Calls {
+export class Calls implements CallListeners {
   readonly commands: ByName<CallFunction<RemoteOptions & CallerOption>>;
   readonly queries: ByName<CallFunction<QueryOptions & CallerOption & DeliveryOption>>;
   readonly watch: ByName<(input?: unknown, options?: QueryOptions & CallerOption) => AsyncGenerator<unknown, void>>;
   readonly watches: Watches;
   readonly submitter: Submitter;
+  readonly handlers: HandlerMonitor;
   readonly #queryRunner: QueryRunner;
   readonly #options: CallsOptions;
   readonly #encoder: CommandEncoder;
-  readonly #handlers: HandlerMonitor;
   readonly #counts: TimerCounts = { timerRuns: new Map(), timerErrors: new Map() };
   #scheduler: Scheduler | undefined;
 
@@ -67,7 +67,7 @@ export class Calls {
     this.submitter = submitter;
     this.#queryRunner = queryRunner;
     this.#encoder = new CommandEncoder(submitter, limits, keys);
-    this.#handlers = handlers;
+    this.handlers = handlers;
     this.watches = new Watches({ ...options, handlers, queries: queryRunner, validation });
     this.commands = byName(machine.commands, (name) =>
       monitor.wrap("command", name, validation.wrap("command", name, this.#encoder.functionOf(name))),
@@ -76,11 +76,10 @@ export class Calls {
       monitor.wrap("query", name, validation.wrap("query", name, queryRunner.functionOf(name))),
     );
     this.watch = byName(machine.queries, (name) => (input, settings) => this.watches.values(name, input, settings));
-    forwarding.keyLimiter = new KeyLimiter(node, interpreter);
-    interpreter.client = submitter;
-    interpreter.handlers = handlers;
-    interpreter.liveQueries = this.watches;
-    interpreter.onChanged = () => this.#scheduler?.changed();
+  }
+
+  changed(): void {
+    this.#scheduler?.changed();
   }
 
   /** Resolves when the query could run. A local query that follows has the same consistency. */
@@ -106,7 +105,7 @@ export class Calls {
   /** The leader's work during one term. */
   async runTimers(signal: AbortSignal, term: number): Promise<void> {
     if (this.#options.interpreter.versions.all.every(({ due }) => due === undefined)) return;
-    this.#scheduler = new Scheduler({ ...this.#options, handlers: this.#handlers, counts: this.#counts }, signal, term);
+    this.#scheduler = new Scheduler({ ...this.#options, handlers: this.handlers, counts: this.#counts }, signal, term);
     await this.#scheduler.run();
   }
 

@@ -22,7 +22,7 @@ export const ENTRY_OVERHEAD = 4;
 export class Forwarding {
   /** Set during a {@link hold}. Resolves at its end. */
   held: Promise<void> | undefined;
-  keyLimiter: KeyLimiter | undefined;
+  readonly #keyLimiter: KeyLimiter;
   readonly #node: RaftNode<void>;
   readonly #runtime: MemberRuntime;
   readonly #timeout: number;
@@ -32,12 +32,23 @@ export class Forwarding {
    * @param timeout of a request, in ms
    * @param stampTime the time of day for entries; undefined while the leader takes no commands
    */
-  constructor(node: RaftNode<void>, runtime: MemberRuntime, timeout: number, stampTime: () => number | undefined) {
+  constructor(
+    node: RaftNode<void>,
+    runtime: MemberRuntime,
+    keyLimiter: KeyLimiter,
+    timeout: number,
+    stampTime: () => number | undefined,
+  ) {
+    this.#keyLimiter = keyLimiter;
     this.stampTime = stampTime;
     this.#node = node;
     this.#runtime = runtime;
     this.#timeout = timeout;
-    node.requests.handle(RequestKind.FORWARD, (request, from) =>
+  }
+
+  /** From now on, this member takes the entries of its peers. */
+  open(): void {
+    this.#node.requests.handle(RequestKind.FORWARD, (request, from) =>
       this.held === undefined ? this.#receive(request, from) : this.#receiveLater(new Uint8Array(request), from),
     );
   }
@@ -69,14 +80,14 @@ export class Forwarding {
     const time = this.stampTime();
     if (time === undefined) return 0;
     const random = () => this.#runtime.random();
-    const admitted = this.keyLimiter?.admit(entries, time);
+    const admitted = this.#keyLimiter.admit(entries, time);
     const refused = entries.findIndex((entry, at) => {
       if (at === admitted) return true;
       stamp(entry, time, random);
       return node.append(entry) !== undefined;
     });
     if (refused < 0) return entries.length;
-    this.keyLimiter?.release();
+    this.#keyLimiter.release();
     return refused;
   }
 

@@ -21,6 +21,7 @@ import { markIfFromInput } from "../../machine/store-errors.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import type { StartPhases } from "../start/phases.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
@@ -80,6 +81,7 @@ export interface QueriesOptions {
   readonly hasPrevious: boolean;
   /** An earlier run of this member has applied the log up to here. */
   readonly replayEnd: number;
+  readonly phases: StartPhases;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
   readonly handlers: HandlerMonitor;
@@ -100,8 +102,6 @@ export class QueryRunner {
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
   #closeReason = "the replica has stopped";
-  /** A leader has confirmed the state during this run. */
-  #isConfirmed = false;
 
   constructor(options: QueriesOptions) {
     this.#options = options;
@@ -184,17 +184,13 @@ export class QueryRunner {
       pending.obstacle = "the machine is busy";
       queue.run(() => (this.#mustDefer(pending) ? this.#defer(pending) : this.#start(pending)));
     };
-    const confirmed = () => {
-      this.#isConfirmed = true;
-      enqueue();
-    };
     pending.obstacle = "no leader has confirmed that this member is up to date";
     if (node.isCorrupt) this.#settle(pending, { error: new CorruptError() });
     else if (pending.isLocal && this.#awaitsRepair()) {
       pending.obstacle = "this member waits for the repair of its disk";
       this.#retry(pending);
     } else if (pending.isLocal && !this.#isReplaying()) enqueue();
-    else node.read("index").then(confirmed, () => this.#retry(pending));
+    else node.read("index").then(enqueue, () => this.#retry(pending));
   }
 
   #awaitsRepair(): boolean {
@@ -204,8 +200,8 @@ export class QueryRunner {
 
   /** After a restart, the state may lack commands that this member had completed, and only a leader can commit them again. */
   #isReplaying(): boolean {
-    const { interpreter, replayEnd } = this.#options;
-    return !this.#isConfirmed && Math.max(interpreter.index, interpreter.storedIndex) < replayEnd;
+    const { interpreter, phases, replayEnd } = this.#options;
+    return Math.max(interpreter.index, interpreter.storedIndex) < replayEnd && !phases.hasReached("checking");
   }
 
   #retry(pending: Pending): void {
@@ -309,7 +305,7 @@ export class QueryRunner {
     const fail = (error: unknown) => finish(this.#threw(pending, error));
     const run = () => {
       try {
-        return interpreter.watch({ kind: "query", name: pending.name }, this.#call(pending));
+        return interpreter.versions.watch({ kind: "query", name: pending.name }, this.#call(pending));
       } finally {
         handlers.took("query", pending.name, runtime.now() - begun);
       }

@@ -165,7 +165,10 @@ export class Scheduler {
     const read = () => {
       const begun = runtime.now();
       try {
-        return interpreter.watch({ kind: "due", name }, dueTime(interpreter.versions.machine, name, store.state));
+        return interpreter.versions.watch(
+          { kind: "due", name },
+          dueTime(interpreter.versions.machine, name, store.state),
+        );
       } finally {
         handlers.took("due", name, runtime.now() - begun);
       }

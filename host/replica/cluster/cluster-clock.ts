@@ -7,6 +7,8 @@
 import { MemberRole } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { ProgramContext } from "../context.js";
+import type { PeerSubscriber } from "./peer-monitor.js";
+import type { Poll, PollResponse } from "./peer-status.js";
 
 /** Clocks that differ by less agree. */
 export const CLOCK_TOLERANCE_MS = 30_000;
@@ -20,7 +22,7 @@ interface Sample {
   readonly takenAt: number;
 }
 
-export class ClusterClock {
+export class ClusterClock implements PeerSubscriber {
   readonly #context: ProgramContext;
   readonly #samples = new Map<NodeId, Sample>();
   /** The time of day minus the monotonic time. It changes when the clock is set. */
@@ -40,8 +42,12 @@ export class ClusterClock {
     return Math.abs(this.#lead) > CLOCK_TOLERANCE_MS ? own - this.#lead : own;
   }
 
-  /** @param time undefined for a peer whose release tells none. It counts as agreeing */
-  sample(peer: NodeId, time: number | undefined): void {
+  respond(): Pick<PollResponse, "time"> {
+    return { time: this.#context.runtime.timeOfDay() };
+  }
+
+  /** A peer whose release tells no time counts as agreeing. */
+  polled(peer: NodeId, _: Poll, { time }: PollResponse): void {
     const own = this.#read();
     this.#samples.set(peer, { offset: (time ?? own) - own, takenAt: this.#context.runtime.now() });
     this.#lead = undefined;

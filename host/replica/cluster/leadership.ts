@@ -12,8 +12,8 @@ import type { ProgramContext } from "../context.js";
  */
 export type LeaderWork = (signal: AbortSignal, token: number) => unknown;
 
-/** See upgrades/upgrades.ts. */
-interface LeaderDuties {
+/** The work of every leader, before it counts as ready and afterwards. */
+export interface LeaderDuties {
   prepare(signal: AbortSignal): Promise<void>;
   pursue(signal: AbortSignal): Promise<void>;
 }
@@ -46,7 +46,10 @@ export class Leadership {
   ) {
     this.#context = context;
     this.#upgrades = upgrades;
-    context.signal.addEventListener("abort", () => {
+  }
+
+  open(): void {
+    this.#context.signal.addEventListener("abort", () => {
       this.changed();
       this.#wake();
     });
@@ -112,12 +115,11 @@ export class Leadership {
 
   /** Catches up, and then keeps the log in step with the members' programs. */
   async #lead(leaderTerm: LeaderTerm): Promise<void> {
-    const { heartbeat, id, node, notices, queue, runtime } = this.#context;
+    const { heartbeat, id, node, notices, phases, runtime } = this.#context;
     const { signal } = leaderTerm.controller;
     for (let ms = 1; !signal.aborted; ms = Math.min(2 * ms, 2 * heartbeat)) {
       try {
-        await node.read("index");
-        await queue.drained();
+        await phases.sync();
         await this.#upgrades.prepare(signal);
         leaderTerm.isReady = true;
         this.#wake();

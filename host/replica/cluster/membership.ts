@@ -67,6 +67,11 @@ export class MemberChanges {
   ) {
     this.#context = context;
     this.#versions = versions;
+  }
+
+  /** From now on, this member responds to the requests of its peers. */
+  open(): void {
+    const context = this.#context;
     serve<JoinRequest & Guard, Response>(context, RequestKind.JOIN, (request, from) =>
       this.#asLeader(async () => this.#checkBase(request) ?? this.#add(from, request)),
     );

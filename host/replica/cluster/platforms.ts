@@ -34,8 +34,8 @@ export class Platforms {
 
   constructor(private readonly context: ProgramContext) {}
 
-  /** @param platform undefined from a release before 0.6.0 */
-  learn(peer: NodeId, platform: MemberPlatform | undefined): void {
+  /** Releases before 0.6.0 tell no platform. */
+  learn(peer: NodeId, { platform }: { readonly platform?: MemberPlatform | undefined }): void {
     this.#earlier = this.#describe() || this.#earlier;
     if (platform !== undefined) this.#latest.set(peer, platform);
   }

@@ -1,31 +1,29 @@
 /** The log before a member's last restart may have run with other code. These steps keep a new or returning member from running it differently. */
 
 import { sleep } from "../../base/runtime.js";
-import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
 import type { StateRecovery } from "../state-recovery.js";
 
-/** See cluster/peer-monitor.ts. */
-interface Peers {
-  /** @returns undefined without a response */
-  poll(peer: NodeId): Promise<{ readonly resumedAt?: number } | undefined>;
-  statuses(): [NodeId, unknown][];
-}
-
 export class EarlierPrograms {
+  readonly #lacksState: boolean;
   #joinSnapshot: "none" | "begun" | "ended" = "none";
 
   /** @param joins whether this member is added to a running cluster */
   constructor(
     private readonly context: ProgramContext,
-    private readonly monitor: Peers,
+    private readonly monitor: PeerMonitor,
     private readonly recovery: StateRecovery,
     joins: boolean,
   ) {
-    const { interpreter, queue, record, store } = context;
+    const { interpreter, record, store } = context;
     const isStoreEmpty = store.durability !== undefined && interpreter.storedIndex === 0;
-    if (record.facts.hasLog ? isStoreEmpty : joins) queue.beforeEntries = () => this.#skip();
-    else queue.beforeEntries = () => this.#borrowOutcomes();
+    this.#lacksState = record.facts.hasLog ? isStoreEmpty : joins;
+  }
+
+  /** Runs in the machine's queue, before the first entry. */
+  prepareReplay(): Promise<void> {
+    return this.#lacksState ? this.#skip() : this.#borrowOutcomes();
   }
 
   /**

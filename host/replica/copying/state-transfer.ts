@@ -42,6 +42,11 @@ export class StateTransfer {
 
   constructor(context: ProgramContext) {
     this.#context = context;
+  }
+
+  /** From now on, this member responds to the requests of its peers. */
+  open(): void {
+    const context = this.#context;
     serve<Request, Response>(context, RequestKind.STATE, (request, from) => this.#respond(request, from));
     context.signal.addEventListener("abort", () => {
       for (const peer of this.#outgoing.keys()) this.#drop(peer);

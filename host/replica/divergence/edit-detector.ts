@@ -6,9 +6,12 @@
 import { hashOf } from "../../machine/equality.js";
 import type { Machine } from "../../machine/machine.js";
 import type { NodeId } from "../../traits/transport.js";
-import { Platforms } from "../cluster/platforms.js";
+import type { PeerSubscriber } from "../cluster/peer-monitor.js";
+import type { CodeStatus, OutcomeRange, Poll, PollResponse, ProgramStatus } from "../cluster/peer-status.js";
+import type { Platforms } from "../cluster/platforms.js";
 import { isResyncPending, nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { endOfLap, SLOTS } from "../state/outcome-journal.js";
+import type { PreviousGuard } from "./previous-guard.js";
 
 /** The records that one response lends. */
 const MAX_LENT = 1 << 16;
@@ -16,33 +19,7 @@ const HINT =
   `Go back to the earlier program on all members, and ${RESYNC_HINT}: one that never ran the edit. Then deploy the edit as a ` +
   "bundle, or with a higher version and previous";
 
-export interface CodeStatus {
-  /** Of the machine that runs. */
-  readonly version: number;
-  /** By command, a hash of its source text. */
-  readonly sources: ReadonlyMap<string, number>;
-  /** The member has recorded its outcomes up to here. */
-  readonly index: number;
-}
-
-/** Slots of the journal, with their hash. */
-export interface OutcomeRange {
-  readonly first: number;
-  readonly last: number;
-  readonly hash: number;
-}
-
-/** See divergence/previous-guard.ts. */
-export interface PreviousListener {
-  readonly previousSince: number | undefined;
-  readonly deployedUpTo: number;
-  /** Set while this member's outcomes are known to be wrong. */
-  readonly fault: string | undefined;
-  outcomeDiffers(peer: NodeId, index: number, evidence: string): void;
-}
-
-export class EditDetector {
-  readonly platforms: Platforms;
+export class EditDetector implements PeerSubscriber {
   readonly #context: ProgramContext;
   readonly #sources = new Map<Machine, CodeStatus["sources"]>();
   /** By peer, the index up to which the outcomes have been compared. */
@@ -57,10 +34,10 @@ export class EditDetector {
 
   constructor(
     context: ProgramContext,
-    private readonly previous: () => PreviousListener,
+    private readonly previous: PreviousGuard,
+    private readonly platforms: Platforms,
   ) {
     this.#context = context;
-    this.platforms = new Platforms(context);
   }
 
   get hasDifference(): boolean {
@@ -68,10 +45,11 @@ export class EditDetector {
     return peers().some((peer) => (this.#differences.get(peer) ?? 0) > interpreter.resumedAt);
   }
 
-  /** A peer has loaded its state up to here. The comparison of states tells whether that one differs. */
-  resumed(peer: NodeId, index: number): void {
-    const isLoaded = (at: number) => at <= Math.max(index, this.#context.interpreter.resumedAt);
-    if (isLoaded(this.#differences.get(peer) ?? 0)) this.#differences.delete(peer);
+  /** A difference ends when either member has loaded a later state. The comparison of states tells whether that one differs. */
+  learn(peer: NodeId, { code, resumedAt = 0 }: ProgramStatus): void {
+    const loaded = Math.max(resumedAt, this.#context.interpreter.resumedAt);
+    if ((this.#differences.get(peer) ?? 0) <= loaded) this.#differences.delete(peer);
+    if (code !== undefined) this.#compareSources(peer, code);
   }
 
   /** Whether two members are known to have had different outcomes. */
@@ -101,7 +79,7 @@ export class EditDetector {
     return { version: machine.version, sources, index: journal.last };
   }
 
-  compareSources(peer: NodeId, theirs: CodeStatus): void {
+  #compareSources(peer: NodeId, theirs: CodeStatus): void {
     const { sources, version } = this.status();
     if (theirs.version !== version) return;
     const names = [...sources].flatMap(([name, hash]) => ((theirs.sources.get(name) ?? hash) === hash ? [] : [name]));
@@ -115,37 +93,43 @@ export class EditDetector {
   }
 
   /** The outcomes that both members have, and have not compared yet. */
-  nextRange(peer: NodeId, theirs: CodeStatus | undefined): OutcomeRange | undefined {
+  nextRange(peer: NodeId, theirs: ProgramStatus | undefined): OutcomeRange | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
-    const { fault, previousSince = resumedAt } = this.previous();
+    const { fault, previousSince = resumedAt } = this.previous;
     // A restart does not hide the outcomes of `previous`.
     const first = Math.max(this.#compared.get(peer) ?? 0, Math.min(resumedAt, previousSince), journal.last - SLOTS) + 1;
-    const last = Math.min(journal.last, theirs?.index ?? 0, endOfLap(first));
+    const last = Math.min(journal.last, theirs?.code?.index ?? 0, endOfLap(first));
     if (last < first || this.#differences.has(peer) || fault !== undefined) return undefined;
     if (isResyncPending(this.#context) || isResyncPending(this.#context, peer)) return undefined;
     return { first, last, hash: hashOf(journal.slots(first, last)).low };
   }
 
-  /** @returns this member's slots, if they are not the peer's */
-  respond({ first, hash, last }: OutcomeRange): Uint8Array | undefined {
-    const slots = this.#context.interpreter.journal.slots(first, last);
-    return hashOf(slots).low === hash ? undefined : slots;
+  respond({ next, range }: Poll): Pick<PollResponse, "lent" | "slots"> {
+    const slots = range && this.#context.interpreter.journal.slots(range.first, range.last);
+    return { slots: slots && hashOf(slots).low !== range?.hash ? slots : undefined, lent: this.#lend(next) };
+  }
+
+  polled(peer: NodeId, { next, range }: Poll, { lent, slots, status }: PollResponse): void {
+    const { interpreter, machine } = this.#context;
+    if (lent !== undefined) interpreter.journal.borrow(next, lent);
+    const isUpgraded = interpreter.versions.bundle === undefined && status.release.version > machine.version;
+    if (range !== undefined) this.#compareOutcomes(peer, range, slots, isUpgraded);
   }
 
   /**
    * Members stop at different indexes, and may all return with edited code. A peer that is behind gets the outcomes from before this
    * member's start, to check its own against them.
    */
-  lend(first: number): Uint8Array | undefined {
+  #lend(first: number): Uint8Array | undefined {
     const { journal, resumedAt } = this.#context.interpreter;
     if (isResyncPending(this.#context)) return undefined;
     // Outcomes of `previous` are no standard for others.
-    const last = Math.min(Math.max(resumedAt, journal.lastAtStart), this.previous().deployedUpTo);
+    const last = Math.min(Math.max(resumedAt, journal.lastAtStart), this.previous.deployedUpTo);
     return first > last ? undefined : journal.slots(first, Math.min(last, first + MAX_LENT - 1));
   }
 
   /** @param isUpgraded whether the peer's program has a later version than this member's */
-  compareOutcomes(
+  #compareOutcomes(
     peer: NodeId,
     { first, last }: OutcomeRange,
     slots: Uint8Array | undefined,
@@ -158,8 +142,8 @@ export class EditDetector {
     this.#differences.set(peer, found.index);
     const command = found.name === undefined ? "the command" : nameCommands([found.name]);
     const evidence = `${command} at index ${found.index} has different outcomes on ${nameMembers([id, peer])}`;
-    this.previous().outcomeDiffers(peer, found.index, evidence);
-    if (this.#reported.has(peer) || this.previous().fault !== undefined) return;
+    this.previous.outcomeDiffers(peer, found.index, evidence);
+    if (this.#reported.has(peer) || this.previous.fault !== undefined) return;
     this.#reported.add(peer);
     const hint = isUpgraded
       ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}${this.platforms.note()}`

@@ -15,7 +15,8 @@ import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
 import { nameCommands, type ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
@@ -26,7 +27,7 @@ type State = "sound" | "wrong" | "healing";
 const NEXT: Readonly<Record<State, State | undefined>> = { sound: "wrong", wrong: undefined, healing: "sound" };
 
 export interface PreviousGuardOptions {
-  readonly monitor: Pick<PeerMonitor, "compareAll" | "statuses">;
+  readonly monitor: PeerMonitor;
   readonly recovery: StateRecovery;
   readonly platforms: Platforms;
   /** The member is wrong, and must refuse all calls for this reason. */
@@ -39,20 +40,26 @@ export class PreviousGuard {
   #since: number;
   #state: State;
   #isTransferring = false;
-  #hasCaughtUp = false;
 
   constructor(
     private readonly context: ProgramContext,
     private readonly options: PreviousGuardOptions,
   ) {
-    const { interpreter, machine, queue, record } = context;
-    const { hasWrongState, program, wrongUpTo } = record.facts;
-    // The journal is never synced, so a power failure may have undone its clearing.
-    if (wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(wrongUpTo);
+    const { interpreter, machine, record } = context;
+    const { hasWrongState, program } = record.facts;
     const applied = Math.max(interpreter.journal.last, interpreter.storedIndex);
     this.#since = program?.version === machine.version ? program.since : applied;
     this.#state = hasWrongState === true ? "healing" : "sound";
-    if (hasWrongState === true) queue.beforeEntries = () => this.#heal();
+  }
+
+  /** The journal of outcomes is never synced, so a power failure may have brought back records that were cleared. */
+  open(): void {
+    const { interpreter, record } = this.context;
+    if (record.facts.wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(record.facts.wrongUpTo);
+  }
+
+  get isHealing(): boolean {
+    return this.#state === "healing";
   }
 
   /** Why this member must neither serve nor lead; undefined if it may. */
@@ -65,8 +72,9 @@ export class PreviousGuard {
 
   /** Why this member is not ready, although its state is sound: it could apply these commands only by copying the state of a peer. */
   get misfit(): string | undefined {
-    const { id, interpreter } = this.context;
-    if (!this.#hasCaughtUp || this.previousSince === undefined || interpreter.versions.lacksCode) return undefined;
+    const { id, interpreter, phases } = this.context;
+    if (!phases.hasReached("checking") || this.previousSince === undefined || interpreter.versions.lacksCode)
+      return undefined;
     const { active, machine } = interpreter.versions;
     const missing = active.commands.filter((name) => !Object.hasOwn(machine.commands, name));
     if (missing.length === 0) return undefined;
@@ -92,7 +100,7 @@ export class PreviousGuard {
   start(): void {
     const { machine, queue, record } = this.context;
     if ((record.facts.program?.version ?? 1) !== machine.version) this.#keepSince();
-    if (this.#state === "healing") void queue.exclusively(() => this.#heal());
+    if (this.#state === "healing") void queue.exclusively(() => this.heal());
   }
 
   /**
@@ -114,14 +122,13 @@ export class PreviousGuard {
 
   /** The member has caught up after its start. A roll-out goes on once it is ready, so the commands that it has missed are compared first. */
   async caughtUp(): Promise<void> {
-    this.#hasCaughtUp = true;
     this.#reportMisfit();
     if (this.#ranPrevious(this.context.interpreter.changedAt)) await this.options.monitor.compareAll();
   }
 
   /** @param evidence names the command that has another outcome on the peer */
   outcomeDiffers(peer: NodeId, index: number, evidence: string): void {
-    const status = this.options.monitor.statuses().find(([member]) => member === peer)?.[1];
+    const status = this.options.monitor.statusOf(peer);
     if (this.#ranPrevious(index) && this.#ranDeployed(status, index)) this.#condemn(evidence);
   }
 
@@ -208,7 +215,7 @@ export class PreviousGuard {
   }
 
   /** Runs in the machine's queue, before any entry. A member that is alone has the only state, and keeps it. */
-  async #heal(): Promise<void> {
+  async heal(): Promise<void> {
     const { electionTimeout, id, interpreter, node, notice, peers, runtime, signal } = this.context;
     if (this.#state !== "healing") return;
     const reason = "its own comes from a previous that was not the deployed program";

@@ -18,6 +18,8 @@ import { MemberRole } from "../../core/abi.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
 import { StateNeededError } from "../state/interpreter.js";
 import type { StateRecovery } from "../state-recovery.js";
@@ -28,13 +30,6 @@ const MAX_ROUNDS = 3;
 /** The longest pause after a failed snapshot, in election timeouts. */
 const MAX_BACKOFF = 16;
 
-/** See cluster/peer-monitor.ts. */
-interface Peers {
-  compareAll(): Promise<void>;
-  round(): Promise<void>;
-  statuses(): [NodeId, { readonly resync?: ResyncOrder; readonly canSendState?: boolean } | undefined][];
-}
-
 /** The later of two orders, or the progress that either copy of one order knows. */
 export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
   const lead = one.term - other.term || one.number - other.number || one.from - other.from;
@@ -43,10 +38,9 @@ export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
   return unsaved.length === one.unsaved.length ? one : { ...one, unsaved };
 }
 
-export class Resync {
+export class Resync implements PeerSubscriber {
   /** In the state "saving", the source of the copy, and the index at which it was loaded. */
   #copy: { readonly from: NodeId; readonly index: number } | undefined;
-  #hasStarted = false;
   #isFollowing = false;
   #isComparing = false;
   /** Comparisons that this member owes as the leader, so that the alarm ends with the difference. */
@@ -55,7 +49,7 @@ export class Resync {
 
   constructor(
     private readonly context: ProgramContext,
-    private readonly monitor: Peers,
+    private readonly monitor: PeerMonitor,
     private readonly recovery: StateRecovery,
     private readonly edits: EditDetector,
   ) {}
@@ -77,11 +71,6 @@ export class Resync {
     return sound.length < members.length ? sound : undefined;
   }
 
-  start(): void {
-    this.#hasStarted = true;
-    this.check();
-  }
-
   /**
    * Gives an order. A request may arrive twice, or much later.
    * @param after the number of the order that the sender has seen here
@@ -95,8 +84,12 @@ export class Resync {
     await this.#deciding.done;
   }
 
-  learn(order: ResyncOrder | undefined): void {
-    const merged = mergeOrders(this.order, order ?? NO_RESYNC);
+  learn(_: NodeId, { resync = NO_RESYNC }: ProgramStatus): void {
+    this.#merge(resync);
+  }
+
+  #merge(order: ResyncOrder): void {
+    const merged = mergeOrders(this.order, order);
     if (merged === this.order) return;
     // A write that fails is made up for by the next one.
     this.context.record.update({ resync: merged }).catch(() => undefined);
@@ -107,7 +100,7 @@ export class Resync {
 
   /** Call this regularly, and when the leader changes. */
   check(): void {
-    if (!this.#hasStarted) return;
+    if (!this.context.phases.hasReached("loaded")) return;
     if (this.#hasWork && !this.#isFollowing) void this.#follow();
     if (!this.context.node.isLeader) return;
     if (this.#isPending) this.#handOver();
@@ -147,7 +140,7 @@ export class Resync {
     const unsaved = [id, ...peers()].sort((one, other) => one - other);
     const differing = unsaved.filter((member) => member !== from && !equal.includes(member));
     const { number, term } = this.order;
-    this.learn({ term: Math.max(term, node.term), number: number + 1, from, differing, unsaved });
+    this.#merge({ term: Math.max(term, node.term), number: number + 1, from, differing, unsaved });
     await record.durable().catch(() => undefined);
     await this.monitor.round();
   }
@@ -190,7 +183,7 @@ export class Resync {
         backoff = Math.min(2 * backoff, MAX_BACKOFF);
       } else if (number === this.order.number && (this.#hasCopy || !this.#isPending)) {
         if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });
-        this.learn({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
+        this.#merge({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
         void this.monitor.round();
       }
     }
@@ -239,7 +232,7 @@ export class Resync {
   /** A pending leader would send its snapshot to members that lag. */
   #handOver(): void {
     const { node } = this.context;
-    const isFit = ([member, status]: ReturnType<Peers["statuses"]>[number]) =>
+    const isFit = ([member, status]: ReturnType<PeerMonitor["statuses"]>[number]) =>
       status?.canSendState === true &&
       !isResyncPending(this.context, member) &&
       (node.roles(member) & MemberRole.VOTER) !== 0;

@@ -20,8 +20,8 @@ const UNTRACED: NotedCommand = { index: 0, name: "" };
 export class ReplayTracer implements EntryTracer {
   /** The command during which the last run has ended, until this run has passed it. */
   suspect: NotedCommand | undefined;
-  /** The entries after the first index are traced, up to the second. */
-  #span: readonly [number, number] | undefined;
+  /** The entries after this index are traced, up to the end of the log at the start. */
+  #after: number | undefined;
   #isUntracedNoted = false;
 
   /** @param askPeers learns which commands the other members skip */
@@ -31,31 +31,31 @@ export class ReplayTracer implements EntryTracer {
     private readonly askPeers: () => Promise<void>,
   ) {
     if (file.found?.index !== UNTRACED.index) this.suspect = file.found;
-    if (context.record.hasRun) context.queue.tracer = this;
   }
 
   /** Call this once the node has read its disk. */
-  start(): readonly [number, number] {
-    if (this.#span !== undefined) return this.#span;
-    const { id, interpreter, node, notice, record } = this.context;
+  start(): number {
+    if (this.#after !== undefined) return this.#after;
+    const { id, interpreter, node, notice, phases, record } = this.context;
     const { journal, storedIndex } = interpreter;
-    const { lastIndex, snapshotIndex } = node.status;
-    const tail = Math.min(journal.last - TRACED_TAIL, (this.file.found?.index ?? lastIndex) - 1);
-    this.#span = [Math.max(tail, storedIndex), lastIndex];
+    const { snapshotIndex } = node.status;
+    const tail = Math.min(journal.last - TRACED_TAIL, (this.file.found?.index ?? phases.logEnd) - 1);
+    this.#after = Math.max(tail, storedIndex);
     if ((this.suspect?.index ?? 0) <= Math.max(snapshotIndex, storedIndex)) this.suspect = undefined;
-    if (this.suspect === undefined || record.facts.skipped?.[this.suspect.index] !== undefined) return this.#span;
+    if (this.suspect === undefined || record.facts.skipped?.[this.suspect.index] !== undefined) return this.#after;
     const { index, name } = this.suspect;
     const message =
       `the last run of member ${id} ended during command "${name}" at index ${index}, which now runs again. If every start names this ` +
       `command, it may loop for ever, exhaust the heap or leave a rejection unhandled. ${skipHint(index, this.file)}`;
     notice({ kind: "command-interrupted", message });
-    return this.#span;
+    return this.#after;
   }
 
   covers(index: number): boolean {
-    const [after, until] = this.start();
-    if (index > until) this.context.queue.tracer = undefined;
-    if (index > after || index <= this.context.interpreter.storedIndex) return index > after && index <= until;
+    const { interpreter, phases, record } = this.context;
+    if (index > phases.logEnd || !record.hasRun) return false;
+    const after = this.start();
+    if (index > after || index <= interpreter.storedIndex) return index > after;
     if (!this.#isUntracedNoted) void this.file.note(UNTRACED);
     this.#isUntracedNoted = true;
     return false;

@@ -1,19 +1,24 @@
 /** A member takes over the skips of its peers (state/skips.ts), unless it has begun that command. */
 
-import type { SkippedCommands } from "../../member/directory/record.js";
 import type { NodeId } from "../../traits/transport.js";
+import type { PeerSubscriber } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { ProgramContext } from "../context.js";
 import type { KnownNotice } from "../events.js";
 import { SKIPPED } from "../state/outcome-journal.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import type { ReplayTracer } from "./replay-tracer.js";
-import type { StuckHandlers } from "./stuck-handlers.js";
 
-export class SkipExchange {
+export class SkipExchange implements PeerSubscriber {
   constructor(
     private readonly context: ProgramContext,
-    private readonly stuck: StuckHandlers,
+    private readonly stalls: StallMonitor,
     private readonly tracer: ReplayTracer | undefined,
-  ) {
+  ) {}
+
+  /** `metalraft skip` cannot read a durable store, so the start checks its decisions. */
+  open(): void {
+    const { context } = this;
     const { journal, skips, storedIndex } = context.interpreter;
     const hasRun = (index: number, seedLow: number) => journal.find({ seedLow }, index) !== SKIPPED;
     for (const index of skips.dropApplied((index, seedLow) => index <= storedIndex && hasRun(index, seedLow))) {
@@ -25,15 +30,15 @@ export class SkipExchange {
     }
   }
 
-  learn(peer: NodeId, theirs: SkippedCommands = {}): void {
-    for (const [index, seedLow] of Object.entries(theirs))
+  learn(peer: NodeId, { skipped = {} }: ProgramStatus): void {
+    for (const [index, seedLow] of Object.entries(skipped))
       if (!this.context.interpreter.skips.has({ seedLow }, Number(index))) this.#consider(peer, Number(index), seedLow);
   }
 
   #consider(peer: NodeId, index: number, seedLow: number): void {
     const { id, interpreter } = this.context;
     const { journal, storedIndex } = interpreter;
-    const { stalled } = this.stuck;
+    const { stalled } = this.stalls;
     const skips = `member ${peer} skips the command at index ${index}`;
     const outcome = journal.isBorrowed(index) ? undefined : journal.find({ seedLow }, index);
     // A command in memory has an outcome before Node reports its unhandled rejection.

@@ -6,7 +6,7 @@ import type { Machine } from "../../machine/machine.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import type { ProgramContext } from "../context.js";
 import type { Events } from "../events.js";
-import { describeStall, type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
+import { describeStall, type Handler, nameHandler, type StallListener, StallMonitor } from "../state/stall-monitor.js";
 import type { ProgressFile } from "./progress-file.js";
 
 const CAUSE = "It may wait for itself, as when it uses an ORM's outer object inside a transaction";
@@ -26,42 +26,32 @@ export function watchInitial<Result>({ version }: Machine, events: Events, runni
   return stalls.watch({ kind: "initial", version }, running).finally(() => stalls.close());
 }
 
-export class StuckHandlers {
-  readonly #stalls: StallMonitor;
+export class StuckHandlers implements StallListener {
   #phase: "running" | "stopping" | "abandoned" = "running";
 
   /** @param file undefined without a data directory */
   constructor(
     private readonly context: ProgramContext,
+    private readonly stalls: StallMonitor,
     private readonly file: ProgressFile | undefined,
-  ) {
-    this.#stalls = new StallMonitor(context.runtime, {
-      stalled: (handler) => this.#stalled(handler),
-      finished: (handler, ms) => this.#finished(handler, ms),
-    });
-    context.interpreter.stalls = this.#stalls;
-  }
-
-  get stalled(): Handler | undefined {
-    return this.#stalls.stalled;
-  }
+  ) {}
 
   /** Why this member is not ready; undefined if no handler is stalled. */
   get fault(): string | undefined {
-    const { stalled } = this;
+    const { stalled } = this.stalls;
     return stalled && `on member ${this.context.id}, ${describeStall(stalled)}`;
   }
 
   /** From now on, the machine's queue does not wait for a handler that is stalled. */
   beginStop(): void {
     this.#phase = "stopping";
-    if (this.stalled !== undefined) this.#abandon();
+    if (this.stalls.stalled !== undefined) this.#abandon();
   }
 
   /** Call this when the queue is closed. A store's `close` may wait for the transaction of an abandoned handler. */
   async closeStore(): Promise<void> {
     const { electionTimeout, runtime, store } = this.context;
-    this.#stalls.close();
+    this.stalls.close();
     this.file?.close();
     if (this.#phase !== "abandoned") return store.close?.();
     const done = new AbortController();
@@ -70,11 +60,11 @@ export class StuckHandlers {
 
   #abandon(): void {
     this.#phase = "abandoned";
-    this.#stalls.abandon();
+    this.stalls.abandon();
     this.context.queue.abandon();
   }
 
-  #stalled(handler: Handler): void {
+  stalled(handler: Handler): void {
     const { context, file } = this;
     let hint = "Correct it, and restart the member";
     if (handler.kind === "command" && file !== undefined) {
@@ -85,7 +75,7 @@ export class StuckHandlers {
     if (this.#phase === "stopping") this.#abandon();
   }
 
-  #finished(handler: Handler, ms: number): void {
+  finished(handler: Handler, ms: number): void {
     if (handler.kind === "command") void this.file?.note(undefined);
     const message = `${nameHandler(handler)} has finished after ${Math.round(ms / 1000)} s, and member ${this.context.id} goes on`;
     this.context.notice({ kind: "slow-call", message });

@@ -16,6 +16,7 @@ import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
 import { Skips } from "../state/skips.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import { versionOf } from "../state/versions.js";
 import { limitStalls } from "./stall-limit.js";
 
@@ -63,6 +64,7 @@ export class Replay {
   private constructor(
     private readonly options: ReplayOptions,
     readonly store: StateStore,
+    stalls: StallMonitor,
   ) {
     const { machine, onCommand } = options;
     const journal = new ComparingJournal(options.journal);
@@ -71,6 +73,7 @@ export class Replay {
       machine,
       bundles: options.bundles,
       store,
+      stalls,
       storedIndex: 0,
       observer,
       journal,
@@ -102,9 +105,8 @@ export class Replay {
           `open() of machine "${machine.name}" has returned a store with data, which a replay would change: open it in the given directory`,
         );
       }
-      const replay = new Replay(options, store);
       await limitStalls(options.onStall, async (stalls) => {
-        replay.#interpreter.stalls = stalls;
+        const replay = new Replay(options, store, stalls);
         await replay.#play(base, until);
         await use?.(replay);
       });
@@ -132,7 +134,7 @@ export class Replay {
     const { queries } = machine;
     if (handlerOf(queries, name) === undefined)
       throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
-    return this.#interpreter.watch({ kind: "query", name }, callQuery(machine, name, this.store.state, input));
+    return this.#interpreter.versions.watch({ kind: "query", name }, callQuery(machine, name, this.store.state, input));
   }
 
   /** The contents of a backup of the present state. A restore replaces its members. */

@@ -1,7 +1,7 @@
 /** The side of a running replica that operators use: readiness, backups, counters, and the administration of other members. */
 
 import { expectText } from "../../base/checks.js";
-import { sleep } from "../../base/runtime.js";
+import { sleep, succeeds } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
@@ -13,7 +13,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
 import type { Resync } from "../divergence/resync.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
-import type { QueuedMachine } from "../state/queued-machine.js";
+import type { StartPhases } from "../start/phases.js";
 import { CallMonitor } from "./call-monitor.js";
 import { KEPT_SNAPSHOTS, type PinnedSnapshots } from "./pinned-snapshots.js";
 import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
@@ -26,7 +26,6 @@ export interface OperationsOptions {
   readonly machine: Machine;
   readonly parts: ReplicaParts;
   readonly node: RaftNode<void>;
-  readonly queue: QueuedMachine;
   readonly snapshots: PinnedSnapshots;
   /** The active version of the machine; 0 while the cluster has no state. */
   version(): number;
@@ -38,8 +37,7 @@ export interface OperationsOptions {
   resync(): Resync;
   platform(): ProgramView["platform"];
   seesDifference(): boolean;
-  /** The member is not ready before this has resolved. */
-  onCaughtUp(): Promise<void>;
+  readonly phases: StartPhases;
   /** Aborted when the replica stops. */
   readonly signal: AbortSignal;
 }
@@ -53,8 +51,6 @@ export class Operations {
   readonly calls: CallMonitor;
   readonly admin: RemoteAdmin;
   readonly #options: OperationsOptions;
-  #hasCaughtUp = false;
-  #isCatchingUp = false;
 
   constructor(options: OperationsOptions) {
     this.#options = options;
@@ -84,16 +80,9 @@ export class Operations {
 
   /** @returns why the replica is not ready; undefined if it is */
   checkReadiness(): string | undefined {
-    const { fault, node, misfit, version } = this.#options;
+    const { fault, node, misfit, phases, version } = this.#options;
     if (this.hasStopped) return "the replica has stopped";
-    return fault() ?? misfit() ?? checkReadiness(node, this.#hasCaughtUp && version() > 0);
-  }
-
-  /** Call this when the leader changes. */
-  leaderChanged(): void {
-    if (this.#hasCaughtUp || this.#isCatchingUp) return;
-    this.#isCatchingUp = true;
-    queueMicrotask(() => void this.#catchUp());
+    return fault() ?? misfit() ?? checkReadiness(node, phases.hasReached("caught up") && version() > 0);
   }
 
   /**
@@ -194,25 +183,7 @@ export class Operations {
       throw new NotAppliedError("the signal was aborted: there is no backup", { cause: signal.reason });
   }
 
-  async #catchUp(): Promise<void> {
-    const { node, signal } = this.#options;
-    for (let ms = 1; !signal.aborted && node.status.leader !== 0; ms = Math.min(2 * ms, RETRY_MS)) {
-      if (this.#hasCaughtUp || (await this.#sync())) break;
-      await sleep(this.parts.runtime, ms, signal);
-    }
-    this.#isCatchingUp = false;
-  }
-
-  /** @returns whether the state now has everything that was committed before the call */
-  async #sync(): Promise<boolean> {
-    try {
-      await this.#options.node.read("index");
-    } catch {
-      return false;
-    }
-    await this.#options.queue.drained();
-    if (!this.#hasCaughtUp) await this.#options.onCaughtUp();
-    this.#hasCaughtUp = true;
-    return true;
+  #sync(): Promise<boolean> {
+    return succeeds(this.#options.phases.syncAndCheck());
   }
 }

@@ -71,8 +71,10 @@ export class RemoteAdmin {
     private readonly node: RaftNode<void>,
     private readonly program: () => ProgramView,
     private readonly resync: (from: NodeId, after: number) => Promise<void>,
-  ) {
-    node.requests.handle(RequestKind.ADMIN, async (order) =>
+  ) {}
+
+  open(): void {
+    this.node.requests.handle(RequestKind.ADMIN, async (order) =>
       encodeData(await this.#handle(decodeData(order) as Order)),
     );
   }

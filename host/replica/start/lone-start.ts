@@ -15,22 +15,18 @@ export class LoneStart {
   /** The names of the logged commands that ran again, and of those that this program has no code for. */
   readonly #replayed = new Set<string>();
   readonly #skipped = new Set<string>();
-  #logEnd = Number.POSITIVE_INFINITY;
   #migrationFailure: string | undefined;
 
   constructor(
     private readonly context: ProgramContext,
     private readonly options: { readonly joins: boolean; readonly isDevelopment: boolean },
-  ) {
-    const { interpreter } = context;
-    interpreter.versions.mayLackCode = () => this.isAlone;
-    if (!options.isDevelopment) return;
-    interpreter.versions.ignoresBundles = true;
-    interpreter.acceptsEdit = (name, index, hasCode) => {
-      if (index > this.#logEnd || !this.isAlone) return false;
-      (hasCode ? this.#replayed : this.#skipped).add(name);
-      return true;
-    };
+  ) {}
+
+  /** See `InterpreterOptions.acceptsEdit`. Only a replica in development may ask. */
+  acceptsEdit(name: string, index: number, hasCode: boolean): boolean {
+    if (index > this.context.phases.logEnd || !this.isAlone) return false;
+    (hasCode ? this.#replayed : this.#skipped).add(name);
+    return true;
   }
 
   get isAlone(): boolean {
@@ -39,7 +35,6 @@ export class LoneStart {
 
   /** Call this once the node knows its members: it loads its snapshot before that. */
   check(): void {
-    this.#logEnd = this.context.node.status.lastIndex;
     if (this.isAlone) return;
     if (this.options.isDevelopment) throw notAloneError();
     this.context.interpreter.versions.expectCode();

@@ -33,12 +33,12 @@ export class StartSteps implements StartHooks {
 
   /** The node's start applies entries already. */
   beforeNode(): void {
-    const { id, interpreter, node, notice, record, store } = this.context;
+    const { id, node, notice, record, store } = this.context;
     if (record.facts.hasLeft)
       throw new StoppedError(`member ${id} has left its cluster: join under a new id, with an empty directory`);
     if (store.durability === undefined) return;
     const effect = `after a restart, member ${id} may lack the outcomes of repeated commands`;
-    interpreter.responses = this.options.parts.responses?.open({
+    this.options.parts.responses?.open({
       snapshotIndex: () => node.status.snapshotIndex,
       onError: (error) => notice({ kind: "responses-failed", message: `${effect}: ${reasonOf(error)}` }),
     });
@@ -59,6 +59,7 @@ export class StartSteps implements StartHooks {
   async accepted(): Promise<void> {
     await this.context.queue.drained();
     this.options.lone.check();
+    this.context.phases.loaded();
     this.options.onLoaded();
   }
 

@@ -94,21 +94,10 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   connect(request: ConnectionRequest): Promise<Connection>;
 }
 
-const OPTIONS = Object.keys({
-  id: 0,
-  data: 0,
-  bundle: 0,
+/** The options that become parts of the replica as they are. The compiler demands each new one here. */
+const SETTINGS = Object.keys({
   development: 0,
-  lockTimeout: 0,
-  members: 0,
-  join: 0,
-  restore: 0,
   replaces: 0,
-  address: 0,
-  listen: 0,
-  tls: 0,
-  network: 0,
-  transport: 0,
   timeout: 0,
   maxPending: 0,
   keys: 0,
@@ -118,8 +107,23 @@ const OPTIONS = Object.keys({
   signal: 0,
   core: 0,
   observer: 0,
+} satisfies Record<keyof ReplicaSettings, 0>) as (keyof ReplicaSettings)[];
+
+const OPTIONS = Object.keys({
+  id: 0,
+  data: 0,
+  bundle: 0,
+  lockTimeout: 0,
+  members: 0,
+  join: 0,
+  restore: 0,
+  address: 0,
+  listen: 0,
+  tls: 0,
+  network: 0,
+  transport: 0,
   onNotice: 0,
-} satisfies Record<keyof ReplicaOptions, 0>);
+} satisfies Record<Exclude<keyof ReplicaOptions, keyof ReplicaSettings>, 0>).concat(SETTINGS);
 
 export async function startOn(
   platform: Platform,
@@ -143,7 +147,7 @@ async function assemble(
   members: Member[],
   options: ReplicaOptions<PemInput>,
 ): Promise<Replica> {
-  const { capacity, core, data, id = 1, maxPending, observer, onNotice, signal, snapshot, timeout } = options;
+  const { data, id = 1, onNotice } = options;
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, program, options);
@@ -162,14 +166,11 @@ async function assemble(
   const request = { machine, id, members, options, record: parts.record, events };
   const connect = async () => connectInProcess(request) ?? platform.connect(request);
   const connection = await connect().catch(release);
-  const settings = { capacity, compare: options.compare, core, maxPending, observer, signal, snapshot, timeout };
+  const settings: ReplicaSettings = Object.fromEntries(SETTINGS.map((name) => [name, options[name]]));
   return openReplica(machine, {
     ...parts,
     ...connection,
     ...settings,
-    development: options.development,
-    keys: options.keys,
-    replaces: options.replaces,
     id,
     events,
     bundles,

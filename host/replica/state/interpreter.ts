@@ -19,16 +19,14 @@ import {
   type Durability,
   handlerOf,
   isPromise,
-  type Machine,
   type MaybePromise,
-  type StateStore,
   type TransactionKind,
 } from "../../machine/machine.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { type BundleCode, foundingError } from "./bundles.js";
+import { foundingError } from "./bundles.js";
 import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
@@ -37,7 +35,6 @@ import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
 import type { ResponseFiles } from "./response-files.js";
 import { Skips } from "./skips.js";
-import type { Handler, StallMonitor } from "./stall-monitor.js";
 import {
   type Activation,
   ActivationError,
@@ -45,6 +42,7 @@ import {
   MigrationError,
   type SavedVersions,
   Versions,
+  type VersionsOptions,
 } from "./versions.js";
 
 /** Commands of one replica that may be in the log without an outcome. */
@@ -89,6 +87,15 @@ export interface ChangeListener {
   replaced(): void;
 }
 
+/** The parts of a running replica that follow the log (calls/calls.ts). */
+export interface CallListeners {
+  readonly submitter: SessionClient;
+  readonly handlers: CommandMonitor;
+  readonly watches: ChangeListener;
+  /** The state may have changed. No caller has heard of it yet. */
+  changed(): void;
+}
+
 export interface AppliedCommand {
   readonly index: number;
   readonly name: string;
@@ -116,10 +123,7 @@ export interface StateObserver {
   replaced?(index: number, state: unknown, version: number): void;
 }
 
-export interface InterpreterOptions {
-  readonly machine: Machine;
-  readonly bundles?: BundleCode | undefined;
-  readonly store: StateStore;
+export interface InterpreterOptions extends VersionsOptions {
   /** The last entry whose effect the store already holds. */
   readonly storedIndex: number;
   readonly observer: StateObserver | undefined;
@@ -130,6 +134,12 @@ export interface InterpreterOptions {
   /** Those of earlier runs. */
   readonly failedActivations?: Facts["failedActivations"];
   readonly skips?: Skips;
+  /** Set for a durable machine with a data directory. */
+  readonly responses?: ResponseFiles | undefined;
+  /** They are made after the interpreter. */
+  calls?(): CallListeners;
+  /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
+  readonly acceptsEdit?: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
   /** An activation has been applied. */
   onActivated?(before: MachineVersion, index: number): void;
   /** A snapshot or a peer's state at this index is about to replace a durable store. */
@@ -179,23 +189,17 @@ export class Interpreter {
   readonly versions: Versions;
   readonly journal: OutcomeJournal;
   readonly skips: Skips;
-  /** The state up to this entry was loaded, and not computed by this program. */
+  readonly responses: ResponseFiles | undefined;
+  /**
+   * This program cannot compute the state up to this entry from the log. That state came from a durable store, a snapshot, a peer or a
+   * database that is older than the cluster, or has passed over an activation that all members have cancelled.
+   */
   resumedAt: number;
   /** The last entry that may have changed the machine's state. */
   changedAt = 0;
   /** Whether the store has contents from before the cluster. They stay untouched until the founding. */
   hasFirstState: boolean;
-  client: SessionClient | undefined;
-  handlers: CommandMonitor | undefined;
-  stalls: StallMonitor | undefined;
-  liveQueries: ChangeListener | undefined;
   deduplication = new Deduplication();
-  /** Set for a durable machine with a data directory. */
-  responses: ResponseFiles | undefined;
-  /** Called when the state may have changed, before any caller hears of it. */
-  onChanged: (() => void) | undefined;
-  /** Whether a command may have another outcome than it had, or be skipped if the program has no code for it. */
-  acceptsEdit: ((name: string, index: number, hasCode: boolean) => boolean) | undefined;
   /** The session that was opened last. */
   lastSession = 0;
   identity = NO_IDENTITY;
@@ -218,12 +222,16 @@ export class Interpreter {
   constructor(options: InterpreterOptions) {
     this.#options = options;
     this.#storedIndex = options.storedIndex;
-    this.versions = new Versions(options.machine, options.store, options.bundles);
-    this.versions.watch = (handler, result) => this.watch(handler, result);
+    this.versions = new Versions(options);
+    this.responses = options.responses;
     this.journal = options.journal ?? new OutcomeJournal();
     this.skips = options.skips ?? new Skips({ facts: {} });
     this.resumedAt = options.storedIndex;
     this.hasFirstState = options.store.durability?.isolation?.isFirstState() === true;
+  }
+
+  get #calls(): CallListeners | undefined {
+    return this.#options.calls?.();
   }
 
   /** The latest time of day in the log. */
@@ -251,12 +259,6 @@ export class Interpreter {
     this.index = index;
     const durability = this.#isolating(index);
     return durability === undefined ? this.#interpret(bytes, index) : this.#applyIsolated(bytes, index, durability);
-  }
-
-  /** See `StallMonitor.watch`. Only a durable machine's handlers may be asynchronous. */
-  watch<Result>(handler: Handler, result: Result): Result {
-    if (this.stalls === undefined || this.#options.store.durability === undefined) return result;
-    return this.stalls.watch(handler, result);
   }
 
   /**
@@ -301,13 +303,13 @@ export class Interpreter {
     if (entry.kind === EntryKind.REGISTER) {
       this.#sessions.register(index, this.#time);
       this.lastSession = index;
-      this.#notifications.push(() => this.client?.registered(body, index));
+      this.#notifications.push(() => this.#calls?.submitter.registered(body, index));
     } else if (entry.kind === EntryKind.IDENTIFY) {
       const [identity, replaces] = body as [bigint, bigint];
       if (this.identity === replaces) this.identity = identity;
     } else if (entry.kind === EntryKind.CLUSTER_VERSION) {
       this.versions.clusterVersion = Math.max(this.versions.clusterVersion, checkClusterVersion(body as number));
-      this.#notifications.push(() => this.client?.activated());
+      this.#notifications.push(() => this.#calls?.submitter.activated());
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
 
@@ -320,11 +322,12 @@ export class Interpreter {
     this.#assertOrder();
     this.completedIndex = this.index;
     this.journal.flush();
-    if (this.#notifiedAt !== this.changedAt) this.onChanged?.();
+    if (this.#notifiedAt !== this.changedAt) this.#calls?.changed();
     this.#notifiedAt = this.changedAt;
     for (let next = this.#notifications.shift(); next !== undefined; next = this.#notifications.shift()) {
       if (typeof next === "function") next();
-      else this.client?.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
+      else
+        this.#calls?.submitter.completed(next.sequence, next.execution.own ?? decodeOutcome(next.execution.response));
     }
   }
 
@@ -392,7 +395,7 @@ export class Interpreter {
     this.#sessions = sessions;
     this.deduplication = deduplication;
     this.skips.load(head.index, head);
-    this.client?.restored(sessions);
+    this.#calls?.submitter.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
     if (isNeeded) this.#options.onLoaded?.(head.versions.stateVersion);
     this.notify();
@@ -434,7 +437,7 @@ export class Interpreter {
     }
     const keepsStore = changesState && before.version === 0 && this.#takesFirstState(activation, index);
     const done = () => {
-      this.#notifications.push(() => this.client?.activated());
+      this.#notifications.push(() => this.#calls?.submitter.activated());
       this.#notifications.push(() => this.#options.onActivated?.(before, index));
       // Other code may give other results to live queries and timers.
       if (changesState || (index > this.#storedIndex && this.versions.bundle !== before.bundle)) this.#replaced(index);
@@ -505,7 +508,7 @@ export class Interpreter {
   #replaced(index: number): void {
     const { observer, onChange, store } = this.#options;
     this.changedAt = index;
-    this.liveQueries?.replaced();
+    this.#calls?.watches.replaced();
     // Before the founding, the state is a placeholder.
     if (this.versions.version > 0) observer?.replaced?.(index, store.state, this.versions.machine.version);
     this.#notifications.push(() => onChange()?.(index));
@@ -525,7 +528,7 @@ export class Interpreter {
   }
 
   #refuse({ sequence, session }: Entry, reason: "evicted" | "withdrawn"): void {
-    this.#notifications.push(() => this.client?.[reason](session, sequence));
+    this.#notifications.push(() => this.#calls?.submitter[reason](session, sequence));
   }
 
   /** A command that may have come through another member before. */
@@ -533,8 +536,10 @@ export class Interpreter {
     const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion);
     if ("response" in decision) {
       keepInSession(decision.response);
-      if (entry.session === this.client?.session)
-        this.#notifications.push(() => this.client?.completed(entry.sequence, decodeOutcome(decision.response)));
+      if (entry.session === this.#calls?.submitter.session)
+        this.#notifications.push(() =>
+          this.#calls?.submitter.completed(entry.sequence, decodeOutcome(decision.response)),
+        );
       return;
     }
     const keep: Keep = (response) => {
@@ -551,7 +556,7 @@ export class Interpreter {
     const { state, durability } = this.#options.store;
     const { name } = entry;
     const handler = handlerOf(machine.commands, name);
-    if (this.acceptsEdit?.(name, index, handler !== undefined)) {
+    if (this.#options.acceptsEdit?.(name, index, handler !== undefined)) {
       this.journal.ignore(index);
       if (handler === undefined) return keep(null);
     }
@@ -563,20 +568,21 @@ export class Interpreter {
     }
     const input = decodeData(entry.body);
     const now = this.#time;
+    const handlers = this.#calls?.handlers;
     let runs = 0;
     const run = () => {
       // A store may run the command again, and the first run may have changed its input.
       const own = runs++ === 0 ? input : decodeData(entry.body);
-      const begun = this.handlers?.now() ?? 0;
+      const begun = handlers?.now() ?? 0;
       try {
         return handler.call(machine.commands, state, own, contextOf(entry, index, now));
       } finally {
-        this.handlers?.took("command", name, this.handlers.now() - begun);
+        handlers?.took("command", name, handlers.now() - begun);
       }
     };
     this.changedAt = index;
     if (durability === undefined) return this.#complete(entry, index, keep, executeInMemory(name, run));
-    const watched = () => this.watch({ kind: "command", name, index }, run());
+    const watched = () => this.versions.watch({ kind: "command", name, index }, run());
     return this.#runDurably(entry, index, keep, watched, durability, beforeCommit);
   }
 
@@ -619,11 +625,12 @@ export class Interpreter {
     const { checksum, own, response } = execution;
     this.journal.record(entry, index, checksum, this.versions.machine.version === this.versions.version);
     keep(response);
-    this.liveQueries?.applied(entry, response);
+    this.#calls?.watches.applied(entry, response);
     // An earlier run has reported the errors that a replay meets.
     if (own !== undefined && "error" in own && index > this.journal.lastAtStart)
-      this.handlers?.threw("command", entry.name, own.error);
-    if (entry.session === this.client?.session) this.#notifications.push({ sequence: entry.sequence, execution });
+      this.#calls?.handlers.threw("command", entry.name, own.error);
+    if (entry.session === this.#calls?.submitter.session)
+      this.#notifications.push({ sequence: entry.sequence, execution });
     observer?.applied?.(this.#describe(entry, index, response), store.state);
     const listener = onChange();
     if (listener === undefined) return;

@@ -29,6 +29,11 @@ export interface QueuedMachineOptions {
   readonly slicer: TimeSlicer;
   /** A clock in ms. */
   readonly now: () => number;
+  /** Runs once, before the first entry. */
+  readonly beforeEntries: Task;
+  /** Runs before each activation. */
+  readonly beforeActivation: Task;
+  readonly tracer: () => EntryTracer | undefined;
   /** An entry could not be applied. Resolves if the state was replaced by one that has the entry. */
   readonly recover: (error: unknown) => Promise<void>;
   /** The machine cannot continue. */
@@ -54,14 +59,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** The node then checks a snapshot before the machine gets it, and passes no entries meanwhile. */
   readonly isLarge = true;
   backlog: Promise<void> | undefined;
-  /** Runs once, before the next entry. */
-  beforeEntries: Task | undefined;
-  /** Runs before each activation. */
-  beforeActivation: Task | undefined;
-  tracer: EntryTracer | undefined;
   readonly #options: QueuedMachineOptions;
   readonly #batches: Batches;
   #seal: "none" | "wanted" | "set" = "none";
+  #hasEntries = false;
   #snapshots = 0;
   /** Tasks, and batches of entries. */
   #queue: (Task | QueuedEntry[])[] = [];
@@ -106,15 +107,17 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   apply(bytes: Uint8Array, { index }: EntryPosition): void {
     if (this.#isClosed || this.isSealed) return;
-    if (this.beforeEntries !== undefined) this.#push(this.beforeEntries);
-    this.beforeEntries = undefined;
-    if (this.beforeActivation !== undefined && isActivation(bytes)) this.#push(this.beforeActivation);
-    const tracer = this.tracer?.covers(index) === true ? this.tracer : undefined;
+    const { beforeActivation, beforeEntries } = this.#options;
+    if (!this.#hasEntries) this.#push(beforeEntries);
+    this.#hasEntries = true;
+    if (isActivation(bytes)) this.#push(beforeActivation);
+    const tracer = this.#options.tracer();
+    const isTraced = tracer?.covers(index) === true;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
-    if (isIdle && tracer === undefined && this.#applyAtOnce(bytes, index)) return;
+    if (isIdle && !isTraced && this.#applyAtOnce(bytes, index)) return;
     const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
-    if (tracer !== undefined) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
+    if (isTraced) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
     else if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
     else this.#push([entry]);
     this.#queuedBytes += bytes.length + BYTES_PER_ENTRY;

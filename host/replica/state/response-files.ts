@@ -43,7 +43,7 @@ export class ResponseFiles {
   ) {}
 
   /** Reads the files of earlier runs. */
-  open(owner: ResponseFilesOwner): this {
+  open(owner: ResponseFilesOwner): void {
     this.#owner = owner;
     const numbers = this.fileSystem.list(this.directory).flatMap((name) => FILE_NAME.exec(name)?.[1] ?? []);
     for (const number of numbers.map(Number).sort((one, other) => one - other)) {
@@ -54,7 +54,6 @@ export class ResponseFiles {
         owner.onError(error);
       }
     }
-    return this;
   }
 
   /** The response of an earlier run; null if it is lost. */

@@ -9,7 +9,7 @@ import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
 import { type BundleCode, bundleNeededError, NO_CODE } from "./bundles.js";
 import { ClusterVersion } from "./cluster-version.js";
-import type { Handler } from "./stall-monitor.js";
+import type { Handler, StallMonitor } from "./stall-monitor.js";
 
 /** A version of a machine, as members compare it. */
 export interface MachineVersion {
@@ -95,17 +95,23 @@ function chainOf(machine: Machine | undefined): Machine[] {
   return machine === undefined ? [] : [machine, ...chainOf(machine.previous)];
 }
 
+export interface VersionsOptions {
+  readonly machine: Machine;
+  readonly store: StateStore;
+  readonly bundles?: BundleCode | undefined;
+  readonly stalls?: StallMonitor;
+  /** Whether the program's own code runs the entries of all bundles, as with `development`. */
+  readonly ignoresBundles?: boolean;
+  /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
+  mayLackCode?(): boolean;
+}
+
 export class Versions {
   /** A {@link ClusterVersion}. */
   clusterVersion: number = ClusterVersion.V0_2;
-  /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
-  mayLackCode = () => false;
-  /** See `Interpreter.watch`. */
-  watch = (_handler: Handler, result: unknown) => result;
   /** Whether a version has ended that the program does not have. A rebuild of the state must not begin before that. */
   hasPassedUnknownVersion = false;
-  /** Whether the program's own code runs the entries of all bundles, as with `development`. */
-  ignoresBundles = false;
+  readonly #options: VersionsOptions;
   readonly #own: Machine;
   readonly #bundles: BundleCode | undefined;
   readonly #store: StateStore;
@@ -118,7 +124,9 @@ export class Versions {
   #commands = new Set<string>();
   #machine: Machine;
 
-  constructor(own: Machine, store: StateStore, bundles?: BundleCode) {
+  constructor(options: VersionsOptions) {
+    const { bundles, machine: own, store } = options;
+    this.#options = options;
     this.#own = own;
     this.#bundles = bundles;
     this.#opener = own;
@@ -232,6 +240,12 @@ export class Versions {
     }
   }
 
+  /** See `StallMonitor.watch`. Only a durable machine's handlers may be asynchronous. */
+  watch<Result>(handler: Handler, result: Result): Result {
+    const { stalls } = this.#options;
+    return stalls === undefined || this.#store.durability === undefined ? result : stalls.watch(handler, result);
+  }
+
   hasCommand(name: string): boolean {
     return this.#commands.has(name);
   }
@@ -261,7 +275,7 @@ export class Versions {
     this.#expectDigest(activation);
     const bundle = this.#bundleOf(activation);
     if (version > before && before > 0) {
-      const isStoredAlone = !changesState && this.mayLackCode();
+      const isStoredAlone = !changesState && this.#options.mayLackCode?.() === true;
       if (needsPrevious && from.version !== before && !isStoredAlone) throw this.#lacksPrevious(before);
       this.hasPassedUnknownVersion ||= from.version !== before || this.lacksCode;
     }
@@ -324,7 +338,7 @@ export class Versions {
 
   /** @throws if the release has a bundle, and the program has none */
   #bundleOf({ bundle }: Pick<MachineVersion, "bundle">): string | undefined {
-    if (bundle === undefined || this.ignoresBundles) return undefined;
+    if (bundle === undefined || this.#options.ignoresBundles === true) return undefined;
     if (this.#bundles === undefined) throw bundleNeededError();
     return bundle;
   }
@@ -359,7 +373,7 @@ export class Versions {
     // A durable store can be migrated only once, at the activation.
     const migratesEarly = version > 0 && machine.version > version && machine.migrate !== undefined;
     if (!migratesEarly || this.#store.durability === undefined) return machine;
-    if (!this.mayLackCode()) throw this.#lacksPrevious(version);
+    if (this.#options.mayLackCode?.() !== true) throw this.#lacksPrevious(version);
     return this.#placeholder(version);
   }
 

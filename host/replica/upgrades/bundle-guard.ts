@@ -54,7 +54,6 @@ export async function noteBundle({ bundle }: Machine, parts: ReplicaParts): Prom
 }
 
 export class BundleGuard {
-  #hasCaughtUp = false;
   /** The last check, with the active release at that time. */
   #checked: { readonly release: string; readonly refusal: string | undefined } | undefined;
   /** The digests that are still on the disk. */
@@ -66,7 +65,11 @@ export class BundleGuard {
   ) {
     const { faults, machines } = options.kept;
     this.#digests = new Set([...machines.keys(), ...faults.keys()]);
-    for (const [digest, fault] of faults) {
+  }
+
+  open(): void {
+    const { context, options } = this;
+    for (const [digest, fault] of options.kept.faults) {
       const message = `member ${context.id} will not run its copy of bundle ${digest}: ${fault}. Unless that is the active bundle, the member can do without it`;
       context.notice({ kind: "bundle-damaged", message });
     }
@@ -88,17 +91,11 @@ export class BundleGuard {
     return "the restored state waits for the activation of a bundle. If that needs a migration, all members must be up";
   }
 
-  /** Like {@link check}, once the state has everything that was committed before this start. */
-  caughtUp(): Promise<void> {
-    this.#hasCaughtUp = true;
-    return this.check();
-  }
-
   /** Call this regularly. */
   async check(): Promise<void> {
-    const { interpreter, signal } = this.context;
+    const { interpreter, phases, signal } = this.context;
     const { clusterVersion, version } = interpreter.versions;
-    if (!this.#hasCaughtUp || version === 0 || interpreter.isAhead || signal.aborted) return;
+    if (!phases.hasReached("checking") || version === 0 || interpreter.isAhead || signal.aborted) return;
     // From this cluster version on, no earlier release can run between two starts, and leave a stale stand-in in the record.
     if (this.state !== "fit" && clusterVersion >= ClusterVersion.BUNDLES) await this.#checkOwn();
     this.#expectCode();
@@ -107,11 +104,11 @@ export class BundleGuard {
 
   /** Call this when an activation has been applied. */
   activated(): void {
-    const { interpreter, record } = this.context;
+    const { interpreter, phases, record } = this.context;
     const { [interpreter.versions.bundle ?? NO_CODE]: until, ...neededUntil } = record.facts.bundles?.neededUntil ?? {};
     // The leader had proposed it before this member was restarted with another one.
     if (until !== undefined && until <= interpreter.index) this.#keep({ neededUntil });
-    if (!this.#hasCaughtUp) return;
+    if (!phases.hasReached("checking")) return;
     this.#collect();
     if (this.#digests.size > MAX_KEPT_WITHOUT_SNAPSHOT) this.options.snapshotSoon();
   }

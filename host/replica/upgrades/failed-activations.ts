@@ -12,7 +12,8 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { sleep } from "../../base/runtime.js";
 import type { ActivationFailure } from "../../member/directory/replica-record.js";
-import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameMembers, type ProgramContext } from "../context.js";
 import type { ActivationError } from "../state/versions.js";
 import type { Rehearsals } from "./rehearsals.js";

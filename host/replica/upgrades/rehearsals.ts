@@ -51,7 +51,7 @@ type State =
 export interface RehearsalsOptions {
   /** Compares this member with its peers once more, and resolves with whether it knows of no difference. */
   agrees(): Promise<boolean>;
-  readonly schema: Pick<SchemaGuard, "rehearse">;
+  readonly schema: SchemaGuard;
   /** The migration has failed, in its rehearsal or at its activation. */
   onFailure(message: string): void;
 }
@@ -70,7 +70,10 @@ export class Rehearsals {
     private readonly options: RehearsalsOptions,
   ) {
     this.#context = context;
-    serve<Request, Verdict>(context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
+  }
+
+  open(): void {
+    serve<Request, Verdict>(this.#context, RequestKind.REHEARSE, (request) => this.#rehearse(request));
   }
 
   get isBackingOff(): boolean {
@@ -162,7 +165,7 @@ export class Rehearsals {
   }
 
   async #migrate(version: number): Promise<Verdict> {
-    const { id, interpreter, queue, runtime } = this.#context;
+    const { id, interpreter, runtime } = this.#context;
     const { changedAt, versions } = interpreter;
     if (this.#hasPassed(version)) return "passed";
     if (this.isBackingOff) return "failed";
@@ -172,7 +175,6 @@ export class Rehearsals {
     if (typeof result !== "string") {
       this.#enter({ name: "passed", version, changedAt });
       this.#savepoint = { changedAt, undo: result };
-      queue.beforeActivation = () => this.#renewSavepoint();
       return "passed";
     }
     this.#backOff();
@@ -182,7 +184,7 @@ export class Rehearsals {
   }
 
   /** Runs in the machine's queue before an activation, whose migration may fail on data that came after the rehearsal. */
-  async #renewSavepoint(): Promise<void> {
+  async renewSavepoint(): Promise<void> {
     const { heartbeat, interpreter, queue, runtime, signal, store } = this.#context;
     const { changedAt, versions } = interpreter;
     if (this.#state.name !== "passed" || !versions.migratesTo(this.#state.version)) return;

@@ -25,8 +25,10 @@ export class SchemaGuard {
   constructor(
     private readonly context: ProgramContext,
     private readonly expected = new ExpectedSchemas(context.machine),
-  ) {
-    for (const failure of expected.failures) this.#report(failure);
+  ) {}
+
+  open(): void {
+    for (const failure of this.expected.failures) this.#report(failure);
   }
 
   /** Why this member is not ready; undefined if its schema does not stand in the way. */

@@ -16,7 +16,9 @@ import { sleep } from "../../base/runtime.js";
 import { encodeData } from "../../machine/codec.js";
 import { NotReadyError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
-import type { PeerMonitor, ProgramStatus } from "../cluster/peer-monitor.js";
+import type { LeaderDuties } from "../cluster/leadership.js";
+import type { PeerMonitor } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
 import { nameCommands, nameMembers, type ProgramContext, RESYNC_HINT } from "../context.js";
 import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion, NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
@@ -29,7 +31,7 @@ import type { Rehearsals } from "./rehearsals.js";
 export interface UpgradesOptions {
   readonly monitor: PeerMonitor;
   readonly rehearsals: Rehearsals;
-  readonly bundles: Pick<BundleGuard, "caughtUp"> | undefined;
+  readonly bundles: BundleGuard | undefined;
   propose(entry: Uint8Array): Promise<void>;
 }
 
@@ -40,7 +42,7 @@ type State =
 
 const IDLE: State = { name: "idle" };
 
-export class Upgrades {
+export class Upgrades implements LeaderDuties {
   readonly #context: ProgramContext;
   readonly #options: UpgradesOptions;
   readonly #release: MachineVersion;
@@ -159,13 +161,13 @@ export class Upgrades {
   async #step(signal: AbortSignal): Promise<void> {
     const { monitor } = this.#options;
     await this.#withdraw(signal);
-    await this.#options.bundles?.caughtUp();
+    await this.#options.bundles?.check();
     if (this.#canActivate() && this.#comparison.isDue) await this.#comparison.run(signal);
     // A member may have gone back since its last status.
     if (this.#canRaise() || this.#canActivate()) await monitor.round();
     if (this.#canRaise()) {
       await this.#propose(EntryKind.CLUSTER_VERSION, this.#commonClusterVersion(), signal);
-      await this.#options.bundles?.caughtUp();
+      await this.#options.bundles?.check();
     }
     if (this.#canActivate() && !this.#comparison.isDue) await this.#upgrade(signal);
   }
