@@ -6,6 +6,7 @@ import type { ProgramStatus } from "./cluster/peer-status.js";
 import { Platforms, platformOf } from "./cluster/platforms.js";
 import type { ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./copying/earlier-programs.js";
+import { StateReplacement } from "./copying/state-replacement.js";
 import { EditDetector } from "./divergence/edit-detector.js";
 import { PreviousGuard, type PreviousGuardOptions } from "./divergence/previous-guard.js";
 import { Resync } from "./divergence/resync.js";
@@ -55,6 +56,7 @@ export class ProgramGuards {
   readonly stuck: StuckHandlers;
   readonly tracer: ReplayTracer | undefined;
   readonly rehearsals: Rehearsals;
+  readonly #replacement: StateReplacement;
   readonly #platforms: Platforms;
   readonly #skips: SkipExchange;
   readonly #context: ProgramContext;
@@ -64,11 +66,13 @@ export class ProgramGuards {
   constructor(context: ProgramContext, options: GuardsOptions) {
     const monitor = new PeerMonitor(context, { ownStatus: () => this.#status(), versionOf: options.versionOf });
     const platforms = new Platforms(context);
+    const replacement = new StateReplacement(context);
     this.#context = context;
     this.#release = versionOf(context.machine);
     this.#clock = new ClusterClock(context);
     this.#platforms = platforms;
     this.monitor = monitor;
+    this.#replacement = replacement;
     this.stuck = new StuckHandlers(context, options.stalls, options.progress);
     this.tracer = options.progress && new ReplayTracer(context, options.progress, () => monitor.round());
     this.#skips = new SkipExchange(context, options.stalls, this.tracer);
@@ -86,23 +90,19 @@ export class ProgramGuards {
         kept: options.kept,
         findSchemaGap: () => this.schema.findOwnGap(),
         onChecked: () => void monitor.round(),
-        snapshotSoon: () => void this.recovery.snapshotSoon(),
+        snapshotSoon: () => void replacement.snapshotSoon(),
       });
     this.upgrades = new Upgrades(context, { monitor, rehearsals, bundles: this.bundles, propose: options.propose });
-    this.recovery = new StateRecovery(context, {
-      cancelActivation: (error) => failedActivations.cancel(error),
-      rescue: () => this.resync.rescue(),
-      platforms,
-    });
-    this.previous = new PreviousGuard(context, { ...options, monitor, platforms, recovery: this.recovery });
+    this.previous = new PreviousGuard(context, { ...options, monitor, platforms, replacement });
     this.edits = new EditDetector(context, this.previous, platforms);
-    this.resync = new Resync(context, monitor, this.recovery, this.edits);
-    this.earlierPrograms = new EarlierPrograms(context, monitor, this.recovery, options.joins);
+    this.resync = new Resync(context, monitor, replacement, this.edits);
+    this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
+    this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
   }
 
   /** The phase "opening" begins. */
   open(): void {
-    for (const part of [this.#skips, this.previous, this.schema, this.bundles, this.rehearsals, this.recovery])
+    for (const part of [this.#skips, this.previous, this.schema, this.bundles, this.rehearsals, this.#replacement])
       part?.open();
     this.monitor.open([this.#clock, this.#platforms, this.#skips, this.resync, this.edits]);
   }
@@ -169,7 +169,7 @@ export class ProgramGuards {
     this.bundles?.activated();
     void this.schema.check();
     // The log does not hold a first state.
-    if (this.#context.interpreter.resumedAt === index) void this.recovery.snapshotSoon();
+    if (this.#context.interpreter.resumedAt === index) void this.#replacement.snapshotSoon();
   }
 
   #status(): ProgramStatus {

@@ -1,39 +1,31 @@
 /** A member whose state cannot follow the log, or whose database is damaged, takes the state of a peer. */
 
 import { reasonOf } from "../base/fs-errors.js";
-import { sleep } from "../base/runtime.js";
 import { isMalformed } from "../machine/store-errors.js";
-import type { NodeId } from "../traits/transport.js";
 import type { Platforms } from "./cluster/platforms.js";
 import { type ProgramContext, RESYNC_HINT } from "./context.js";
-import { StateTransfer } from "./copying/state-transfer.js";
+import type { StateReplacement } from "./copying/state-replacement.js";
+import type { Resync } from "./divergence/resync.js";
 import { StateNeededError } from "./state/interpreter.js";
 import { ChangedOutcomeError } from "./state/outcome-journal.js";
 import { ActivationError } from "./state/versions.js";
+import type { FailedActivations } from "./upgrades/failed-activations.js";
 
 export interface StateRecoveryOptions {
-  /** Resolves with whether all members skip the entry (upgrades/failed-activations.ts). */
-  cancelActivation(error: ActivationError): Promise<boolean>;
-  /** See `Resync.rescue`. */
-  rescue(): Promise<boolean>;
+  readonly replacement: StateReplacement;
+  readonly failedActivations: FailedActivations;
+  readonly resync: Resync;
   readonly platforms: Platforms;
 }
 
 export class StateRecovery {
-  readonly #transfer: StateTransfer;
-  /** A read has found the database damaged, and it has not been replaced since. */
-  #isMalformed = false;
+  /** `Interpreter.resumedAt` of a database that a read has found damaged. */
+  #damagedAt: number | undefined;
 
   constructor(
     private readonly context: ProgramContext,
     private readonly options: StateRecoveryOptions,
-  ) {
-    this.#transfer = new StateTransfer(context);
-  }
-
-  open(): void {
-    this.#transfer.open();
-  }
+  ) {}
 
   /**
    * An entry could not be applied. Resolves if the state of a peer has made up for it, or all members skip the entry.
@@ -41,7 +33,7 @@ export class StateRecovery {
    */
   async applyFailed(cause: unknown): Promise<void> {
     if (cause instanceof ActivationError) {
-      if (await this.options.cancelActivation(cause)) return void this.snapshotSoon();
+      if (await this.options.failedActivations.cancel(cause)) return void this.options.replacement.snapshotSoon();
       return this.applyFailed(new StateNeededError(cause.message, "start a member on which it has passed"));
     }
     const isBorrowed = cause instanceof ChangedOutcomeError && this.context.interpreter.journal.isBorrowed(cause.index);
@@ -62,52 +54,21 @@ export class StateRecovery {
   readFailed(error: unknown): void {
     const { id, interpreter, notice, queue } = this.context;
     const { resumedAt } = interpreter;
-    if (!isMalformed(error) || this.#isMalformed) return;
-    this.#isMalformed = true;
+    if (!isMalformed(error) || this.#damagedAt === resumedAt) return;
+    this.#damagedAt = resumedAt;
     void queue.exclusively(async () => {
-      if (interpreter.resumedAt !== resumedAt) this.#isMalformed = false;
-      else if ((await this.#markIfMalformed(error)) && !(await this.#replaceState(error))) {
+      if (interpreter.resumedAt !== resumedAt) return;
+      if ((await this.#markIfMalformed(error)) && !(await this.#replaceState(error))) {
         const message = `${reasonOf(error)}. Restart member ${id}: it then rebuilds its database`;
         notice({ kind: "damage-found", message });
       }
     });
   }
 
-  /**
-   * Replaces the state by a peer's that has an entry. Call it from the machine's queue.
-   * @returns false if no peer will ever have one, or the replica stops
-   */
-  async takeState(index: number): Promise<boolean> {
-    if (!(await this.#transfer.receive(index))) return false;
-    this.#isMalformed = false;
-    void this.snapshotSoon();
-    return true;
-  }
-
-  /** Like {@link takeState}, with one attempt at one peer, and without a snapshot. */
-  async takeStateOf(peer: NodeId, index: number): Promise<boolean> {
-    const isTaken = await this.#transfer.receiveOnce(peer, index);
-    this.#isMalformed &&= !isTaken;
-    return isTaken;
-  }
-
-  /** For a state that the log cannot rebuild: takes a snapshot as soon as the log has caught up with it. */
-  async snapshotSoon(): Promise<void> {
-    const { node, signal } = this.context;
-    await this.logCaughtUp();
-    if (!signal.aborted) await node.snapshot().catch(() => undefined);
-  }
-
-  /** Resolves when the state is no longer ahead of the log, or the replica stops. */
-  async logCaughtUp(): Promise<void> {
-    const { heartbeat, interpreter, runtime, signal } = this.context;
-    while (interpreter.isAhead && !signal.aborted) await sleep(runtime, heartbeat, signal);
-  }
-
   /** @throws the error, unless a resync replaces the state */
   async #replayChanged(error: ChangedOutcomeError): Promise<void> {
     if (this.context.peers().length === 0) throw error;
-    if (await this.options.rescue()) return;
+    if (await this.options.resync.rescue()) return;
     error.message += `. To take another member's state instead, ${RESYNC_HINT}, and start this member again${this.options.platforms.note()}`;
     throw error;
   }
@@ -119,10 +80,14 @@ export class StateRecovery {
   }
 
   async #replaceState(cause: unknown): Promise<boolean> {
-    const { id, interpreter, node, notice, peers } = this.context;
+    const { interpreter, node, peers } = this.context;
     if (peers().length === 0 && node.roles() !== 0) return false;
     const reason = cause instanceof StateNeededError ? cause.reason : reasonOf(cause);
-    notice({ kind: "state-needed", message: `member ${id} takes the state of another member, because ${reason}` });
-    return this.takeState(Math.max(interpreter.index, interpreter.storedIndex));
+    const isReplaced = await this.options.replacement.replace(
+      Math.max(interpreter.index, interpreter.storedIndex),
+      reason,
+    );
+    if (isReplaced) this.#damagedAt = undefined;
+    return isReplaced;
   }
 }

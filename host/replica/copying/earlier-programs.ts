@@ -3,7 +3,7 @@
 import { sleep } from "../../base/runtime.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramContext } from "../context.js";
-import type { StateRecovery } from "../state-recovery.js";
+import type { StateReplacement } from "./state-replacement.js";
 
 export class EarlierPrograms {
   readonly #lacksState: boolean;
@@ -13,7 +13,7 @@ export class EarlierPrograms {
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
-    private readonly recovery: StateRecovery,
+    private readonly replacement: StateReplacement,
     joins: boolean,
   ) {
     const { interpreter, record, store } = context;
@@ -36,7 +36,7 @@ export class EarlierPrograms {
     const { snapshotIndex } = node.status;
     if (this.#joinSnapshot === "none" && snapshotIndex > 0 && snapshotIndex < interpreter.resumedAt) {
       this.#joinSnapshot = "begun";
-      void this.recovery.snapshotSoon().then(() => {
+      void this.replacement.snapshotSoon().then(() => {
         this.#joinSnapshot = "ended";
       });
     }
@@ -51,7 +51,7 @@ export class EarlierPrograms {
       if (peer === undefined) return;
       const status = await this.monitor.poll(peer);
       const resumedAt = status?.resumedAt ?? 0;
-      if (resumedAt > interpreter.index) await this.recovery.takeState(resumedAt);
+      if (resumedAt > interpreter.index) await this.replacement.replace(resumedAt);
       if (status !== undefined) return;
       await sleep(runtime, heartbeat, signal);
     }

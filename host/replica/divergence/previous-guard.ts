@@ -5,13 +5,13 @@
  *   state     the member                                                                           next
  *   sound     serves                                                                               wrong
  *   wrong     applies nothing, serves no calls and does not lead. It still votes and keeps the log   healing, at its next start
- *   healing   waits for the state of a peer, is not ready and does not lead                        sound
+ *   healing   waits for the state of a peer                                                        saving
+ *   saving    replaces its snapshots and its log by a new snapshot                                 sound
  *
- * The record says "wrong" until a snapshot has the healed state, because the older ones may not.
+ * The record says "wrong" until the member is sound again.
  */
 
 import { invariant } from "../../base/invariant.js";
-import { sleep } from "../../base/runtime.js";
 import { MemberRole } from "../../core/abi.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -19,16 +19,20 @@ import type { PeerMonitor } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { Platforms } from "../cluster/platforms.js";
 import { nameCommands, type ProgramContext } from "../context.js";
-import { StateNeededError } from "../state/interpreter.js";
-import type { StateRecovery } from "../state-recovery.js";
+import type { StateReplacement } from "../copying/state-replacement.js";
 
-type State = "sound" | "wrong" | "healing";
+type State = "sound" | "wrong" | "healing" | "saving";
 
-const NEXT: Readonly<Record<State, State | undefined>> = { sound: "wrong", wrong: undefined, healing: "sound" };
+const NEXT: Readonly<Record<State, State | undefined>> = {
+  sound: "wrong",
+  wrong: undefined,
+  healing: "saving",
+  saving: "sound",
+};
 
 export interface PreviousGuardOptions {
   readonly monitor: PeerMonitor;
-  readonly recovery: StateRecovery;
+  readonly replacement: StateReplacement;
   readonly platforms: Platforms;
   /** The member is wrong, and must refuse all calls for this reason. */
   onWrong(reason: string): void;
@@ -66,7 +70,7 @@ export class PreviousGuard {
   get fault(): string | undefined {
     if (this.#state === "sound") return undefined;
     const cause = `member ${this.context.id} has run a previous that is not the deployed program`;
-    if (this.#state === "healing") return `${cause}, and waits for the state of another member`;
+    if (this.#state !== "wrong") return `${cause}, and waits for the state of another member`;
     return `${cause}, and serves no calls: restart it with the deployed program, or with a corrected previous`;
   }
 
@@ -216,34 +220,24 @@ export class PreviousGuard {
 
   /** Runs in the machine's queue, before any entry. A member that is alone has the only state, and keeps it. */
   async heal(): Promise<void> {
-    const { electionTimeout, id, interpreter, node, notice, peers, runtime, signal } = this.context;
+    const { interpreter, peers } = this.context;
     if (this.#state !== "healing") return;
-    const reason = "its own comes from a previous that was not the deployed program";
-    notice({ kind: "state-needed", message: `member ${id} takes the state of another member, because ${reason}` });
-    const { journal } = interpreter;
-    const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
-    const { snapshotIndex } = node.status;
-    while (peers().length > 0 && !(await this.options.recovery.takeState(index))) {
-      if (signal.aborted) throw new StateNeededError(reason, "start it again");
-      await sleep(runtime, electionTimeout, signal);
-    }
-    journal.clear();
-    journal.flush();
+    await this.options.replacement.replaceWrong({
+      cause: "its own comes from a previous that was not the deployed program",
+      isLastState: () => peers().length === 0,
+    });
     this.#since = interpreter.index;
     this.#keepSince({ wrongUpTo: this.#since });
-    this.#enter("sound");
-    this.options.onHealed();
-    void this.#forgetAfterSnapshot(Math.max(snapshotIndex, interpreter.index - 1));
+    this.#enter("saving");
+    void this.#save();
   }
 
-  /** @param stale the highest index at which a snapshot may have the wrong state */
-  async #forgetAfterSnapshot(stale: number): Promise<void> {
-    const { electionTimeout, node, record, runtime, signal } = this.context;
-    for (; !signal.aborted && this.#state === "sound"; await sleep(runtime, electionTimeout, signal)) {
-      await this.options.recovery.snapshotSoon();
-      if (signal.aborted || this.#state !== "sound" || node.status.snapshotIndex <= stale) continue;
-      return record.update({ hasWrongState: undefined }).catch(() => undefined);
-    }
+  async #save(): Promise<void> {
+    const { record, signal } = this.context;
+    while ((await this.options.replacement.dropOldState()) === undefined) if (signal.aborted) return;
+    record.update({ hasWrongState: undefined }).catch(() => undefined);
+    this.#enter("sound");
+    this.options.onHealed();
   }
 
   /** A write that fails is made up for by the next one. */

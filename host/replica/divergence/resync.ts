@@ -21,14 +21,11 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
-import { StateNeededError } from "../state/interpreter.js";
-import type { StateRecovery } from "../state-recovery.js";
+import type { StateReplacement } from "../copying/state-replacement.js";
 import type { EditDetector } from "./edit-detector.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
 const MAX_ROUNDS = 3;
-/** The longest pause after a failed snapshot, in election timeouts. */
-const MAX_BACKOFF = 16;
 
 /** The later of two orders, or the progress that either copy of one order knows. */
 export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
@@ -41,8 +38,9 @@ export function mergeOrders(one: ResyncOrder, other: ResyncOrder): ResyncOrder {
 export class Resync implements PeerSubscriber {
   /** In the state "saving", the source of the copy, and the index at which it was loaded. */
   #copy: { readonly from: NodeId; readonly index: number } | undefined;
-  #isFollowing = false;
-  #isComparing = false;
+  /** The work in progress: as a member in `unsaved`, and as the leader. */
+  #following: Promise<void> | undefined;
+  #comparing: Promise<void> | undefined;
   /** Comparisons that this member owes as the leader, so that the alarm ends with the difference. */
   #roundsLeft = 0;
   #deciding: { readonly from: NodeId; readonly done: Promise<void> } | undefined;
@@ -50,7 +48,7 @@ export class Resync implements PeerSubscriber {
   constructor(
     private readonly context: ProgramContext,
     private readonly monitor: PeerMonitor,
-    private readonly recovery: StateRecovery,
+    private readonly replacement: StateReplacement,
     private readonly edits: EditDetector,
   ) {}
 
@@ -101,10 +99,10 @@ export class Resync implements PeerSubscriber {
   /** Call this regularly, and when the leader changes. */
   check(): void {
     if (!this.context.phases.hasReached("loaded")) return;
-    if (this.#hasWork && !this.#isFollowing) void this.#follow();
+    if (this.#hasWork) this.#following ??= this.#follow();
     if (!this.context.node.isLeader) return;
     if (this.#isPending) this.#handOver();
-    else if (this.#roundsLeft > 0 && !this.#isComparing) void this.#compare();
+    else if (this.#roundsLeft > 0) this.#comparing ??= this.#compare();
   }
 
   /**
@@ -173,60 +171,46 @@ export class Resync implements PeerSubscriber {
   }
 
   async #follow(): Promise<void> {
-    const { electionTimeout, id, notice, queue, runtime, signal } = this.context;
-    this.#isFollowing = true;
-    for (let backoff = 1; this.#hasWork; ) {
+    const { id, interpreter, notice, queue, record } = this.context;
+    while (this.#hasWork) {
       const { from, number } = this.order;
       if (this.#isPending) await queue.exclusively(async () => void (await this.#takeCopy()));
-      if (!(await succeeds(this.#save()))) {
-        await sleep(runtime, backoff * electionTimeout, signal);
-        backoff = Math.min(2 * backoff, MAX_BACKOFF);
-      } else if (number === this.order.number && (this.#hasCopy || !this.#isPending)) {
+      const index = await this.replacement.dropOldState();
+      if (index === undefined) continue;
+      // The operator has settled all differences up to here.
+      interpreter.journal.ignoreUpTo(index);
+      const isRecorded = await succeeds(record.update({ wrongUpTo: index }));
+      if (!isRecorded) await sleep(this.context.runtime, this.context.electionTimeout, this.context.signal);
+      else if (number === this.order.number && (this.#hasCopy || !this.#isPending)) {
         if (this.#isPending) notice({ kind: "resynced", message: `member ${id} now has the state of member ${from}` });
         this.#merge({ ...this.order, unsaved: this.order.unsaved.filter((member) => member !== id) });
         void this.monitor.round();
       }
     }
     this.#copy = undefined;
-    this.#isFollowing = false;
+    this.#following = undefined;
   }
 
   /**
    * Runs in the machine's queue.
-   * @returns false if this member is not pending, or no longer
+   * @returns whether it has copied a state
    */
   async #takeCopy(): Promise<boolean> {
-    const { heartbeat, id, interpreter, notice, peers, record, runtime, signal, store } = this.context;
-    const { journal } = interpreter;
-    const message = `member ${id} takes the state of member ${this.order.from}, because of metalraft resync`;
-    if (this.#isPending && !this.#hasCopy) notice({ kind: "state-needed", message });
-    for (; this.#isPending && !this.#hasCopy; await sleep(runtime, heartbeat, signal)) {
+    const { interpreter, peers, store } = this.context;
+    while (this.#isPending && !this.#hasCopy) {
       const { from } = this.order;
-      if (signal.aborted) throw new StateNeededError(`a resync from member ${from} is not done`, "start it again");
-      // A restart between the copy and its snapshot must find the order.
-      if (!(await succeeds(record.durable()))) continue;
-      store.durability?.isolation?.keepAside();
-      const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
-      // If the source has been removed, any other member stands in for it. Without one, this state is as good as any.
-      const isRemoved = !peers().includes(from);
-      const isCopied = await (isRemoved ? this.recovery.takeState(index) : this.recovery.takeStateOf(from, index));
-      if (!isCopied && (!isRemoved || signal.aborted)) continue;
-      journal.clear();
-      journal.flush();
+      const result = await this.replacement.replaceWrong({
+        cause: "of metalraft resync",
+        source: from,
+        isWanted: () => this.#isPending && this.order.from === from,
+        isLastState: () => !peers().includes(from),
+        prepare: async () => store.durability?.isolation?.keepAside(),
+      });
+      if (result === "unwanted") continue;
       this.#copy = { from, index: interpreter.resumedAt };
-      return isCopied;
+      return result === "copied";
     }
     return false;
-  }
-
-  /** A start falls back on the older snapshot if the newest is damaged, so none of the old state may stay. */
-  async #save(): Promise<void> {
-    const { interpreter, node, record } = this.context;
-    await this.recovery.logCaughtUp();
-    const { index } = await node.renewSnapshot();
-    // The operator has settled all differences up to here.
-    interpreter.journal.ignoreUpTo(index);
-    await record.update({ wrongUpTo: index });
   }
 
   /** A pending leader would send its snapshot to members that lag. */
@@ -243,9 +227,8 @@ export class Resync implements PeerSubscriber {
 
   async #compare(): Promise<void> {
     const { order } = this;
-    this.#isComparing = true;
     this.#roundsLeft--;
     if ((await this.context.node.compareStates()) && order === this.order) this.#roundsLeft = 0;
-    this.#isComparing = false;
+    this.#comparing = undefined;
   }
 }

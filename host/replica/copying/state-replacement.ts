@@ -1,0 +1,158 @@
+/**
+ * The only part that replaces this member's state by a peer's. Its callers give the cause, and perhaps a source.
+ *
+ *   state     the member                                                       next
+ *   idle      applies the log                                                  copying; saving, as the source of a resync
+ *   copying   applies nothing, and waits for the whole state of a peer         saving; idle, if it gets none
+ *   saving    applies the log, and takes a snapshot when that has caught up    idle; copying
+ *
+ * A state that is wrong must not return after a crash. So the writes come in this order:
+ *
+ *   1. the record, which says that the state is wrong, so that every start copies again
+ *   2. the copy, and then the empty journal of outcomes
+ *   3. a snapshot that replaces all older ones and the log, because a start may fall back on those
+ *   4. the record without that fact, which is left to the caller
+ */
+
+import { invariant } from "../../base/invariant.js";
+import { sleep, succeeds } from "../../base/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { ProgramContext } from "../context.js";
+import { StateNeededError } from "../state/interpreter.js";
+import { StateTransfer } from "./state-transfer.js";
+
+type State = "idle" | "copying" | "saving";
+
+const NEXT: Readonly<Record<State, readonly State[]>> = {
+  idle: ["copying", "saving"],
+  copying: ["saving", "idle"],
+  saving: ["idle", "copying"],
+};
+
+/** The longest pause after a failed snapshot, in election timeouts. */
+const MAX_BACKOFF = 16;
+
+export interface WrongState {
+  /** It follows "because" in the notice. */
+  readonly cause: string;
+  /** Default: any peer. Another one also stands in for a source that has been removed. */
+  readonly source?: NodeId;
+  /** The attempts end when this returns false. */
+  isWanted?(): boolean;
+  /** Whether the member keeps its state if no peer can send one. */
+  isLastState(): boolean;
+  /** Runs before each attempt. */
+  prepare?(): Promise<void>;
+}
+
+export class StateReplacement {
+  readonly #transfer: StateTransfer;
+  #state: State = "idle";
+  /** Describes the copy in progress. */
+  #activity = "";
+  /** The snapshots that are awaited. */
+  #saves = 0;
+  #backoff = 1;
+
+  constructor(private readonly context: ProgramContext) {
+    this.#transfer = new StateTransfer(context);
+  }
+
+  /** Why this member applies nothing; undefined unless it is copying. */
+  get fault(): string | undefined {
+    return this.#state === "copying" ? this.#activity : undefined;
+  }
+
+  open(): void {
+    this.#transfer.open();
+  }
+
+  /**
+   * Replaces a state that cannot follow the log, and takes a snapshot later. Call it from the machine's queue.
+   * @param index the copy must have this entry
+   * @param cause undefined for a routine copy, which needs no notice
+   * @returns false if no peer will ever have such a state, or the replica stops
+   */
+  async replace(index: number, cause?: string): Promise<boolean> {
+    const isCopied = await this.#copying(cause, undefined, () => this.#transfer.receive(index));
+    if (isCopied) void this.snapshotSoon();
+    return isCopied;
+  }
+
+  /**
+   * Steps 1 and 2 for a wrong state. Call it from the machine's queue, and {@link dropOldState} outside of it.
+   * @throws {StateNeededError} if the replica stops first
+   */
+  replaceWrong(wrong: WrongState): Promise<"copied" | "kept" | "unwanted"> {
+    const { heartbeat, interpreter, peers, record, runtime, signal } = this.context;
+    const { journal } = interpreter;
+    const { cause, source } = wrong;
+    return this.#copying(cause, source, async () => {
+      for (; wrong.isWanted?.() !== false; await sleep(runtime, heartbeat, signal)) {
+        if (signal.aborted) throw new StateNeededError("the copy of a state is not complete", "start the member again");
+        if (!(await succeeds(record.durable()))) continue;
+        await wrong.prepare?.();
+        const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
+        const hasSource = source !== undefined && peers().includes(source);
+        const isCopied = await (hasSource ? this.#transfer.receiveOnce(source, index) : this.#transfer.receive(index));
+        if (!isCopied && (signal.aborted || !wrong.isLastState())) continue;
+        journal.clear();
+        journal.flush();
+        return isCopied ? "copied" : "kept";
+      }
+      return "unwanted";
+    });
+  }
+
+  /**
+   * Step 3. After a failure it pauses, so that the caller can simply try again.
+   * @returns the index of the snapshot; undefined if it has failed
+   */
+  async dropOldState(): Promise<number | undefined> {
+    const { electionTimeout, node, runtime, signal } = this.context;
+    const index = await this.#saving(async () => (await node.renewSnapshot()).index);
+    if (index === undefined) await sleep(runtime, this.#backoff * electionTimeout, signal);
+    this.#backoff = index === undefined ? Math.min(2 * this.#backoff, MAX_BACKOFF) : 1;
+    return index;
+  }
+
+  /** For a state that the log cannot rebuild. The node emits a notice if the snapshot fails. */
+  async snapshotSoon(): Promise<void> {
+    await this.#saving(() => this.context.node.snapshot());
+  }
+
+  async #copying<Result>(
+    cause: string | undefined,
+    source: NodeId | undefined,
+    copy: () => Promise<Result>,
+  ): Promise<Result> {
+    const { id, notice } = this.context;
+    const peer = source === undefined ? "another member" : `member ${source}`;
+    this.#enter("copying");
+    this.#activity = `member ${id} is copying the state of ${peer}`;
+    if (cause !== undefined)
+      notice({ kind: "state-needed", message: `member ${id} takes the state of ${peer}, because ${cause}` });
+    try {
+      return await copy();
+    } finally {
+      this.#enter(this.#saves > 0 ? "saving" : "idle");
+    }
+  }
+
+  /** A snapshot needs the log to have reached the state. A copy may begin meanwhile. */
+  async #saving<Result>(snapshot: () => Promise<Result>): Promise<Result | undefined> {
+    const { heartbeat, interpreter, runtime, signal } = this.context;
+    this.#saves++;
+    if (this.#state === "idle") this.#enter("saving");
+    while (interpreter.isAhead && !signal.aborted) await sleep(runtime, heartbeat, signal);
+    const result = signal.aborted ? undefined : await snapshot().catch(() => undefined);
+    this.#saves--;
+    if (this.#state === "saving" && this.#saves === 0) this.#enter("idle");
+    return result;
+  }
+
+  #enter(next: State): void {
+    invariant(NEXT[this.#state].includes(next), `the replacement of a state goes from "${this.#state}" to "${next}"`);
+    this.#state = next;
+  }
+}
