@@ -6,6 +6,7 @@ import type { ReplicaRecord } from "../member/directory/replica-record.js";
 import type { NodeId } from "../traits/transport.js";
 import type { KnownNotice } from "./events.js";
 import type { Notices } from "./notices.js";
+import type { Standing } from "./standing.js";
 import type { StartPhases } from "./start/phases.js";
 import type { Interpreter } from "./state/interpreter.js";
 import type { QueuedMachine } from "./state/queued-machine.js";
@@ -21,6 +22,7 @@ export interface ProgramContext extends ClusterContext {
   readonly notices: Notices;
   /** Short for `notices.emit`. */
   notice(notice: KnownNotice): void;
+  standing(): Standing;
   /** The other members. */
   peers(): NodeId[];
 }
@@ -32,6 +34,13 @@ export const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a memb
 export function isResyncPending({ id, record }: ProgramContext, member = id): boolean {
   const { resync } = record.facts;
   return resync?.differing.includes(member) === true && resync.unsaved.includes(member);
+}
+
+/** Whether this member is the source of a resync that others have yet to finish. The operator's choice counts for more than the majority. */
+export function isResyncSource(context: ProgramContext): boolean {
+  return (
+    context.record.facts.resync?.from === context.id && context.peers().some((peer) => isResyncPending(context, peer))
+  );
 }
 
 /** Such as "member 2" or "members 2, 3". */

@@ -74,6 +74,7 @@ export type ReplicaNoticeKind =
   | "query-failed"
   | "schema-failed"
   | "slow-call"
+  | "member-behind"
   | "handler-stalled"
   | "command-interrupted"
   | "command-skipped"

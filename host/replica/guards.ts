@@ -1,10 +1,13 @@
-/** Puts together the parts that keep a machine's past as it was while its programs change. */
+/** Puts together the parts that keep a replica's members equal while their programs change, and collects their findings into its standing. */
 
+import { CATCHING_UP, STATE_DIFFERS } from "../member/readiness.js";
+import { ApplyLag } from "./cluster/apply-lag.js";
 import { ClusterClock } from "./cluster/cluster-clock.js";
+import { handOverIfUnfit } from "./cluster/hand-over.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./cluster/peer-monitor.js";
 import type { ProgramStatus } from "./cluster/peer-status.js";
 import { Platforms, platformOf } from "./cluster/platforms.js";
-import type { ProgramContext } from "./context.js";
+import { isResyncSource, type ProgramContext } from "./context.js";
 import { EarlierPrograms } from "./copying/earlier-programs.js";
 import { StateReplacement } from "./copying/state-replacement.js";
 import { EditDetector } from "./divergence/edit-detector.js";
@@ -15,6 +18,7 @@ import type { ProgressFile } from "./faulty-code/progress-file.js";
 import { ReplayTracer } from "./faulty-code/replay-tracer.js";
 import { SkipExchange } from "./faulty-code/skip-exchange.js";
 import { StuckHandlers } from "./faulty-code/stuck-handlers.js";
+import { type Standing, standingOf } from "./standing.js";
 import type { KeptBundles } from "./state/bundles.js";
 import type { StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
@@ -31,13 +35,15 @@ export interface GuardsOptions
   extends Pick<PeerMonitorOptions, "versionOf">,
     Pick<UpgradesOptions, "propose">,
     Pick<BundleGuardOptions, "oldestBase" | "onFailure">,
-    Pick<PreviousGuardOptions, "onWrong" | "onHealed"> {
+    Pick<PreviousGuardOptions, "onWrong"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
   readonly stalls: StallMonitor;
   readonly kept: KeptBundles | undefined;
   readonly schemas: ExpectedSchemas | undefined;
   readonly progress: ProgressFile | undefined;
+  /** The standing may have changed. */
+  onChecked(): void;
   onMigrationFailed(message: string): void;
 }
 
@@ -57,6 +63,8 @@ export class ProgramGuards {
   readonly tracer: ReplayTracer | undefined;
   readonly rehearsals: Rehearsals;
   readonly #replacement: StateReplacement;
+  readonly #options: GuardsOptions;
+  readonly #lag: ApplyLag;
   readonly #platforms: Platforms;
   readonly #skips: SkipExchange;
   readonly #context: ProgramContext;
@@ -70,6 +78,8 @@ export class ProgramGuards {
     this.#context = context;
     this.#release = versionOf(context.machine);
     this.#clock = new ClusterClock(context);
+    this.#options = options;
+    this.#lag = new ApplyLag(context, monitor);
     this.#platforms = platforms;
     this.monitor = monitor;
     this.#replacement = replacement;
@@ -93,7 +103,13 @@ export class ProgramGuards {
         snapshotSoon: () => void replacement.snapshotSoon(),
       });
     this.upgrades = new Upgrades(context, { monitor, rehearsals, bundles: this.bundles, propose: options.propose });
-    this.previous = new PreviousGuard(context, { ...options, monitor, platforms, replacement });
+    this.previous = new PreviousGuard(context, {
+      ...options,
+      monitor,
+      platforms,
+      replacement,
+      onHealed: options.onChecked,
+    });
     this.edits = new EditDetector(context, this.previous, platforms);
     this.resync = new Resync(context, monitor, replacement, this.edits);
     this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
@@ -112,20 +128,26 @@ export class ProgramGuards {
     return this.previous.isHealing ? this.previous.heal() : this.earlierPrograms.prepareReplay();
   }
 
-  /** Why this member's state must not be used; undefined if it may. */
-  get fault(): string | undefined {
-    return this.previous.fault ?? this.resync.fault;
+  standing(): Standing {
+    const { interpreter, node, phases } = this.#context;
+    const { bundles, missingNames, previous, resync, schema, stuck } = this;
+    const isOutlier = node.isCorrupt && resync.fault === undefined && !isResyncSource(this.#context);
+    const reasons = {
+      wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
+      copying: previous.fault ?? resync.fault ?? this.#replacement.fault,
+      stalled: stuck.fault,
+      starting: phases.hasReached("caught up") && interpreter.versions.version > 0 ? undefined : CATCHING_UP,
+      misfit: bundles?.fault ?? previous.misfit ?? schema.fault ?? missingNames.fault,
+      behind: this.#lag.fault,
+    };
+    return standingOf(reasons, this.#options.stalls.stalled?.kind === "command");
   }
 
+  /** Whether this member knows of members that differ. No version is activated then. */
   get seesDifference(): boolean {
-    return this.edits.hasDifference || this.#context.node.health.corruption !== undefined || this.fault !== undefined;
-  }
-
-  /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
-  get misfit(): string | undefined {
-    return (
-      this.stuck.fault ?? this.bundles?.fault ?? this.previous.misfit ?? this.schema.fault ?? this.missingNames.fault
-    );
+    const { edits, previous, resync } = this;
+    const isReplacing = (previous.fault ?? resync.fault) !== undefined;
+    return edits.hasDifference || this.#context.node.health.corruption !== undefined || isReplacing;
   }
 
   /** The phase "loaded" has begun. */
@@ -136,14 +158,22 @@ export class ProgramGuards {
     this.stateChecks.checkDigest(this.#context.machine);
     void this.schema.check();
     void this.monitor.run(() => {
-      this.previous.check();
-      this.resync.check();
+      this.#lag.check();
+      this.check();
       this.#clock.check();
       this.rehearsals.forgetStale();
       this.upgrades.reportWait();
       void this.bundles?.check();
       void this.schema.check();
     });
+  }
+
+  /** Acts on the standing. Call this regularly, and when the leader changes. */
+  check(): void {
+    this.previous.check();
+    this.resync.check();
+    handOverIfUnfit(this.#context, this.monitor);
+    this.#options.onChecked();
   }
 
   /** The work of the phase "checking". */
@@ -155,7 +185,7 @@ export class ProgramGuards {
 
   /** The time for the leader's next commands; undefined if it must take none now. */
   stampTime(): number | undefined {
-    if (this.upgrades.holdsCommands || this.previous.fault !== undefined) return undefined;
+    if (this.upgrades.holdsCommands || !this.standing().appendsCommands) return undefined;
     const time = this.#clock.now();
     if (time === undefined) this.monitor.hurry();
     return time;
@@ -173,8 +203,10 @@ export class ProgramGuards {
   }
 
   #status(): ProgramStatus {
-    const { interpreter, record } = this.#context;
+    const { interpreter, node, queue, record } = this.#context;
     return {
+      standing: this.standing().name,
+      appliedIndex: queue.appliedIndex(node.status.applied),
       release: this.#release,
       code: this.edits.status(),
       resumedAt: interpreter.resumedAt,

@@ -27,7 +27,6 @@ import { type CallOptions, checkCallOptions, checkSignal } from "./calls/limits.
 import { monitorIdentity } from "./cluster/identity.js";
 import { Leadership, type LeaderWork } from "./cluster/leadership.js";
 import { type Member, MemberChanges } from "./cluster/membership.js";
-import { platformOf } from "./cluster/platforms.js";
 import { SkippingTimers } from "./cluster/skipping-timers.js";
 import { checkLeaderStore, checkRecoveredStore, recordCopiedStore } from "./cluster/store-position.js";
 import type { ProgramContext } from "./context.js";
@@ -150,7 +149,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const { notices } = this.#events;
     const phases = new StartPhases({ node, queue, runtime, signal }, () => this.#guards.checkProgram());
     const peers = () => this.#lifecycle.roster.peers();
-    const context = { ...member, machine, store, interpreter, queue, notices, phases, peers };
+    const standing = () => this.#guards.standing();
+    const context = { ...member, machine, store, interpreter, queue, notices, phases, peers, standing };
     this.node = node;
     this.#context = context;
     this.#lone = new LoneStart(context, { joins, isDevelopment: parts.development === true });
@@ -158,7 +158,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const keyLimiter = new KeyLimiter(node, interpreter);
     const forwarding = new Forwarding(node, runtime, keyLimiter, electionTimeout / 2, () => this.#guards.stampTime());
     this.#forwarding = forwarding;
-    this.operations = this.#createOperations(snapshots);
+    const propose = (entry: Uint8Array) => forwarding.propose(entry);
+    const guards = this.#createGuards(propose, snapshots, stalls);
+    this.#guards = guards;
+    this.operations = new Operations(context, parts, guards, snapshots);
     this.calls = new Calls({
       machine,
       node,
@@ -192,12 +195,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onRemoved: () => this.#removed(),
       onFailure: fail,
     });
-    const propose = (entry: Uint8Array) => forwarding.propose(entry);
-    const guards = this.#createGuards(propose, snapshots, stalls);
-    this.#guards = guards;
     this.#membership = new MemberChanges(context, interpreter.versions, () => guards.earlierPrograms.prepareJoin());
     this.#leadership = new Leadership(context, guards.upgrades, {
-      isFit: () => guards.previous.fault === undefined,
       onStuck: (message) => this.#lone.upgradeFailed(message),
     });
     this.#identity = monitorIdentity(context, propose);
@@ -304,7 +303,8 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   #open(): void {
     this.#parts.disk?.noticeListeners.add(this.#context.notice);
     this.#parts.outcomes?.start();
-    for (const part of [this.#forwarding, this.#membership, this.#leadership, this.operations.admin, this.#guards]) part.open();
+    for (const part of [this.#forwarding, this.#membership, this.#leadership, this.operations.admin, this.#guards])
+      part.open();
   }
 
   #createInterpreter(machine: Machine, loaded: Loaded, stalls: StallMonitor): Interpreter {
@@ -366,25 +366,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     });
   }
 
-  #createOperations(snapshots: PinnedSnapshots): Operations {
-    return new Operations({
-      ...this.#context,
-      node: this.node,
-      parts: this.#parts,
-      snapshots,
-      version: () => this.version,
-      bundle: () => ({
-        activeBundle: this.#context.interpreter.versions.bundle,
-        bundleRefusal: this.#guards.bundles?.refusal,
-      }),
-      fault: () => this.#guards.fault,
-      resync: () => this.#guards.resync,
-      platform: () => platformOf(this.#context),
-      seesDifference: () => this.#guards.seesDifference,
-      misfit: () => this.#guards.misfit,
-    });
-  }
-
   #createGuards(
     propose: (entry: Uint8Array) => Promise<void>,
     snapshots: PinnedSnapshots,
@@ -405,7 +386,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.calls.close(reason);
         this.#leadership.changed();
       },
-      onHealed: () => this.#leadership.changed(),
+      onChecked: () => this.#leadership.changed(),
     });
   }
 
@@ -434,9 +415,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const error = this.node.isLeader ? checkLeaderStore(this.#context) : undefined;
     if (error !== undefined) this.#shutdown.fail(error);
     this.#lifecycle.leaderChanged();
-    this.#guards.previous.check();
-    this.#guards.resync.check();
-    this.#leadership.changed();
+    this.#guards.check();
     this.#identity.check();
     this.#context.phases.leaderChanged();
     this.calls.submitter.wake();

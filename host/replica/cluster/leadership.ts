@@ -19,12 +19,11 @@ export interface LeaderDuties {
 }
 
 interface LeadershipOptions {
-  /** False while this replica's state is wrong. It then does none of a leader's work. */
-  isFit(): boolean;
   /** The leader's duties have failed unexpectedly. It tries again. */
   onStuck(message: string): void;
 }
 
+/** A term, or the part of it in which this member's standing lets it lead. */
 interface LeaderTerm {
   readonly term: number;
   readonly controller: AbortController;
@@ -55,10 +54,10 @@ export class Leadership {
     });
   }
 
-  /** Call this when the leader changes, or whether this replica is fit. */
+  /** Call this when the leader changes, or this member's standing may have changed. */
   changed(): void {
-    const { node, signal } = this.#context;
-    const term = node.isLeader && !signal.aborted && this.options.isFit() ? node.term : undefined;
+    const { node, signal, standing } = this.#context;
+    const term = node.isLeader && !signal.aborted && standing().leads ? node.term : undefined;
     const before = this.#leaderTerm;
     if (term === before?.term) return;
     this.#leaderTerm = term === undefined ? undefined : { term, controller: new AbortController(), isReady: false };
@@ -66,12 +65,12 @@ export class Leadership {
     if (this.#leaderTerm !== undefined) void this.#lead(this.#leaderTerm);
   }
 
-  /** Runs the work once in each term, never twice at a time, until the replica stops or the signal is aborted. Rejects if the work fails. */
+  /** Runs the work each time that this member begins to lead, never twice at a time, until the replica stops or the signal is aborted. Rejects if the work fails. */
   async whileLeader(work: LeaderWork, signal: AbortSignal | undefined): Promise<void> {
     for (
-      let leaderTerm = await this.next(0, signal);
+      let leaderTerm = await this.next(undefined, signal);
       leaderTerm !== undefined;
-      leaderTerm = await this.next(leaderTerm.term, signal)
+      leaderTerm = await this.next(leaderTerm, signal)
     ) {
       const sources = signal === undefined ? [leaderTerm.controller.signal] : [leaderTerm.controller.signal, signal];
       if (sources.some(({ aborted }) => aborted)) continue;
@@ -92,10 +91,10 @@ export class Leadership {
     }
   }
 
-  /** The next ready term after a term; undefined if the replica stops or the signal is aborted first. */
-  async next(after: number, signal?: AbortSignal): Promise<LeaderTerm | undefined> {
+  /** The next ready term besides the last one; undefined if the replica stops or the signal is aborted first. */
+  async next(last?: LeaderTerm, signal?: AbortSignal): Promise<LeaderTerm | undefined> {
     while (!this.#context.signal.aborted && signal?.aborted !== true) {
-      if (this.#leaderTerm?.isReady === true && this.#leaderTerm.term > after) return this.#leaderTerm;
+      if (this.#leaderTerm?.isReady === true && this.#leaderTerm !== last) return this.#leaderTerm;
       await new Promise<void>((resolve) => {
         const wake = () => {
           this.#waiting.delete(wake);

@@ -2,6 +2,7 @@
 
 import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
+import type { StandingName } from "../standing.js";
 import type { BundleState } from "../state/bundles.js";
 import type { MachineVersion } from "../state/versions.js";
 import type { MemberPlatform } from "./platforms.js";
@@ -40,8 +41,12 @@ export interface ProgramStatus {
   readonly platform?: MemberPlatform | undefined;
   /** The latest order that it knows. Releases before 0.6.0 follow none. */
   readonly resync?: ResyncOrder;
-  /** Its state is of the active version, and follows the log. */
+  /** Its state is of the active version and follows the log, so it can be the source of a resync. */
   readonly canSendState?: boolean;
+  /** Releases before 0.7.0 leave out the following. */
+  readonly standing?: StandingName;
+  /** Its machine has applied the log up to here. */
+  readonly appliedIndex?: number;
 }
 
 /** Slots of the journal of outcomes, with their hash. */

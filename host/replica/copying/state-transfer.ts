@@ -11,7 +11,7 @@ import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
-import { isResyncPending, type ProgramContext } from "../context.js";
+import { isResyncSource, type ProgramContext } from "../context.js";
 
 const PIECE_BYTES = 256 << 10;
 /** Election timeouts without a message after which either side gives a transfer up. */
@@ -38,7 +38,6 @@ interface Outgoing {
 export class StateTransfer {
   readonly #context: ProgramContext;
   readonly #outgoing = new Map<NodeId, Outgoing>();
-  #isReceiving = false;
 
   constructor(context: ProgramContext) {
     this.#context = context;
@@ -59,22 +58,17 @@ export class StateTransfer {
    */
   async receive(index: number): Promise<boolean> {
     const { heartbeat, node, peers, runtime, signal } = this.#context;
-    this.#isReceiving = true;
-    try {
-      for (let isPossible = true; isPossible && !signal.aborted; await sleep(runtime, heartbeat, signal)) {
-        const { leader } = node.status;
-        isPossible = false;
-        // A member that joins knows its leader before it knows the members.
-        for (const peer of new Set(leader === 0 || node.isLeader ? peers() : [leader, ...peers()])) {
-          const ending = await this.#receiveFrom(peer, index);
-          if (ending === "end") return true;
-          isPossible ||= ending !== "never";
-        }
+    for (let isPossible = true; isPossible && !signal.aborted; await sleep(runtime, heartbeat, signal)) {
+      const { leader } = node.status;
+      isPossible = false;
+      // A member that joins knows its leader before it knows the members.
+      for (const peer of new Set(leader === 0 || node.isLeader ? peers() : [leader, ...peers()])) {
+        const ending = await this.#receiveFrom(peer, index);
+        if (ending === "end") return true;
+        isPossible ||= ending !== "never";
       }
-      return false;
-    } finally {
-      this.#isReceiving = false;
     }
+    return false;
   }
 
   /** Like {@link receive}, with one attempt at one peer. */
@@ -121,13 +115,11 @@ export class StateTransfer {
   }
 
   async #respond({ index, piece, transfer }: Request, from: NodeId): Promise<Response> {
-    const { electionTimeout, id, interpreter, node, peers, queue, record, runtime, signal } = this.#context;
-    // The operator's choice counts for more than the majority.
-    const { resync } = record.facts;
-    const isChosen = resync?.from === id && peers().some((peer) => isResyncPending(this.#context, peer));
-    const isWrong = isResyncPending(this.#context) || (node.isCorrupt && !isChosen);
-    if (this.#isReceiving || isWrong || interpreter.versions.isMigratedEarly) return "never";
-    if (isChosen && resync.unsaved.includes(id)) return "later";
+    const { electionTimeout, id, interpreter, node, queue, record, runtime, signal, standing } = this.#context;
+    const { sendsState } = standing();
+    if (sendsState !== "now") return sendsState;
+    if (interpreter.versions.isMigratedEarly) return "never";
+    if (isResyncSource(this.#context) && record.facts.resync?.unsaved.includes(id)) return "later";
     if (signal.aborted || node.roles(from) === 0 || interpreter.index < index || interpreter.isAhead) return "later";
     if (piece === 0 && this.#outgoing.get(from)?.transfer !== transfer) {
       // A store gives one snapshot at a time.

@@ -4,7 +4,7 @@
  *
  *   state     the member                                                                           next
  *   sound     serves                                                                               wrong
- *   wrong     applies nothing, serves no calls and does not lead. It still votes and keeps the log   healing, at its next start
+ *   wrong     applies nothing, and serves no calls. It still votes and keeps the log              healing, at its next start
  *   healing   waits for the state of a peer                                                        saving
  *   saving    replaces its snapshots and its log by a new snapshot                                 sound
  *
@@ -12,7 +12,6 @@
  */
 
 import { invariant } from "../../base/invariant.js";
-import { MemberRole } from "../../core/abi.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor } from "../cluster/peer-monitor.js";
@@ -43,7 +42,6 @@ export class PreviousGuard {
   /** Up to this index, earlier programs have computed the outcomes in this directory. */
   #since: number;
   #state: State;
-  #isTransferring = false;
 
   constructor(
     private readonly context: ProgramContext,
@@ -60,6 +58,10 @@ export class PreviousGuard {
   open(): void {
     const { interpreter, record } = this.context;
     if (record.facts.wrongUpTo !== undefined) interpreter.journal.ignoreUpTo(record.facts.wrongUpTo);
+  }
+
+  get isWrong(): boolean {
+    return this.#state === "wrong";
   }
 
   get isHealing(): boolean {
@@ -152,7 +154,6 @@ export class PreviousGuard {
     const index = node.differedAt;
     if (index !== undefined && this.#ranPrevious(index) && this.deployedMembers().length > 0)
       this.#condemn(`its state differs at index ${index}`);
-    if (this.#state !== "sound" && node.isLeader) this.#handOver();
   }
 
   /** Whether the program's own version is active, or any bundle. The record knows it before a replay has reached the activation. */
@@ -199,23 +200,6 @@ export class PreviousGuard {
       `then, such as its schema. After that restart, it copies the state of another member${this.options.platforms.note()}`;
     notice({ kind: "previous-differs", message });
     this.options.onWrong(this.fault ?? message);
-  }
-
-  #handOver(): void {
-    const { id, node } = this.context;
-    const isFit = ([member, status]: [NodeId, ProgramStatus | undefined]) =>
-      member !== id &&
-      status !== undefined &&
-      status.hasWrongState !== true &&
-      (node.roles(member) & MemberRole.VOTER) !== 0;
-    const [successor] = this.options.monitor.statuses().find(isFit) ?? [];
-    if (successor === undefined || this.#isTransferring) return;
-    this.#isTransferring = true;
-    // The next check tries again.
-    const done = () => {
-      this.#isTransferring = false;
-    };
-    node.transfer(successor).then(done, done);
   }
 
   /** Runs in the machine's queue, before any entry. A member that is alone has the only state, and keeps it. */

@@ -10,11 +10,10 @@
  *   saving    replaces its snapshots and its log by a new snapshot   done, or copying if a later order has another source
  *
  * The source saves too, before it sends anything: a replay, or a new member, might compute another state from its log.
- * A member that differs is *pending* until it is done. It is not ready, passes no state or outcome on, and gives up the lead.
+ * A member that differs is *pending* until it is done. Its standing is "copying", and it passes no outcome on.
  */
 
 import { sleep, succeeds } from "../../base/runtime.js";
-import { MemberRole } from "../../core/abi.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
 import type { NodeId } from "../../traits/transport.js";
@@ -100,9 +99,7 @@ export class Resync implements PeerSubscriber {
   check(): void {
     if (!this.context.phases.hasReached("loaded")) return;
     if (this.#hasWork) this.#following ??= this.#follow();
-    if (!this.context.node.isLeader) return;
-    if (this.#isPending) this.#handOver();
-    else if (this.#roundsLeft > 0) this.#comparing ??= this.#compare();
+    if (this.context.node.isLeader && !this.#isPending && this.#roundsLeft > 0) this.#comparing ??= this.#compare();
   }
 
   /**
@@ -211,18 +208,6 @@ export class Resync implements PeerSubscriber {
       return result === "copied";
     }
     return false;
-  }
-
-  /** A pending leader would send its snapshot to members that lag. */
-  #handOver(): void {
-    const { node } = this.context;
-    const isFit = ([member, status]: ReturnType<PeerMonitor["statuses"]>[number]) =>
-      status?.canSendState === true &&
-      !isResyncPending(this.context, member) &&
-      (node.roles(member) & MemberRole.VOTER) !== 0;
-    const [successor] = this.monitor.statuses().find(isFit) ?? [];
-    // The next check tries again.
-    if (successor !== undefined) node.transfer(successor).catch(() => undefined);
   }
 
   async #compare(): Promise<void> {

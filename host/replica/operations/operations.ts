@@ -5,15 +5,17 @@ import { sleep, succeeds } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
-import { checkReadiness } from "../../member/readiness.js";
+import { CATCHING_UP, checkReadiness, STATE_DIFFERS } from "../../member/readiness.js";
 import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
-import type { Resync } from "../divergence/resync.js";
+import { platformOf } from "../cluster/platforms.js";
+import type { ProgramContext } from "../context.js";
+import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
-import type { StartPhases } from "../start/phases.js";
+import type { Standing } from "../standing.js";
 import { CallMonitor } from "./call-monitor.js";
 import { KEPT_SNAPSHOTS, type PinnedSnapshots } from "./pinned-snapshots.js";
 import { type ProgramView, RemoteAdmin } from "./remote-admin.js";
@@ -22,67 +24,64 @@ const PIECE_BYTES = 256 << 10;
 /** ms between two attempts to reach a leader. */
 const RETRY_MS = 20;
 
-export interface OperationsOptions {
-  readonly machine: Machine;
-  readonly parts: ReplicaParts;
-  readonly node: RaftNode<void>;
-  readonly snapshots: PinnedSnapshots;
-  /** The active version of the machine; 0 while the cluster has no state. */
-  version(): number;
-  bundle(): Pick<ProgramView, "activeBundle" | "bundleRefusal">;
-  /** Why the state must not be used; undefined if it may. */
-  fault(): string | undefined;
-  /** Why the program does not fit the state, which is sound itself; undefined if it fits. */
-  misfit(): string | undefined;
-  resync(): Resync;
-  platform(): ProgramView["platform"];
-  seesDifference(): boolean;
-  readonly phases: StartPhases;
-  /** Aborted when the replica stops. */
-  readonly signal: AbortSignal;
-}
-
 /** Stores or sends the contents of a backup. `info.bytes` is their length. */
 export type BackupSink<Result> = (info: SnapshotInfo, pieces: AsyncIterable<Uint8Array>) => Promise<Result>;
 
 export class Operations {
   readonly machine: Machine;
-  readonly parts: ReplicaParts;
   readonly calls: CallMonitor;
   readonly admin: RemoteAdmin;
-  readonly #options: OperationsOptions;
 
-  constructor(options: OperationsOptions) {
-    this.#options = options;
-    this.machine = options.machine;
-    this.parts = options.parts;
-    this.calls = new CallMonitor(options.parts.runtime);
+  constructor(
+    private readonly context: ProgramContext & { readonly node: RaftNode<void> },
+    readonly parts: ReplicaParts,
+    private readonly guards: ProgramGuards,
+    private readonly snapshots: PinnedSnapshots,
+  ) {
+    this.machine = context.machine;
+    this.calls = new CallMonitor(context.runtime);
     this.admin = new RemoteAdmin(
-      options.node,
-      () => this.#programView(),
-      (from, after) => options.resync().begin(from, after),
+      context.node,
+      () => ({ applied: this.appliedIndex, program: this.#programView() }),
+      (from, after) => guards.resync.begin(from, after),
     );
+  }
+
+  get standing(): Standing {
+    return this.context.standing();
+  }
+
+  /** The machine has applied the log up to here. */
+  get appliedIndex(): number {
+    return this.context.queue.appliedIndex(this.context.node.status.applied);
+  }
+
+  /** By kind, the number of notices since the start. */
+  get noticeCounts(): ReadonlyMap<string, number> {
+    return this.context.notices.counts;
   }
 
   /** The digest of the bundle that this member runs. */
   get activeBundle(): string | undefined {
-    return this.#options.bundle().activeBundle;
+    return this.context.interpreter.versions.bundle;
   }
 
   get hasStopped(): boolean {
-    return this.#options.signal.aborted;
+    return this.context.signal.aborted;
   }
 
   /** Whether this member knows of members that differ. No version is activated then. */
   get seesDifference(): boolean {
-    return this.#options.seesDifference();
+    return this.guards.seesDifference;
   }
 
   /** @returns why the replica is not ready; undefined if it is */
   checkReadiness(): string | undefined {
-    const { fault, node, misfit, phases, version } = this.#options;
+    const { isReady, name, reason } = this.standing;
     if (this.hasStopped) return "the replica has stopped";
-    return fault() ?? misfit() ?? checkReadiness(node, phases.hasReached("caught up") && version() > 0);
+    // The node can say what a start waits for. Its limit on the lag would make all members of an overloaded cluster unready.
+    if (isReady || name === "starting") return checkReadiness(this.context.node, isReady, Number.POSITIVE_INFINITY);
+    return reason;
   }
 
   /**
@@ -91,7 +90,10 @@ export class Operations {
    * @param options `timeout` limits only the wait for a leader
    */
   async backup<Result>(sink: BackupSink<Result>, options: CallOptions = {}): Promise<Result> {
-    const { node, snapshots } = this.#options;
+    const {
+      context: { node },
+      snapshots,
+    } = this;
     await this.#awaitCurrent(options);
     const info = await node.snapshot();
     const label = encodeLabel(backupOwnerOf(this.machine));
@@ -113,7 +115,7 @@ export class Operations {
    * @throws {RaftError}
    */
   async resync(from: NodeId, timeout: number): Promise<ResyncOrder> {
-    const { id, leader } = this.#options.node.status;
+    const { id, leader } = this.context.node.status;
     const member = leader || id;
     const after = (await this.admin.send(member, { kind: "view" }, timeout)).program?.resync?.number;
     if (after === undefined)
@@ -124,21 +126,24 @@ export class Operations {
   }
 
   #programView(): ProgramView {
-    const { fault, misfit, snapshots } = this.#options;
+    const { context, guards, snapshots, standing } = this;
     const { previous, version } = this.machine;
     const { activation } = this.parts.record.facts;
     const later = snapshots.indexes.filter((index) => activation?.version === version && index >= activation.index);
     const use = later.length < KEPT_SNAPSHOTS ? "needed" : "unneeded";
     return {
       version,
-      activeVersion: this.#options.version(),
+      activeVersion: context.interpreter.versions.version,
       bundle: this.machine.bundle,
-      ...this.#options.bundle(),
+      activeBundle: this.activeBundle,
+      bundleRefusal: guards.bundles?.refusal,
       previous: previous === undefined ? "none" : use,
-      fault: fault() ?? misfit(),
-      resync: this.#options.resync().order,
+      standing: standing.name,
+      // The other fields of the view tell these two.
+      fault: standing.reason === CATCHING_UP || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
+      resync: guards.resync.order,
       unreadyReason: this.checkReadiness(),
-      platform: this.#options.platform(),
+      platform: platformOf(context),
       seesDifference: this.seesDifference,
     };
   }
@@ -148,7 +153,7 @@ export class Operations {
     { bytes, index }: SnapshotInfo,
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array> {
-    const { snapshots } = this.#options;
+    const { snapshots } = this;
     yield label;
     for (let at = 0; at < bytes; at += PIECE_BYTES) {
       const piece = new Uint8Array(Math.min(PIECE_BYTES, bytes - at));
@@ -160,15 +165,16 @@ export class Operations {
   }
 
   async #awaitCurrent({ signal, timeout = this.parts.timeout ?? DEFAULT_TIMEOUT }: CallOptions): Promise<void> {
-    const { node, version } = this.#options;
+    const { interpreter, node } = this.context;
     const { runtime } = this.parts;
     const deadline = runtime.now() + timeout;
     for (let attempt = this.#sync(); ; ) {
-      const pause = sleep(runtime, RETRY_MS, this.#options.signal);
+      const pause = sleep(runtime, RETRY_MS, this.context.signal);
       const isCurrent = await Promise.race([attempt, pause]);
       this.#expectWanted(signal);
-      if (node.isCorrupt || this.#options.fault() !== undefined) throw new CorruptError();
-      if (isCurrent === true && version() > 0) return;
+      if (node.isCorrupt || (this.guards.previous.fault ?? this.guards.resync.fault) !== undefined)
+        throw new CorruptError();
+      if (isCurrent === true && interpreter.versions.version > 0) return;
       if (runtime.now() >= deadline) {
         const reason = `no leader has confirmed within ${Math.round(timeout)} ms that this member is up to date`;
         throw new NotAppliedError(`${reason}: a backup needs a majority of the members`);
@@ -184,6 +190,6 @@ export class Operations {
   }
 
   #sync(): Promise<boolean> {
-    return succeeds(this.#options.phases.syncAndCheck());
+    return succeeds(this.context.phases.syncAndCheck());
   }
 }

@@ -13,6 +13,7 @@ import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-n
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { MemberPlatform } from "../cluster/platforms.js";
+import type { StandingName } from "../standing.js";
 
 export interface ProgramView {
   /** The version of the machine in this member's program, and the active one as far as it knows. */
@@ -24,7 +25,7 @@ export interface ProgramView {
   readonly bundleRefusal?: string | undefined;
   /** Whether the program has `previous`, and whether this member's log or snapshots may need it. */
   readonly previous: "none" | "needed" | "unneeded";
-  /** Why this member serves no calls. */
+  /** The reason for its standing. */
   readonly fault?: string | undefined;
   /** Releases before 0.6.0 leave out the following. */
   readonly platform?: MemberPlatform | undefined;
@@ -32,6 +33,8 @@ export interface ProgramView {
   readonly unreadyReason?: string | undefined;
   /** Whether it knows of members that differ in an outcome or in their states. */
   readonly seesDifference?: boolean;
+  /** Releases before 0.7.0 leave out the following. */
+  readonly standing?: StandingName;
 }
 
 /** A member's own view. */
@@ -69,7 +72,7 @@ class RemoteError extends RaftError {
 export class RemoteAdmin {
   constructor(
     private readonly node: RaftNode<void>,
-    private readonly program: () => ProgramView,
+    private readonly replicaView: () => Pick<MemberView, "applied" | "program">,
     private readonly resync: (from: NodeId, after: number) => Promise<void>,
   ) {}
 
@@ -115,8 +118,9 @@ export class RemoteAdmin {
         if (order.term !== node.term || !node.isLeader) throw new NotLeaderError(node.status.leader);
         if (order.to !== node.status.id) await node.transfer(order.to);
       } else if (order.kind !== "view") throw new TypeError("the order is of a later release");
-      const program = this.program();
-      return { view: { ...node.report(), diskDamaged: node.health.isDamaged, corrupt: node.isCorrupt, program } };
+      return {
+        view: { ...node.report(), diskDamaged: node.health.isDamaged, corrupt: node.isCorrupt, ...this.replicaView() },
+      };
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       return { failure: { name: error.name, message: error.message, definite: error.definite } };

@@ -99,7 +99,7 @@ export class StartSteps implements StartHooks {
     });
     events.on("members", check, []);
     // The next member that joins must learn this address.
-    const advertised = leadership.next(0).then(() => lifecycle.advertise());
+    const advertised = leadership.next().then(() => lifecycle.advertise());
     await Promise.race([advertised, joined]).finally(() => events.off("members", check));
     await this.options.lone.finish();
   }

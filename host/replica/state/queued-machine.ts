@@ -67,6 +67,10 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Tasks, and batches of entries. */
   #queue: (Task | QueuedEntry[])[] = [];
   #queuedBytes = 0;
+  /** The last index before the entries that are queued. */
+  #queuedAfter = 0;
+  /** See {@link pausedMs}. */
+  #pauses = { ms: 0, since: undefined as number | undefined };
   #endBacklog: (() => void) | undefined;
   #working: Promise<void> | undefined;
   #endWork = () => {};
@@ -90,6 +94,19 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Whether a stream has begun to read. It ends without the queue, so a task may wait for that. */
   get isReading(): boolean {
     return this.#readers.size > 0;
+  }
+
+  /** The ms so far in which entries had to wait for a snapshot, a comparison, a rehearsal or the like. */
+  get pausedMs(): number {
+    const { ms, since } = this.#pauses;
+    return since === undefined ? ms : ms + this.#options.now() - since;
+  }
+
+  /** The index up to which the machine has really applied the log. The node counts an entry as soon as it is queued here. */
+  appliedIndex(passedIndex: number): number {
+    const { completedIndex } = this.#options.interpreter;
+    if (this.isSealed) return Math.min(passedIndex, completedIndex);
+    return this.#queuedBytes === 0 ? passedIndex : Math.min(passedIndex, Math.max(this.#queuedAfter, completedIndex));
   }
 
   get isSealed(): boolean {
@@ -120,6 +137,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     if (isTraced) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
     else if (Array.isArray(last) && last.length < MAX_BATCH) last.push(entry);
     else this.#push([entry]);
+    if (this.#queuedBytes === 0) this.#queuedAfter = index - 1;
     this.#queuedBytes += bytes.length + BYTES_PER_ENTRY;
     if (this.#queuedBytes <= MAX_QUEUED_BYTES) return;
     this.backlog ??= new Promise((resolve) => {
@@ -145,7 +163,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   /** Like {@link run}, for a task that is asynchronous with any machine. Resolves as {@link drained} does. */
   exclusively(task: () => Promise<void>): Promise<void> {
-    this.#push(task);
+    this.#pushPause(task);
     return this.drained();
   }
 
@@ -222,7 +240,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   /** Reads the state as of the call. Later work waits until `read` resumes it. */
   #stream(read: (resume: () => void) => AsyncIterable<Uint8Array> | Uint8Array[]): AsyncIterableIterator<Uint8Array> {
     const [dequeued, pause] = [deferred(), deferred()];
-    this.#push(() => {
+    this.#pushPause(() => {
       if (this.#streams.has(close)) this.#readers.add(close);
       dequeued.resolve();
       return pause.promise;
@@ -272,7 +290,7 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     this.abandonRestoration();
     const pipe = new BytePipe();
     this.#restoration = pipe;
-    this.#push(() => this.#restore(pipe));
+    this.#pushPause(() => this.#restore(pipe));
     return {
       write: (piece) => pipe.write(piece),
       ready: () => pipe.ready(),
@@ -317,6 +335,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     } finally {
       pipe.discard();
     }
+  }
+
+  #pushPause(task: () => Promise<void>): void {
+    this.#push(async () => {
+      this.#pauses.since = this.#options.now();
+      await task();
+      this.#pauses = { ms: this.pausedMs, since: undefined };
+    });
   }
 
   #push(work: Task | QueuedEntry[]): void {

@@ -26,7 +26,7 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
   const { node, operations } = replica;
   const { disk, storage, transport } = operations.parts;
   const metrics = new Metrics({
-    status: () => node.status,
+    status: () => ({ ...node.status, applied: operations.appliedIndex }),
     health: () => node.health,
     report: () => node.report(),
     transport: () => (transport instanceof TcpTransport || transport instanceof UdpTransport ? transport.stats : {}),

@@ -13,6 +13,7 @@ function queueOfThreePieces(): QueuedMachine {
     interpreter,
     store: { snapshot },
     slicer,
+    now: () => 0,
     onFailure: ignore,
     onReadError: ignore,
   } as never);

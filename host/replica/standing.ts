@@ -1,0 +1,61 @@
+/**
+ * A member's standing says what it may do now. Readiness, the leader's work, state transfers, `status` and the metrics all read this table.
+ * guards.ts collects the reasons.
+ */
+
+/**
+ *   wrong      its state must not be used
+ *   copying    it replaces its state by a peer's
+ *   stalled    a handler does not finish
+ *   starting   it has not caught up since its start
+ *   misfit     its code lacks a column, a command or a bundle
+ *   behind     it applies the log seconds later than a majority does
+ *
+ * The first that applies counts. A later one makes a better leader.
+ */
+export const STANDINGS = ["wrong", "copying", "stalled", "starting", "misfit", "behind", "sound"] as const;
+export type StandingName = (typeof STANDINGS)[number];
+
+export interface Rights {
+  /** Its node may still have a reason not to be ready, such as no leader or a hanging disk. */
+  readonly isReady: boolean;
+  /** Whether it does the work of a leader while it has that role: commands, timers, activations and `whileLeader`. */
+  readonly leads: boolean;
+  /** As the leader, it hands over to a voter with this standing, or a better one. */
+  readonly handsOverTo: StandingName | undefined;
+  /** Its response to a peer that asks for its state. */
+  readonly sendsState: "now" | "later" | "never";
+}
+
+// biome-ignore format: a table
+export const RIGHTS: Readonly<Record<StandingName, Rights>> = {
+  wrong:    { isReady: false, leads: false, handsOverTo: "stalled", sendsState: "never" },
+  copying:  { isReady: false, leads: false, handsOverTo: "stalled", sendsState: "never" },
+  stalled:  { isReady: false, leads: true,  handsOverTo: "sound",   sendsState: "later" },
+  starting: { isReady: false, leads: true,  handsOverTo: undefined, sendsState: "now" },
+  misfit:   { isReady: false, leads: true,  handsOverTo: undefined, sendsState: "now" },
+  behind:   { isReady: false, leads: true,  handsOverTo: "sound",   sendsState: "now" },
+  sound:    { isReady: true,  leads: true,  handsOverTo: undefined, sendsState: "now" },
+};
+
+export interface Standing extends Rights {
+  readonly name: StandingName;
+  /** For the operator; undefined if the member is sound. */
+  readonly reason: string | undefined;
+  /** Behind a stalled command, further ones would only fill the log: no member may get past it. */
+  readonly appendsCommands: boolean;
+}
+
+/** For each standing, why it applies; undefined if it does not. */
+export type Reasons = Readonly<Record<Exclude<StandingName, "sound">, string | undefined>>;
+
+const SOUND: Standing = { name: "sound", reason: undefined, appendsCommands: true, ...RIGHTS.sound };
+
+export function standingOf(reasons: Reasons, isCommandStalled: boolean): Standing {
+  for (const name of STANDINGS) {
+    const reason = name === "sound" ? undefined : reasons[name];
+    if (reason !== undefined)
+      return { name, reason, appendsCommands: RIGHTS[name].leads && !isCommandStalled, ...RIGHTS[name] };
+  }
+  return SOUND;
+}
