@@ -24,6 +24,7 @@ import type { KeySettings } from "./state/deduplication.js";
 import type { StateObserver } from "./state/interpreter.js";
 import type { OutcomeFile } from "./state/outcome-file.js";
 import type { ResponseFiles } from "./state/response-files.js";
+import type { Watchdog } from "./state/stall-monitor.js";
 import type { ExpectedSchemas } from "./upgrades/expected-schemas.js";
 
 export const DEFAULT_TIMEOUT = 30_000;
@@ -81,6 +82,8 @@ export interface ReplicaSettings {
    * hot reload leaves one behind. After a crash, it replays the log even if the code was edited. Default false.
    */
   readonly development?: boolean | undefined;
+  /** The ms after which a handler that has not finished is named, and counts as stalled. Default 10,000. */
+  readonly stallTimeout?: number | undefined;
   /** With `join`: the id of a dead member whose place this one takes. It may have the same address. Later starts ignore it. */
   readonly replaces?: NodeId | undefined;
   /** Ends the wait for the data directory, or for a cluster to join. */
@@ -117,6 +120,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly restore?: (() => BackupContents) | undefined;
   /** Undefined where there are no files. */
   readonly writeBackup?: BackupWriter | undefined;
+  /** Undefined where there are no threads. */
+  readonly watchdog?: Watchdog | undefined;
   readonly timers: Timers;
   readonly runtime: MemberRuntime;
   /** Has the listeners that must miss nothing. */

@@ -32,6 +32,7 @@ import { checkLeaderStore, checkRecoveredStore, recordCopiedStore } from "./clus
 import type { ProgramContext } from "./context.js";
 import { saveState } from "./divergence/clean-stop.js";
 import { Events, type LeaderEvent, type Listener, type ReplicaEvents } from "./events.js";
+import { watchInitial } from "./faulty-code/stuck-handlers.js";
 import { ProgramGuards } from "./guards.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
@@ -65,13 +66,15 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
   try {
     const bundles = await noteBundle(machine, parts);
     await restoreIfNew(parts, machine);
-    store = await machine.openStore({
+    const environment: Parameters<Machine["openStore"]>[0] = {
       id,
       slicer,
       directory: async () => parts.directory?.(),
       hasLog: parts.record.hasRun,
       notice: (notice) => parts.events?.notice(notice),
-    });
+    };
+    const open = () => machine.openStore(environment);
+    store = await (machine.isDurable === true ? open() : watchInitial(machine, parts, open, false));
     const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
     await checkRecoveredStore(parts.record, storedIndex);
     return new RunningReplica(machine, parts, { bundles, store, storedIndex }, slicer);
@@ -126,10 +129,14 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const { fail, signal } = this.#shutdown;
     const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
 
-    const stalls = new StallMonitor(runtime, {
-      stalled: (handler) => this.#guards.stuck.stalled(handler),
-      finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
-    });
+    const stalls = new StallMonitor(
+      runtime,
+      {
+        stalled: (handler) => this.#guards.stuck.stalled(handler),
+        finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
+      },
+      parts,
+    );
     const interpreter = this.#createInterpreter(machine, loaded, stalls);
     const queue = this.#createQueue(interpreter, store, slicer);
     const joins = parts.join !== undefined;
@@ -174,6 +181,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       electionTimeout,
       maxPending,
       phases,
+      stalls,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
       onThrow: (error) => this.#guards.missingNames.callFailed(error),

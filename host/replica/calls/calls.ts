@@ -3,6 +3,7 @@
 import type { Machine } from "../../machine/machine.js";
 import type { KeySettings } from "../state/deduplication.js";
 import type { CallListeners } from "../state/interpreter.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import { CommandEncoder, type RemoteOptions } from "./commands.js";
 import type { DeliveryOption } from "./delivery.js";
 import { HandlerMonitor, type HandlerMonitorOptions } from "./handler-monitor.js";
@@ -24,6 +25,7 @@ export interface CallsOptions
   readonly monitor: {
     wrap<Options>(kind: "command" | "query", name: string, call: CallFunction<Options>): CallFunction<Options>;
   };
+  readonly stalls: StallMonitor;
   readonly maxPending: number;
   readonly timeout: number;
   readonly electionTimeout: number;
@@ -62,7 +64,7 @@ export class Calls implements CallListeners {
       handlers,
       hasPrevious: interpreter.versions.all.length > 1,
     });
-    const validation = new Validation({ machine, limits, handlers });
+    const validation = new Validation({ machine, limits, handlers, stalls: options.stalls });
     this.#options = options;
     this.submitter = submitter;
     this.#queryRunner = queryRunner;

@@ -296,7 +296,7 @@ export class QueryRunner {
 
   /** Only the time until the handler returns blocks the member. */
   #runDurably(pending: Pending, { isolation }: Durability, begun: number): MaybePromise<void> {
-    const { handlers, interpreter, runtime } = this.#options;
+    const { handlers, runtime } = this.#options;
     const finish = (outcome: Outcome) => {
       this.#spent += runtime.now() - begun;
       this.#settle(pending, outcome);
@@ -305,7 +305,7 @@ export class QueryRunner {
     const fail = (error: unknown) => finish(this.#threw(pending, error));
     const run = () => {
       try {
-        return interpreter.versions.watch({ kind: "query", name: pending.name }, this.#call(pending));
+        return this.#call(pending);
       } finally {
         handlers.took("query", pending.name, runtime.now() - begun);
       }
@@ -320,7 +320,11 @@ export class QueryRunner {
 
   #call({ caller, input, name }: Pending): unknown {
     const { interpreter, store } = this.#options;
-    return callQuery(interpreter.versions.machine, name, store.state, decodeData(input), caller && decodeData(caller));
+    const { versions } = interpreter;
+    const bundle = versions.runningBundle;
+    return versions.run({ kind: "query", name, bundle }, () =>
+      callQuery(versions.machine, name, store.state, decodeData(input), caller && decodeData(caller)),
+    );
   }
 
   #threw({ input, name }: Pending, error: unknown): Outcome {

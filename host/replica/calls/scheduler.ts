@@ -10,7 +10,7 @@ import { TimeSlicer } from "../../base/time-slicer.js";
 import { encodeData } from "../../machine/codec.js";
 import { dueTime } from "../../machine/due.js";
 import { type Footprint, footprintOf } from "../../machine/footprint.js";
-import { isPromise, type StateStore } from "../../machine/machine.js";
+import { isPromise, type MaybePromise, type StateStore } from "../../machine/machine.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { RaftError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
@@ -161,14 +161,11 @@ export class Scheduler {
 
   /** Reads a timer after all entries that the node has passed on. */
   async #read(name: string): Promise<number | undefined> {
-    const { counts, handlers, interpreter, notices, queue, runtime, store } = this.#options;
+    const { counts, handlers, notices, queue, runtime, store } = this.#options;
     const read = () => {
       const begun = runtime.now();
       try {
-        return interpreter.versions.watch(
-          { kind: "due", name },
-          dueTime(interpreter.versions.machine, name, store.state),
-        );
+        return this.#dueTime(name, store.state);
       } finally {
         handlers.took("due", name, runtime.now() - begun);
       }
@@ -192,6 +189,12 @@ export class Scheduler {
     });
     await queue.drained();
     return this.#times.get(name);
+  }
+
+  #dueTime(name: string, state: unknown): MaybePromise<number | undefined> {
+    const { versions } = this.#options.interpreter;
+    const bundle = versions.runningBundle;
+    return versions.run({ kind: "due", name, bundle }, () => dueTime(versions.machine, name, state));
   }
 
   /** @returns false if the leader cannot append at present */
@@ -236,8 +239,8 @@ export class Scheduler {
 
   /** @returns undefined if the timer fails, which the next reading reports */
   async #footprint(name: string): Promise<Footprint | undefined> {
-    const { interpreter, queue, runtime, store } = this.#options;
-    const read = (state: unknown) => dueTime(interpreter.versions.machine, name, state);
+    const { queue, runtime, store } = this.#options;
+    const read = (state: unknown) => this.#dueTime(name, state);
     const slicer = runtime.turns ?? new TimeSlicer((task) => runtime.nextTurn(task));
     let footprint: Footprint | undefined;
     await queue.exclusively(async () => {

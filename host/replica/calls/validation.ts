@@ -3,6 +3,7 @@
 import { checkData, copyData, encodeData } from "../../machine/codec.js";
 import { SchemaError, validateCaller, validateInput } from "../../machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../machine/machine.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import type { CommandOptions } from "./command-options.js";
 import type { HandlerMonitor } from "./handler-monitor.js";
 import { type CallerOption, type CallLimits, markSlowCheck, NotAppliedError } from "./limits.js";
@@ -25,6 +26,7 @@ export interface ValidationOptions {
   readonly machine: Machine;
   readonly limits: CallLimits;
   readonly handlers: HandlerMonitor;
+  readonly stalls: StallMonitor;
 }
 
 export class Validation {
@@ -38,10 +40,11 @@ export class Validation {
     name: string,
     next: CheckedCall<Options>,
   ): CallFunction<Options & CallerOption> {
-    const { handlers, limits, machine } = this.options;
+    const { handlers, limits, machine, stalls } = this.options;
     if (machine.inputs === undefined && machine.caller === undefined)
       return (given, options) => next(given, options, given);
     const subject = `${kind} "${name}"`;
+    const schema = { kind: "schema", name } as const;
     const onBug = handlers.schemaFailed.bind(handlers);
     const fail = (error: unknown) => {
       if (!(error instanceof SchemaError)) return Promise.reject(error);
@@ -76,9 +79,14 @@ export class Validation {
     return (given, all) => {
       try {
         const begun = handlers.now();
-        const caller = encodeCaller(validateCaller(machine, all?.caller, onBug), subject);
+        const caller =
+          machine.caller &&
+          encodeCaller(
+            stalls.run(schema, () => validateCaller(machine, all?.caller, onBug), false),
+            subject,
+          );
         const options = machine.caller === undefined ? all : withoutCaller(all);
-        const input = validateInput(machine, name, given, onBug);
+        const input = stalls.run(schema, () => validateInput(machine, name, given, onBug), false);
         handlers.took("schema", name, handlers.now() - begun);
         const earlier = kind === "command" ? this.#earlier : undefined;
         if (earlier === undefined && !isPromise(input) && !isPromise(caller))

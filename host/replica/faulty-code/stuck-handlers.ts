@@ -3,10 +3,9 @@
 import { sleep } from "../../base/runtime.js";
 import { shellWord } from "../../base/text.js";
 import type { Machine } from "../../machine/machine.js";
-import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import type { ProgramContext } from "../context.js";
-import type { Events } from "../events.js";
-import { describeStall, type Handler, nameHandler, type StallListener, StallMonitor } from "../state/stall-monitor.js";
+import type { ReplicaParts } from "../parts.js";
+import { type Handler, nameHandler, type StallListener, StallMonitor } from "../state/stall-monitor.js";
 import type { ProgressFile } from "./progress-file.js";
 
 const CAUSE = "It may wait for itself, as when it uses an ORM's outer object inside a transaction";
@@ -15,15 +14,24 @@ export function skipHint(index: number, { directory }: ProgressFile): string {
   return `To let it fail instead, stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
 }
 
-/** For the run of `initial` in a scratch database, which comes before there is a replica. */
-export function watchInitial<Result>({ version }: Machine, events: Events, running: Promise<Result>): Promise<Result> {
+/** For the runs of `initial` that come before there is a replica: in a scratch database, or for the placeholder of a state in memory. */
+export async function watchInitial<Result>(
+  { version }: Machine,
+  { events, runtime, ...settings }: Pick<ReplicaParts, "events" | "runtime" | "stallTimeout" | "watchdog">,
+  run: () => Result,
+  isAwaited = true,
+): Promise<Awaited<Result>> {
   const stalled = (handler: Handler) =>
-    events.notice({
+    events?.notice({
       kind: "handler-stalled",
-      message: `${describeStall(handler)}, and the start waits for it. ${CAUSE}`,
+      message: `${stalls.describe(handler)}, and the start waits for it. ${CAUSE}`,
     });
-  const stalls = new StallMonitor(PROCESS_RUNTIME, { stalled });
-  return stalls.watch({ kind: "initial", version }, running).finally(() => stalls.close());
+  const stalls: StallMonitor = new StallMonitor(runtime, { stalled }, settings);
+  try {
+    return await stalls.run({ kind: "initial", version }, run, isAwaited);
+  } finally {
+    stalls.close();
+  }
 }
 
 export class StuckHandlers implements StallListener {
@@ -39,7 +47,7 @@ export class StuckHandlers implements StallListener {
   /** Why this member is not ready; undefined if no handler is stalled. */
   get fault(): string | undefined {
     const { stalled } = this.stalls;
-    return stalled && `on member ${this.context.id}, ${describeStall(stalled)}`;
+    return stalled && `on member ${this.context.id}, ${this.stalls.describe(stalled)}`;
   }
 
   /** From now on, the machine's queue does not wait for a handler that is stalled. */

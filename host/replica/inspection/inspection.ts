@@ -125,7 +125,11 @@ export async function rehearse(
   });
   // This comes after the replays, because a program may keep the first connection that `initial` gets.
   const schemas = await limitStalls(onStall, (stalls) =>
-    stalls.watch({ kind: "initial", version: machine.version }, ExpectedSchemas.read(machine, directory, "all")),
+    stalls.run(
+      { kind: "initial", version: machine.version },
+      () => ExpectedSchemas.read(machine, directory, "all"),
+      true,
+    ),
   ).catch((error: unknown) => {
     found.failure ??= reasonOf(error);
     return new ExpectedSchemas(machine);

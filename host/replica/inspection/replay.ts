@@ -134,7 +134,9 @@ export class Replay {
     const { queries } = machine;
     if (handlerOf(queries, name) === undefined)
       throw new TypeError(`the machine has no query "${name}": there are ${Object.keys(queries).join(", ")}`);
-    return this.#interpreter.versions.watch({ kind: "query", name }, callQuery(machine, name, this.store.state, input));
+    return this.#interpreter.versions.run({ kind: "query", name }, () =>
+      callQuery(machine, name, this.store.state, input),
+    );
   }
 
   /** The contents of a backup of the present state. A restore replaces its members. */

@@ -1,6 +1,6 @@
 /** An inspection reports a handler that does not finish. It has no operator who could stop it, so it also has to give up. */
 
-import { describeStall, type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
+import { type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
 
 /** The ms for which a stalled handler is awaited, if something may still wake it. A migration may take any time. */
 const MAX_STALL_MS = 50_000;
@@ -25,11 +25,11 @@ export async function limitStalls<Result>(
     if (handler !== undefined) fail(new Error(`${nameHandler(handler)} ${reason}: ${hintFor(handler)}`));
   };
   const onIdle = () => giveUp("never finishes, because nothing can settle its promise");
-  const stalls = new StallMonitor(
+  const stalls: StallMonitor = new StallMonitor(
     { after, now: () => performance.now() },
     {
       stalled(handler) {
-        tell(describeStall(handler));
+        tell(stalls.describe(handler));
         if (handler.kind !== "migrate") cancel = after(MAX_STALL_MS, () => giveUp("has not finished within a minute"));
       },
       finished: () => cancel(),

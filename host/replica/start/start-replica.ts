@@ -11,6 +11,7 @@ import { StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
+import { openWatchdog } from "../faulty-code/watchdog.js";
 import { type BackupContents, backupOwnerOf, type ReplicaData } from "../parts.js";
 import { openDataDirectory } from "./data-directory.js";
 import { prepareBundle } from "./kept-bundles.js";
@@ -35,7 +36,15 @@ export function startReplica<State, C, Q, Caller = unknown>(
   machine: Machine<State, C, Q, Caller>,
   options: ReplicaOptions<PemInput> = {},
 ): Promise<Replica<Machine<State, C, Q, Caller>>> {
-  const platform = { openData, connect: connectOverTcp, writeBackup, prepareRestore, prepareBundle, startIn };
+  const platform = {
+    openData,
+    connect: connectOverTcp,
+    writeBackup,
+    prepareRestore,
+    prepareBundle,
+    startIn,
+    openWatchdog,
+  };
   return startOn(platform, machine as Machine, options) as Promise<never>;
 }
 

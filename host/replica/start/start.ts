@@ -30,6 +30,7 @@ import {
 import { openReplica } from "../replica.js";
 import type { OpenBundles } from "../state/bundles.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
+import { STALL_MS } from "../state/stall-monitor.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
 
@@ -91,6 +92,7 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   /** Checks a bundle, before anything is written. */
   prepareBundle?(directory: string, machine: Machine): Promise<OpenBundles>;
+  openWatchdog?(limitMs: number): ReplicaParts["watchdog"];
   connect(request: ConnectionRequest): Promise<Connection>;
 }
 
@@ -104,6 +106,7 @@ const SETTINGS = Object.keys({
   capacity: 0,
   snapshot: 0,
   compare: 0,
+  stallTimeout: 0,
   signal: 0,
   core: 0,
   observer: 0,
@@ -147,13 +150,16 @@ async function assemble(
   members: Member[],
   options: ReplicaOptions<PemInput>,
 ): Promise<Replica> {
-  const { data, id = 1, onNotice } = options;
+  const { data, id = 1, onNotice, stallTimeout = STALL_MS } = options;
   const events = new Events();
   if (onNotice !== undefined) events.on("notice", onNotice);
   const restore = restoreOf(platform, program, options);
   const openBundles = await bundleOf(platform, program, options);
   const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
+  const watchdog = platform.openWatchdog?.(stallTimeout);
+  const watching = { events, runtime: PROCESS_RUNTIME, stallTimeout, watchdog };
   const release = (error: unknown): never => {
+    watchdog?.close();
     parts.release?.();
     throw error;
   };
@@ -161,8 +167,8 @@ async function assemble(
   const directory = async () => parts.directory?.();
   const mayFound = !parts.record.facts.hasLog && restore === undefined && options.join === undefined;
   if (bundles !== undefined && mayFound)
-    await watchInitial(machine, events, tryInitial(machine, directory)).catch(release);
-  const schemas = await watchInitial(machine, events, ExpectedSchemas.read(machine, directory));
+    await watchInitial(machine, watching, () => tryInitial(machine, directory)).catch(release);
+  const schemas = await watchInitial(machine, watching, () => ExpectedSchemas.read(machine, directory));
   const request = { machine, id, members, options, record: parts.record, events };
   const connect = async () => connectInProcess(request) ?? platform.connect(request);
   const connection = await connect().catch(release);
@@ -177,7 +183,9 @@ async function assemble(
     schemas,
     restore,
     writeBackup: platform.writeBackup,
+    watchdog,
     release() {
+      watchdog?.close();
       connection.stopMonitors?.();
       parts.release?.();
     },
@@ -270,6 +278,7 @@ function checkOptions(options: ReplicaOptions<PemInput>): void {
     if (options[name] !== undefined) expectObject(name, options[name]);
   if (options.network !== undefined) expectObject("network", options.network, ["attach", "carry"]);
   if (maxPending !== undefined) expectWhole("maxPending", maxPending, 1, Number.MAX_SAFE_INTEGER);
+  if (options.stallTimeout !== undefined) expectWhole("stallTimeout", options.stallTimeout, 100, 2 ** 31 - 1);
   if (options.lockTimeout !== undefined) expectWhole("lockTimeout", options.lockTimeout, 0, Number.MAX_SAFE_INTEGER);
   if (options.development !== undefined && typeof options.development !== "boolean")
     throw new TypeError(`development is ${kindOf(options.development)}: give true or false`);

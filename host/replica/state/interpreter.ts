@@ -313,6 +313,11 @@ export class Interpreter {
     } else throw new Error(`the log has an entry of kind ${entry.kind}: upgrade metalraft on this member`);
   }
 
+  /** Whether this member has finished a command, in any run. Its caller may have the result. */
+  hasOutcome(entry: Pick<Entry, "seedLow">, index: number): boolean {
+    return !this.journal.isBorrowed(index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED;
+  }
+
   responsesOf(session: number): ReadonlyMap<number, Uint8Array | null> | undefined {
     return this.#sessions.responsesOf(session);
   }
@@ -581,8 +586,10 @@ export class Interpreter {
       }
     };
     this.changedAt = index;
-    if (durability === undefined) return this.#complete(entry, index, keep, executeInMemory(name, run));
-    const watched = () => this.versions.watch({ kind: "command", name, index }, run());
+    const seed = this.hasOutcome(entry, index) ? undefined : entry.seedLow;
+    const command = { kind: "command", name, index, seed, bundle: this.versions.bundle } as const;
+    const watched = () => this.versions.run(command, run);
+    if (durability === undefined) return this.#complete(entry, index, keep, executeInMemory(name, watched));
     return this.#runDurably(entry, index, keep, watched, durability, beforeCommit);
   }
 

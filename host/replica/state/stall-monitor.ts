@@ -1,32 +1,60 @@
 /**
- * Notices an asynchronous handler that does not finish. All other work on the state waits for it.
+ * Notices a handler that does not finish. All other work on the state waits for it. A timer finds an asynchronous handler that waits, and the
+ * watchdog (faulty-code/watchdog.ts) finds one that blocks the thread.
  *
  * A handler is never interrupted. A caller that cannot wait any longer abandons it: its outcome is then dropped, so its transaction is never
  * committed, as in a crash. A rollback would be worse, because the handler's further statements would then each commit.
  */
 
+import { escapeControls } from "../../base/text.js";
 import { isPromise } from "../../machine/machine.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 
-/** A handler that has run for this many ms is stalled. */
+/** By default, a handler that has run for this many ms is stalled. */
 export const STALL_MS = 10_000;
 
 export type Handler =
-  | { readonly kind: "command"; readonly name: string; readonly index: number }
-  | { readonly kind: "query" | "due"; readonly name: string }
+  | {
+      readonly kind: "command";
+      readonly name: string;
+      readonly index: number;
+      /** The low word of its entry's seed; undefined if it has finished before, and must not be skipped. */
+      readonly seed: number | undefined;
+      readonly bundle: string | undefined;
+    }
+  | { readonly kind: "query" | "due" | "schema"; readonly name: string; readonly bundle?: string | undefined }
   | { readonly kind: "initial" | "migrate"; readonly version: number };
 
-export function nameHandler(handler: Handler): string {
-  if ("version" in handler) return `${handler.kind}() of version ${handler.version}`;
-  if (handler.kind === "command") return `command "${handler.name}" at index ${handler.index}`;
-  return handler.kind === "due" ? `due.${handler.name}` : `query "${handler.name}"`;
+/** In a text of the watchdog, these stand for the index and the seed of the running command. */
+export const INDEX = "\x01";
+export const SEED = "\x02";
+
+/** A replica's end of the watchdog. */
+export interface Watchdog {
+  /** @returns the number of the text */
+  register(text: string): number;
+  /** @param text is printed if nothing else is shown in time; 0 while no handler runs */
+  show(text: number, index: number, seed: number): void;
+  close(): void;
 }
 
-export function describeStall(handler: Handler): string {
-  return `${nameHandler(handler)} has not finished after ${STALL_MS / 1000} s`;
+/** @param index replaces that of a command */
+export function nameHandler(handler: Handler, index?: string): string {
+  if ("version" in handler) return `${handler.kind}() of version ${handler.version}`;
+  const name = escapeControls(handler.name);
+  if (handler.kind === "command") return `command "${name}" at index ${index ?? handler.index}`;
+  if (handler.kind === "schema") return `the schema of "${name}"`;
+  return handler.kind === "due" ? `due.${name}` : `query "${name}"`;
+}
+
+export interface StallSettings {
+  readonly stallTimeout?: number | undefined;
+  readonly watchdog?: Watchdog | undefined;
 }
 
 export interface StallListener {
+  /** The remedy for a handler that blocks the process, with {@link INDEX} and {@link SEED}. It must depend on nothing but the handler. */
+  advise?(handler: Handler): string;
   stalled(handler: Handler): void;
   /** A stalled handler has finished after all. */
   finished?(handler: Handler, ms: number): void;
@@ -43,22 +71,48 @@ export class StallMonitor {
   #run: Run | undefined;
   /** One timer serves all handlers that begin before it fires. */
   #cancelTimer: (() => void) | undefined;
+  readonly #limit: number;
+  readonly #watchdog: Watchdog | undefined;
+  /** By name, the handlers whose texts the watchdog has. */
+  readonly #texts = new Map<string, { readonly handler: Handler; readonly text: number }[]>();
 
   constructor(
     private readonly runtime: Pick<MemberRuntime, "after" | "now">,
     private readonly listener: StallListener,
-  ) {}
+    { stallTimeout = STALL_MS, watchdog }: StallSettings = {},
+  ) {
+    this.#limit = stallTimeout;
+    this.#watchdog = watchdog;
+  }
+
+  describe(handler: Handler): string {
+    return `${nameHandler(handler)} has not finished after ${this.#limit / 1000} s`;
+  }
 
   get stalled(): Handler | undefined {
     return this.#run?.state === "stalled" ? this.#run.handler : undefined;
   }
 
-  /** @returns what the caller must use in place of the handler's result */
-  watch<Result>(handler: Handler, result: Result): Result {
-    if (!isPromise(result)) return result;
+  /**
+   * Runs a handler.
+   * @param isAwaited whether the state waits for a promise that it returns
+   * @returns what the caller must use in place of the handler's result
+   */
+  run<Result>(handler: Handler, call: () => Result, isAwaited: boolean): Result {
+    this.#show(handler);
+    try {
+      const result = call();
+      return isAwaited && isPromise(result) ? this.#await(handler, result) : result;
+    } finally {
+      // An asynchronous handler may block the thread after an `await`.
+      this.#show(this.#run?.state === "running" ? this.#run.handler : undefined);
+    }
+  }
+
+  #await<Result>(handler: Handler, result: Result): Result {
     const run: Run = { handler, begun: this.runtime.now(), state: "running" };
     this.#run = run;
-    this.#cancelTimer ??= this.runtime.after(STALL_MS, () => this.#check());
+    this.#cancelTimer ??= this.runtime.after(this.#limit, () => this.#check());
     return new Promise((resolve, reject) => {
       Promise.resolve(result).then(
         (value) => this.#end(run) && resolve(value),
@@ -75,24 +129,61 @@ export class StallMonitor {
 
   close(): void {
     this.#cancelTimer?.();
+    this.#show(undefined);
   }
 
   /** @returns whether the outcome is still wanted */
   #end(run: Run): boolean {
-    if (this.#run === run) this.#run = undefined;
-    if (run.state === "stalled") this.listener.finished?.(run.handler, this.runtime.now() - run.begun);
-    return run.state !== "abandoned";
+    if (this.#run === run) {
+      this.#run = undefined;
+      this.#show(undefined);
+    }
+    if (run.state === "abandoned") return false;
+    const ms = this.runtime.now() - run.begun;
+    if (run.state === "stalled" || ms >= this.#limit) this.listener.finished?.(run.handler, ms);
+    return true;
   }
 
   #check(): void {
     const run = this.#run;
     this.#cancelTimer = undefined;
     if (run?.state !== "running") return;
-    const rest = Math.ceil(run.begun + STALL_MS - this.runtime.now());
+    const rest = Math.ceil(run.begun + this.#limit - this.runtime.now());
     if (rest > 0) this.#cancelTimer = this.runtime.after(rest, () => this.#check());
     else {
       run.state = "stalled";
+      this.#show(undefined);
       this.listener.stalled(run.handler);
     }
   }
+
+  #show(handler: Handler | undefined): void {
+    const watchdog = this.#watchdog;
+    if (watchdog === undefined) return;
+    if (handler?.kind === "command") watchdog.show(this.#textOf(handler, watchdog), handler.index, handler.seed ?? 0);
+    else watchdog.show(handler === undefined ? 0 : this.#textOf(handler, watchdog), 0, 0);
+  }
+
+  #textOf(handler: Handler, watchdog: Watchdog): number {
+    const name = "name" in handler ? handler.name : "";
+    const known = this.#texts.get(name) ?? [];
+    for (const each of known) if (hasSameText(each.handler, handler)) return each.text;
+    const advice = this.listener.advise?.(handler) ?? "If it does not finish, correct it, and kill this process";
+    const text = watchdog.register(
+      `metalraft: ${nameHandler(handler, INDEX)} has blocked this process for ${this.#limit / 1000} s.\n${advice}\n`,
+    );
+    this.#texts.set(name, [{ handler, text }, ...known]);
+    return text;
+  }
+}
+
+/** For two handlers of the same name. */
+function hasSameText(one: Handler, other: Handler): boolean {
+  if (one.kind !== other.kind) return false;
+  if ("version" in one || "version" in other) return nameHandler(one) === nameHandler(other);
+  return one.bundle === other.bundle && maySkip(one) === maySkip(other);
+}
+
+function maySkip(handler: Handler): boolean {
+  return handler.kind !== "command" || handler.seed !== undefined;
 }

@@ -146,6 +146,11 @@ export class Versions {
     return this.#bundle;
   }
 
+  /** The digest of the code that runs queries and timers. Until the log has named a bundle, that is the member's own. */
+  get runningBundle(): string | undefined {
+    return this.#bundle ?? this.#machine.bundle;
+  }
+
   get hasBundles(): boolean {
     return this.#bundles !== undefined;
   }
@@ -240,10 +245,10 @@ export class Versions {
     }
   }
 
-  /** See `StallMonitor.watch`. Only a durable machine's handlers may be asynchronous. */
-  watch<Result>(handler: Handler, result: Result): Result {
+  /** See `StallMonitor.run`. Only a durable machine's handlers may be asynchronous. */
+  run<Result>(handler: Handler, call: () => Result): Result {
     const { stalls } = this.#options;
-    return stalls === undefined || this.#store.durability === undefined ? result : stalls.watch(handler, result);
+    return stalls === undefined ? call() : stalls.run(handler, call, this.#store.durability !== undefined);
   }
 
   hasCommand(name: string): boolean {
@@ -286,7 +291,7 @@ export class Versions {
     this.hasPassedUnknownVersion ||= bundle !== activation.bundle;
     if (!changesState) return;
     if (before === 0)
-      return this.#change((state) => this.watch({ kind: "initial", version }, to.initial?.(state)) ?? state);
+      return this.#change((state) => this.run({ kind: "initial", version }, () => to.initial?.(state)) ?? state);
     return this.#migrate(from.version);
   }
 
@@ -397,7 +402,7 @@ export class Versions {
     };
     let migrated: unknown;
     try {
-      migrated = this.watch({ kind: "migrate", version: next.version }, next.migrate?.(state, from)) ?? state;
+      migrated = this.run({ kind: "migrate", version: next.version }, () => next.migrate?.(state, from)) ?? state;
     } catch (error) {
       fail(error);
     }
