@@ -26,11 +26,20 @@ export class SessionExpiredError extends RaftError {
   readonly definite = true;
 }
 
-/** The outcome of a command after `metalraft skip`. It travels as a handler's error does, so no client repeats the command. */
+/** The outcome of a command that an operator has skipped, with METALRAFT_SKIP or `metalraft skip`. It travels as a handler's error does, so no client repeats the command. */
 export class CommandSkippedError extends Error {
   override readonly name = "CommandSkippedError";
   readonly code = "COMMAND_SKIPPED";
   constructor(command: string, index: number) {
     super(`command "${command}" at index ${index} had no effect, because an operator has skipped it`);
+  }
+}
+
+/** The outcome of a query that METALRAFT_SKIP has turned off. It travels as a handler's error does, so no client tries another member. */
+export class QuerySkippedError extends Error {
+  override readonly name = "QuerySkippedError";
+  readonly code = "QUERY_SKIPPED";
+  constructor(query: string) {
+    super(`query "${query}" has no result, because an operator has turned it off`);
   }
 }

@@ -79,6 +79,7 @@ export type ReplicaNoticeKind =
   | "command-interrupted"
   | "command-skipped"
   | "skip-differs"
+  | "skip-ignored"
   | "responses-failed"
   | "credentials-refused"
   | "certificates-end"

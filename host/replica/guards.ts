@@ -16,6 +16,7 @@ import { Resync } from "./divergence/resync.js";
 import { StateChecks } from "./divergence/state-checks.js";
 import type { ProgressFile } from "./faulty-code/progress-file.js";
 import { ReplayTracer } from "./faulty-code/replay-tracer.js";
+import { SkipAgreement } from "./faulty-code/skip-agreement.js";
 import { SkipExchange } from "./faulty-code/skip-exchange.js";
 import { StuckHandlers } from "./faulty-code/stuck-handlers.js";
 import { type Standing, standingOf } from "./standing.js";
@@ -61,6 +62,7 @@ export class ProgramGuards {
   readonly missingNames: MissingNames;
   readonly stuck: StuckHandlers;
   readonly tracer: ReplayTracer | undefined;
+  readonly agreement: SkipAgreement;
   readonly rehearsals: Rehearsals;
   readonly #replacement: StateReplacement;
   readonly #options: GuardsOptions;
@@ -84,8 +86,9 @@ export class ProgramGuards {
     this.monitor = monitor;
     this.#replacement = replacement;
     this.stuck = new StuckHandlers(context, options.stalls, options.progress);
-    this.tracer = options.progress && new ReplayTracer(context, options.progress, () => monitor.round());
+    this.tracer = options.progress && new ReplayTracer(context, options.progress, monitor);
     this.#skips = new SkipExchange(context, options.stalls, this.tracer);
+    this.agreement = new SkipAgreement(context, monitor, replacement, options.stalls);
     this.stateChecks = new StateChecks(context);
     this.schema = new SchemaGuard(context, options.schemas);
     this.missingNames = new MissingNames(context);
@@ -118,9 +121,17 @@ export class ProgramGuards {
 
   /** The phase "opening" begins. */
   open(): void {
-    for (const part of [this.#skips, this.previous, this.schema, this.bundles, this.rehearsals, this.#replacement])
+    for (const part of [
+      this.#skips,
+      this.agreement,
+      this.previous,
+      this.schema,
+      this.bundles,
+      this.rehearsals,
+      this.#replacement,
+    ])
       part?.open();
-    this.monitor.open([this.#clock, this.#platforms, this.#skips, this.resync, this.edits]);
+    this.monitor.open([this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits]);
   }
 
   /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
@@ -152,7 +163,6 @@ export class ProgramGuards {
 
   /** The phase "loaded" has begun. */
   start(): void {
-    this.tracer?.start();
     this.previous.start();
     this.resync.check();
     this.stateChecks.checkDigest(this.#context.machine);
@@ -180,6 +190,7 @@ export class ProgramGuards {
   async checkProgram(): Promise<void> {
     const { interpreter, peers } = this.#context;
     if (peers().length > 0) this.stateChecks.checkDigest(interpreter.versions.machine);
+    this.agreement.reportIgnored();
     await Promise.all([this.schema.check(), this.previous.caughtUp(), this.bundles?.check()]);
   }
 
@@ -207,6 +218,7 @@ export class ProgramGuards {
     return {
       standing: this.standing().name,
       appliedIndex: queue.appliedIndex(node.status.applied),
+      ...this.agreement.status(),
       release: this.#release,
       code: this.edits.status(),
       resumedAt: interpreter.resumedAt,

@@ -102,6 +102,8 @@ export interface ReplicaParts extends ReplicaSettings, ReplicaData {
   readonly members: readonly Member[];
   /** Set if the machine is that of a bundle. */
   readonly bundles?: KeptBundles | undefined;
+  /** Those of METALRAFT_SKIP. */
+  readonly skipValues?: readonly string[] | undefined;
   /** Without it, the schema of a SQLite database is not checked. */
   readonly schemas?: ExpectedSchemas;
   /** This replica asks to be added to a running cluster. */

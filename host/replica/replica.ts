@@ -46,6 +46,7 @@ import { StartSteps } from "./start/start-steps.js";
 import type { BundleCode } from "./state/bundles.js";
 import { type AppliedCommand, Interpreter, StateNeededError } from "./state/interpreter.js";
 import { QueuedMachine } from "./state/queued-machine.js";
+import { SkipRules } from "./state/skip-rules.js";
 import { Skips } from "./state/skips.js";
 import { StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
@@ -132,6 +133,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const stalls = new StallMonitor(
       runtime,
       {
+        advise: (handler) => this.#guards.stuck.advise(handler),
         stalled: (handler) => this.#guards.stuck.stalled(handler),
         finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
       },
@@ -332,6 +334,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       journal: parts.outcomes?.journal,
       failedActivations: parts.record.facts.failedActivations,
       skips: new Skips(parts.record),
+      rules: new SkipRules(parts.record, parts.skipValues),
       stalls,
       responses: loaded.store.durability && parts.responses,
       calls: () => this.calls,
@@ -366,6 +369,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       now: () => runtime.now(),
       beforeEntries: () => this.#guards.beforeEntries(),
       beforeActivation: () => this.#guards.rehearsals.renewSavepoint(),
+      beforeRequested: (entry) => this.#guards.agreement.decide(entry),
       tracer: () => this.#guards.tracer,
       recover: (error) => this.#guards.recovery.applyFailed(error),
       onFailure,

@@ -1,6 +1,6 @@
 /**
  * The facts that every member keeps beside its log. A replica has them in `replica.json`, a server and a board member in `roster.json`.
- * Format 1: JSON, with a checksum of its `facts`. Format 2 is the same, and is written only with facts that an earlier release must not ignore.
+ * Format 1: JSON, with a checksum of its `facts`. Formats 2 and 3 are the same, and are written only with facts that an earlier release must not ignore.
  */
 
 import { portableCrc32c } from "../../base/portable-crc32c.js";
@@ -8,8 +8,7 @@ import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
 
 export const ROSTER_FILE = "roster.json";
-const FORMAT = 2;
-const FACTS_OF_FORMAT_2 = ["skipped"];
+const FORMAT = 3;
 
 /** By index, the low word of each entry's seed. It tells the entry from one that replaces it in the log. */
 export type SkippedCommands = Readonly<Record<number, number>>;
@@ -46,6 +45,8 @@ export interface MemberFacts {
   readonly formerMembers?: readonly NodeId[];
   /** The commands that fail on a replica instead of running (replica/state/skips.ts). Never empty. */
   readonly skipped?: SkippedCommands | undefined;
+  /** The entries from which on METALRAFT_SKIP has turned a command off (replica/state/skip-rules.ts). Never empty. */
+  readonly skipRules?: SkippedCommands | undefined;
   /** The latest order that a replica knows. */
   readonly resync?: ResyncOrder;
 }
@@ -120,7 +121,7 @@ export function parseFacts<Facts>(text: string | undefined): Facts | undefined {
       `the member's record has format ${file.format}, and this release reads format ${FORMAT}: upgrade metalraft on this member`,
     );
   }
-  return (file.format === 1 || file.format === FORMAT) && file.checksum === checksumOf(file.facts)
+  return [1, 2, FORMAT].includes(file.format as number) && file.checksum === checksumOf(file.facts)
     ? file.facts
     : undefined;
 }
@@ -130,6 +131,6 @@ function checksumOf(facts: unknown): number {
 }
 
 function format(facts: MemberFacts): string {
-  const format = FACTS_OF_FORMAT_2.some((name) => Reflect.get(facts, name) !== undefined) ? 2 : 1;
+  const format = facts.skipRules !== undefined ? 3 : facts.skipped !== undefined ? 2 : 1;
   return `${JSON.stringify({ format, facts, checksum: checksumOf(facts) })}\n`;
 }

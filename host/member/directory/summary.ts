@@ -21,6 +21,7 @@ export interface RecordSummary {
   readonly machine: string;
   readonly failedActivations?: Facts["failedActivations"];
   readonly skipped?: Facts["skipped"];
+  readonly skipRules?: Facts["skipRules"];
   readonly bundles?: Facts["bundles"];
   readonly cluster: bigint;
   readonly identity: bigint;
@@ -51,8 +52,8 @@ const READERS: Record<Exclude<MemberKind, "groups">, Reader> = {
   replica(directory, fileSystem) {
     const facts = parseFacts<Facts>(new OwnerFile(directory, fileSystem, RECORD_FILE).read());
     if (facts === undefined) return { damage: `${directory}/${RECORD_FILE} is damaged` };
-    const { bundles, failedActivations, hasLeft, id, machine, skipped } = facts;
-    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped, bundles };
+    const { bundles, failedActivations, hasLeft, id, machine, skipped, skipRules } = facts;
+    return { id, machine, identity: BigInt(facts.identity), hasLeft, failedActivations, skipped, skipRules, bundles };
   },
   server(directory) {
     const record = readNodeRecord(directory);

@@ -21,6 +21,7 @@ import { markIfFromInput } from "../../machine/store-errors.js";
 import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { QuerySkippedError } from "../errors.js";
 import type { StartPhases } from "../start/phases.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";
@@ -322,6 +323,7 @@ export class QueryRunner {
     const { interpreter, store } = this.#options;
     const { versions } = interpreter;
     const bundle = versions.runningBundle;
+    if (interpreter.rules.isReaderOff("query", name, bundle)) throw new QuerySkippedError(name);
     return versions.run({ kind: "query", name, bundle }, () =>
       callQuery(versions.machine, name, store.state, decodeData(input), caller && decodeData(caller)),
     );

@@ -192,8 +192,9 @@ export class Scheduler {
   }
 
   #dueTime(name: string, state: unknown): MaybePromise<number | undefined> {
-    const { versions } = this.#options.interpreter;
+    const { rules, versions } = this.#options.interpreter;
     const bundle = versions.runningBundle;
+    if (rules.isCommandOff(name, bundle) || rules.isReaderOff("due", name, bundle)) return undefined;
     return versions.run({ kind: "due", name, bundle }, () => dueTime(versions.machine, name, state));
   }
 

@@ -4,6 +4,7 @@ import type { ResyncOrder } from "../../member/directory/record.js";
 import type { Facts } from "../../member/directory/replica-record.js";
 import type { StandingName } from "../standing.js";
 import type { BundleState } from "../state/bundles.js";
+import type { SkipVerdict } from "../state/interpreter.js";
 import type { MachineVersion } from "../state/versions.js";
 import type { MemberPlatform } from "./platforms.js";
 
@@ -47,6 +48,9 @@ export interface ProgramStatus {
   readonly standing?: StandingName;
   /** Its machine has applied the log up to here. */
   readonly appliedIndex?: number;
+  /** The values of its METALRAFT_SKIP, and by "INDEX.SEED" its verdict on each request that it knows. */
+  readonly skipValues?: readonly string[];
+  readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;
 }
 
 /** Slots of the journal of outcomes, with their hash. */

@@ -59,8 +59,10 @@ export class EarlierPrograms {
 
   /** The leader may have recorded outcomes that this member has missed, or know of a command that is skipped. */
   async #borrowOutcomes(): Promise<void> {
-    const { leader } = this.context.node.status;
-    const isUnknown = this.monitor.statuses().some(([member, status]) => member === leader && status === undefined);
-    if (isUnknown) await this.monitor.poll(leader);
+    const { heartbeat, id, node, runtime, signal } = this.context;
+    for (let { leader } = node.status; leader !== 0 && leader !== id && !signal.aborted; { leader } = node.status) {
+      if ((this.monitor.statusOf(leader) ?? (await this.monitor.poll(leader))) !== undefined) return;
+      await sleep(runtime, heartbeat, signal);
+    }
   }
 }

@@ -1,18 +1,14 @@
 /** A member whose handler is stalled says so, is not ready, and can still stop. */
 
 import { sleep } from "../../base/runtime.js";
-import { shellWord } from "../../base/text.js";
 import type { Machine } from "../../machine/machine.js";
 import type { ProgramContext } from "../context.js";
 import type { ReplicaParts } from "../parts.js";
-import { type Handler, nameHandler, type StallListener, StallMonitor } from "../state/stall-monitor.js";
+import { type Handler, INDEX, nameHandler, SEED, type StallListener, StallMonitor } from "../state/stall-monitor.js";
 import type { ProgressFile } from "./progress-file.js";
+import { type RemedyOptions, remedyFor } from "./remedies.js";
 
 const CAUSE = "It may wait for itself, as when it uses an ORM's outer object inside a transaction";
-
-export function skipHint(index: number, { directory }: ProgressFile): string {
-  return `To let it fail instead, stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
-}
 
 /** For the runs of `initial` that come before there is a replica: in a scratch database, or for the placeholder of a state in memory. */
 export async function watchInitial<Result>(
@@ -66,6 +62,15 @@ export class StuckHandlers implements StallListener {
     await Promise.race([store.close?.(), sleep(runtime, electionTimeout, done.signal)]).finally(() => done.abort());
   }
 
+  advise(handler: Handler): string {
+    return this.#remedy(handler, { index: INDEX, seed: SEED });
+  }
+
+  #remedy(handler: Handler, placeholders?: Pick<RemedyOptions, "index" | "seed">): string {
+    const { values } = this.context.interpreter.rules;
+    return `If it does not finish, ${remedyFor(handler, { values, directory: this.file?.directory, ...placeholders })}`;
+  }
+
   #abandon(): void {
     this.#phase = "abandoned";
     this.stalls.abandon();
@@ -74,12 +79,11 @@ export class StuckHandlers implements StallListener {
 
   stalled(handler: Handler): void {
     const { context, file } = this;
-    let hint = "Correct it, and restart the member";
-    if (handler.kind === "command" && file !== undefined) {
-      void file.note({ index: handler.index, name: handler.name });
-      hint = skipHint(handler.index, file);
-    }
-    context.notice({ kind: "handler-stalled", message: `${this.fault}, and all calls wait for it. ${CAUSE}. ${hint}` });
+    if (handler.kind === "command") void file?.note({ index: handler.index, name: handler.name });
+    context.notice({
+      kind: "handler-stalled",
+      message: `${this.fault}, and all calls wait for it. ${CAUSE}. ${this.#remedy(handler)}`,
+    });
     if (this.#phase === "stopping") this.#abandon();
   }
 

@@ -15,6 +15,7 @@ import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
 import { type Entry, EntryKind, encodeEntry } from "../state/entry.js";
 import { type AppliedCommand, Interpreter } from "../state/interpreter.js";
 import { OutcomeJournal } from "../state/outcome-journal.js";
+import { SkipRules } from "../state/skip-rules.js";
 import { Skips } from "../state/skips.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import { versionOf } from "../state/versions.js";
@@ -79,6 +80,7 @@ export class Replay {
       journal,
       failedActivations: options.stored.record.failedActivations,
       skips: new Skips({ facts: options.stored.record }),
+      rules: new SkipRules({ facts: options.stored.record }),
       onActivated: (before, index) => {
         if (before.version !== this.version) this.activatedAt = index;
       },

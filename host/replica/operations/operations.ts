@@ -13,6 +13,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
 import { platformOf } from "../cluster/platforms.js";
 import type { ProgramContext } from "../context.js";
+import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { ProgramGuards } from "../guards.js";
 import { backupOwnerOf, DEFAULT_TIMEOUT, type ReplicaParts } from "../parts.js";
 import type { Standing } from "../standing.js";
@@ -54,6 +55,11 @@ export class Operations {
   /** The machine has applied the log up to here. */
   get appliedIndex(): number {
     return this.context.queue.appliedIndex(this.context.node.status.applied);
+  }
+
+  /** The handlers that METALRAFT_SKIP has turned off. */
+  get skipped(): SkippedHandler[] {
+    return this.guards.agreement.skipped;
   }
 
   /** By kind, the number of notices since the start. */
@@ -139,6 +145,7 @@ export class Operations {
       bundleRefusal: guards.bundles?.refusal,
       previous: previous === undefined ? "none" : use,
       standing: standing.name,
+      skipped: this.skipped,
       // The other fields of the view tell these two.
       fault: standing.reason === CATCHING_UP || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
       resync: guards.resync.order,

@@ -13,6 +13,7 @@ import type { NodeReport, RaftNode, ReconfigureOptions } from "../../node/raft-n
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import type { MemberPlatform } from "../cluster/platforms.js";
+import type { SkippedHandler } from "../faulty-code/skip-agreement.js";
 import type { StandingName } from "../standing.js";
 
 export interface ProgramView {
@@ -35,6 +36,7 @@ export interface ProgramView {
   readonly seesDifference?: boolean;
   /** Releases before 0.7.0 leave out the following. */
   readonly standing?: StandingName;
+  readonly skipped?: readonly SkippedHandler[];
 }
 
 /** A member's own view. */

@@ -27,6 +27,7 @@ import type { SavedVersions } from "../state/versions.js";
 interface Head {
   readonly format: number;
   readonly versions: SavedVersions;
+  readonly skipRules?: readonly unknown[];
 }
 
 /** Fills a member that has never run. After a crash in here, the next start does all of it again. */
@@ -115,7 +116,7 @@ async function write(parts: ReplicaParts, backup: BackupContents, machine: Machi
 function withoutCode(head: Head, machine: Machine): Head {
   const { bundle, ...versions } = head.versions;
   if (machine.bundle === undefined)
-    return bundle === undefined ? head : { ...head, format: ClusterVersion.V0_4, versions };
+    return bundle === undefined ? head : { ...head, format: ClusterVersion.V0_4, versions, skipRules: [] };
   if (versions.stateVersion > machine.version) {
     const hint = `restore it with a bundle of version ${versions.stateVersion} or higher`;
     throw new StorageError(

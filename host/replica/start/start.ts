@@ -30,6 +30,7 @@ import {
 import { openReplica } from "../replica.js";
 import type { OpenBundles } from "../state/bundles.js";
 import { BYTES_PER_KEY, type KeySettings } from "../state/deduplication.js";
+import { SKIP_VARIABLE } from "../state/skip-rules.js";
 import { STALL_MS } from "../state/stall-monitor.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
@@ -184,6 +185,7 @@ async function assemble(
     restore,
     writeBackup: platform.writeBackup,
     watchdog,
+    skipValues: readSkipValues(),
     release() {
       watchdog?.close();
       connection.stopMonitors?.();
@@ -192,6 +194,15 @@ async function assemble(
     timers: new RealTimers(),
     runtime: PROCESS_RUNTIME,
   });
+}
+
+/** An environment file may pass quotes on. Deno may forbid the variable, and a browser has none. */
+function readSkipValues(): string[] {
+  try {
+    return process.env[SKIP_VARIABLE]?.match(/[^\s,"']+/g) ?? [];
+  } catch {
+    return [];
+  }
 }
 
 /** The log names the bundle that founds a cluster, so a corrected one could not get past an `initial` that fails. */

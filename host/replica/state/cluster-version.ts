@@ -15,6 +15,9 @@ export const ClusterVersion = {
 
 export const NEWEST_CLUSTER_VERSION = ClusterVersion.BUNDLES;
 
+/** The format of a snapshot with rules of METALRAFT_SKIP, which 0.6.0 must refuse. Its cluster version is BUNDLES, so the next one will be 6. */
+export const SNAPSHOT_WITH_RULES = 5;
+
 /** @throws {Error} if this release lacks the version */
 export function checkClusterVersion(version: number): number {
   if (version <= NEWEST_CLUSTER_VERSION) return version;

@@ -168,9 +168,10 @@ export class Deduplication {
     return usages.reduce((sum, { bytes, size }) => sum + size * BYTES_PER_KEY + bytes, 0);
   }
 
-  decide(entry: Entry, time: number, clusterVersion: number): Decision {
+  /** @param isOff the command will not run. A new key is then not stored, or its retry would still fail after the correction */
+  decide(entry: Entry, time: number, clusterVersion: number, isOff = false): Decision {
     const now = Math.floor(time);
-    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now, clusterVersion);
+    if (entry.kind === EntryKind.KEYED_COMMAND) return this.#decideByKey(entry, now, clusterVersion, isOff);
     const body = new FieldReader(entry.body);
     const session = body.u64();
     if (entry.kind === EntryKind.CLIENT_SESSION) {
@@ -189,7 +190,7 @@ export class Deduplication {
       if (this.#clients.responsesOf(session) === undefined) this.#clients.register(session, Math.floor(time));
   }
 
-  #decideByKey(entry: Entry, now: number, clusterVersion: number): Decision {
+  #decideByKey(entry: Entry, now: number, clusterVersion: number, isOff: boolean): Decision {
     const { hash, hasRoom, key: given, lifetime, maxBytes } = keyFieldsOf(entry);
     for (const [each, table] of this.#keys) {
       table.expire(now);
@@ -199,6 +200,7 @@ export class Deduplication {
     const forms = clusterVersion < ClusterVersion.V0_4 ? [given] : [given, otherFormOf(given)];
     const key = forms.find(tableWith) ?? given;
     const known = tableWith(key);
+    if (known === undefined && isOff) return { entry: { ...entry, key: given, body: inputOf(entry) }, keep() {} };
     if (known === undefined && !hasRoom) {
       const reason = `the idempotency keys fill their ${maxBytes} bytes, so command "${entry.name}" did not take effect`;
       const hint = "wait until keys expire, or raise keys.maxBytes";

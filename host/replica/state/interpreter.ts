@@ -26,14 +26,15 @@ import type { Facts } from "../../member/directory/replica-record.js";
 import { SESSION_LIMITS, type SessionLimits } from "../../session/limits.js";
 import { SessionTable } from "../../session/session-table.js";
 import { NO_IDENTITY } from "../../transport/cluster-identity.js";
-import { foundingError } from "./bundles.js";
-import { ClusterVersion, checkClusterVersion } from "./cluster-version.js";
+import { foundingError, NO_CODE } from "./bundles.js";
+import { ClusterVersion, checkClusterVersion, SNAPSHOT_WITH_RULES } from "./cluster-version.js";
 import { Deduplication } from "./deduplication.js";
 import { contextOf, decodeEntry, type Entry, EntryKind, isCall, isEntry } from "./entry.js";
 import { type Execution, execute, executeInMemory, executeIsolated, skipped, transact } from "./execution.js";
 import { decodeOutcome, type Outcome } from "./outcome.js";
 import { OutcomeJournal, SKIPPED } from "./outcome-journal.js";
 import type { ResponseFiles } from "./response-files.js";
+import { type SkipRule, SkipRules } from "./skip-rules.js";
 import { Skips } from "./skips.js";
 import {
   type Activation,
@@ -134,6 +135,7 @@ export interface InterpreterOptions extends VersionsOptions {
   /** Those of earlier runs. */
   readonly failedActivations?: Facts["failedActivations"];
   readonly skips?: Skips;
+  readonly rules?: SkipRules;
   /** Set for a durable machine with a data directory. */
   readonly responses?: ResponseFiles | undefined;
   /** They are made after the interpreter. */
@@ -162,7 +164,7 @@ interface Completion {
 }
 
 interface SnapshotHead {
-  /** The cluster version. */
+  /** The cluster version, or {@link SNAPSHOT_WITH_RULES}. */
   readonly format: number;
   readonly index: number;
   readonly time: number;
@@ -172,7 +174,11 @@ interface SnapshotHead {
   /** Whether the frames of deduplication.ts follow, before the state. */
   readonly deduplication?: true;
   readonly skipped?: Facts["skipped"];
+  readonly skipRules?: readonly SkipRule[];
 }
+
+/** A member's view of a request to turn a command off: it is a rule, the member has passed its entry without it, or neither yet. */
+export type SkipVerdict = "off" | "finished" | "open";
 
 /** This member cannot derive the state from the log, although other members may have done so. */
 export class StateNeededError extends Error {
@@ -189,6 +195,7 @@ export class Interpreter {
   readonly versions: Versions;
   readonly journal: OutcomeJournal;
   readonly skips: Skips;
+  readonly rules: SkipRules;
   readonly responses: ResponseFiles | undefined;
   /**
    * This program cannot compute the state up to this entry from the log. That state came from a durable store, a snapshot, a peer or a
@@ -226,6 +233,7 @@ export class Interpreter {
     this.responses = options.responses;
     this.journal = options.journal ?? new OutcomeJournal();
     this.skips = options.skips ?? new Skips({ facts: {} });
+    this.rules = options.rules ?? new SkipRules({ facts: {} });
     this.resumedAt = options.storedIndex;
     this.hasFirstState = options.store.durability?.isolation?.isFirstState() === true;
   }
@@ -318,6 +326,15 @@ export class Interpreter {
     return !this.journal.isBorrowed(index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED;
   }
 
+  /** Once this has said "open" for a request, the command cannot finish on this member. */
+  verdictOn(index: number, seedLow: number): SkipVerdict {
+    if (this.rules.isGranted(index, seedLow)) return "off";
+    if (this.hasOutcome({ seedLow }, index) || this.skips.has({ seedLow }, index)) return "finished";
+    // A damaged record may have lost the rule.
+    if (this.journal.find({ seedLow }, index) === SKIPPED) return "open";
+    return Math.max(this.completedIndex, this.resumedAt) >= index ? "finished" : "open";
+  }
+
   responsesOf(session: number): ReadonlyMap<number, Uint8Array | null> | undefined {
     return this.#sessions.responsesOf(session);
   }
@@ -356,6 +373,7 @@ export class Interpreter {
       versions: this.versions.save(),
       sessions: concat([...this.#sessions.pieces()]),
       ...this.skips.save(this.index),
+      ...(this.rules.inEffect.length > 0 && { format: SNAPSHOT_WITH_RULES, skipRules: this.rules.inEffect }),
     };
     const frames = this.deduplication.isEmpty ? undefined : this.deduplication.save();
     const first = new FieldWriter();
@@ -381,7 +399,8 @@ export class Interpreter {
   }
 
   async #load(head: SnapshotHead, rest: AsyncIterable<Uint8Array>, isNeeded: boolean): Promise<void> {
-    checkClusterVersion(head.format);
+    const { format, skipRules = [] } = head;
+    const clusterVersion = format === SNAPSHOT_WITH_RULES ? ClusterVersion.BUNDLES : checkClusterVersion(format);
     if (head.index < this.index)
       throw new Error(`the snapshot ends at index ${head.index}, and this member has applied ${this.index} already`);
     const sessions = new SessionTable(LIMITS);
@@ -391,15 +410,17 @@ export class Interpreter {
     const deduplication = new Deduplication();
     const stream = new ByteReader(rest);
     if (head.deduplication) await deduplication.load(stream, head.time);
+    if (skipRules.length > 0) await this.rules.grant(skipRules);
     await this.versions.load(head.versions, isNeeded ? () => this.#restoreStore(head.index, stream.rest()) : undefined);
     await this.openStore(head.index + 1);
     this.index = head.index;
-    this.versions.clusterVersion = head.format;
+    this.versions.clusterVersion = clusterVersion;
     this.identity = head.identity;
     this.#time = head.time;
     this.#sessions = sessions;
     this.deduplication = deduplication;
     this.skips.load(head.index, head);
+    this.rules.load(head.index, skipRules);
     this.#calls?.submitter.restored(sessions);
     if (isNeeded) this.#replaced(head.index);
     if (isNeeded) this.#options.onLoaded?.(head.versions.stateVersion);
@@ -527,6 +548,9 @@ export class Interpreter {
       this.#refuse(entry, "withdrawn");
       return admission.keep(null);
     }
+    // Also for an entry that the store holds already, because later commands and keys depend on it.
+    if (this.rules.isGranted(index, entry.seedLow))
+      this.rules.turnOff({ index, seed: entry.seedLow, command: entry.name, bundle: this.versions.bundle ?? NO_CODE });
     if (entry.kind !== EntryKind.COMMAND) return this.#runOnce(entry, index, admission.keep);
     if (index <= this.#storedIndex) return admission.keep(null);
     return this.#run(entry, index, admission.keep);
@@ -538,7 +562,7 @@ export class Interpreter {
 
   /** A command that may have come through another member before. */
   #runOnce(entry: Entry, index: number, keepInSession: Keep): MaybePromise<void> {
-    const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion);
+    const decision = this.deduplication.decide(entry, this.#time, this.versions.clusterVersion, this.#isOff(entry));
     if ("response" in decision) {
       keepInSession(decision.response);
       if (entry.session === this.#calls?.submitter.session)
@@ -555,8 +579,24 @@ export class Interpreter {
     return this.#run(decision.entry, index, keep, ({ response }) => this.responses?.append(index, response));
   }
 
+  #isOff({ name }: Entry): boolean {
+    return this.rules.isCommandOff(name, this.versions.bundle);
+  }
+
+  /** A request may have arrived while the command ran. A peer may then have skipped it, so its effect must not be kept. */
+  #expectUnrequested({ name, seedLow }: Entry, index: number): void {
+    if (
+      !this.rules.isRequested(index, seedLow) ||
+      this.versions.bundle === undefined ||
+      this.verdictOn(index, seedLow) !== "open"
+    )
+      return;
+    const reason = `command "${name}" at index ${index} has finished after a peer has asked to skip it`;
+    throw new StateNeededError(reason, "start this member again");
+  }
+
   #run(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): MaybePromise<void> {
-    if (this.skips.has(entry, index)) return this.#skip(entry, index, keep, beforeCommit);
+    if (this.skips.has(entry, index) || this.#isOff(entry)) return this.#skip(entry, index, keep, beforeCommit);
     const { machine } = this.versions;
     const { state, durability } = this.#options.store;
     const { name } = entry;
@@ -589,14 +629,21 @@ export class Interpreter {
     const seed = this.hasOutcome(entry, index) ? undefined : entry.seedLow;
     const command = { kind: "command", name, index, seed, bundle: this.versions.bundle } as const;
     const watched = () => this.versions.run(command, run);
-    if (durability === undefined) return this.#complete(entry, index, keep, executeInMemory(name, watched));
-    return this.#runDurably(entry, index, keep, watched, durability, beforeCommit);
+    if (durability === undefined) {
+      this.#expectUnrequested(entry, index);
+      return this.#complete(entry, index, keep, executeInMemory(name, watched));
+    }
+    return this.#runDurably(entry, index, keep, watched, durability, (execution) => {
+      this.#expectUnrequested(entry, index);
+      beforeCommit?.(execution);
+    });
   }
 
   /** A durable store gets the index as it does for any entry without a command. */
   #skip(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): void {
-    // If the command has run before, the later ones now meet another state.
-    if ((this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED) this.journal.ignoreFrom(index);
+    // After `metalraft skip --force`, the command has run before, and the later ones now meet another state.
+    if (this.skips.has(entry, index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED)
+      this.journal.ignoreFrom(index);
     const execution = skipped(entry.name, index);
     this.changedAt = index;
     beforeCommit?.(execution);

@@ -33,6 +33,8 @@ export interface QueuedMachineOptions {
   readonly beforeEntries: Task;
   /** Runs before each activation. */
   readonly beforeActivation: Task;
+  /** Runs just before an entry whose index a request of METALRAFT_SKIP names. */
+  readonly beforeRequested: (entry: QueuedEntry) => Promise<void>;
   readonly tracer: () => EntryTracer | undefined;
   /** An entry could not be applied. Resolves if the state was replaced by one that has the entry. */
   readonly recover: (error: unknown) => Promise<void>;
@@ -124,14 +126,15 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
 
   apply(bytes: Uint8Array, { index }: EntryPosition): void {
     if (this.#isClosed || this.isSealed) return;
-    const { beforeActivation, beforeEntries } = this.#options;
+    const { beforeActivation, beforeEntries, interpreter } = this.#options;
     if (!this.#hasEntries) this.#push(beforeEntries);
     this.#hasEntries = true;
     if (isActivation(bytes)) this.#push(beforeActivation);
     const tracer = this.#options.tracer();
     const isTraced = tracer?.covers(index) === true;
     const isIdle = this.#working === undefined && this.#options.store.durability === undefined;
-    if (isIdle && !isTraced && this.#applyAtOnce(bytes, index)) return;
+    const isPlain = !isTraced && !interpreter.rules.isRequested(index);
+    if (isIdle && isPlain && this.#applyAtOnce(bytes, index)) return;
     const entry = { bytes: new Uint8Array(bytes), index };
     const last = this.#queue.at(-1);
     if (isTraced) this.#push(() => tracer.trace(entry, () => this.#applyAll([entry])));
@@ -372,11 +375,14 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
   }
 
   async #applyAll(entries: readonly QueuedEntry[]): Promise<void> {
-    const { recover, slicer } = this.#options;
+    const { beforeRequested, interpreter, recover, slicer } = this.#options;
     for (let rest = entries; rest.length > 0 && !this.#isClosed; ) {
       if (rest !== entries) await slicer.next();
+      const [first] = rest as [QueuedEntry];
+      if (interpreter.rules.isRequested(first.index)) await beforeRequested(first);
+      const end = rest.findIndex(({ index }, at) => at > 0 && interpreter.rules.isRequested(index));
       try {
-        rest = rest.slice(await this.#batches.apply(rest));
+        rest = rest.slice(await this.#batches.apply(end < 0 ? rest : rest.slice(0, end)));
       } catch (error) {
         await recover(error);
       }

@@ -1,0 +1,33 @@
+/** The way past a handler that does not finish, or that ends the process. The watchdog and the notices all print it from here. */
+
+import { shellWord } from "../../base/text.js";
+import { SKIP_VARIABLE, skipValueOf } from "../state/skip-rules.js";
+import type { Handler } from "../state/stall-monitor.js";
+
+export interface RemedyOptions {
+  /** Those of the variable. They stay in it. */
+  readonly values: readonly string[];
+  /** Undefined without a data directory. */
+  readonly directory: string | undefined;
+  /** They replace the index and the seed of a command. */
+  readonly index?: string;
+  readonly seed?: string;
+}
+
+/** A clause that follows "If it does not finish, ". The variable comes last, so that it can be copied to the end of the line. */
+export function remedyFor(handler: Handler, options: RemedyOptions): string {
+  const restart = "correct it, and restart the member";
+  if ("version" in handler || handler.kind === "schema") return restart;
+  const { bundle, kind, name } = handler;
+  const turnOff = (place: string) => {
+    const values = new Set([...options.values, skipValueOf(kind, name, place)]);
+    return `kill all members and start them with ${SKIP_VARIABLE}=${[...values].join()}`;
+  };
+  if (handler.kind !== "command") return bundle === undefined ? restart : turnOff(bundle);
+  if (handler.seed === undefined)
+    return "restart the member. The command has finished before, and its caller may have the result";
+  const { directory, index = handler.index, seed = handler.seed } = options;
+  if (bundle !== undefined) return turnOff(`${index}.${seed}`);
+  if (directory === undefined) return restart;
+  return `stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
+}

@@ -1,0 +1,163 @@
+/**
+ * The members agree on each request of METALRAFT_SKIP to turn a command off (state/skip-rules.ts). A handler that is only slow prints the same
+ * advice as one that loops, so the command may have finished somewhere, and its caller may have the result. Members therefore tell each other
+ * their verdicts on each request, and a member that reaches the entry asks its peers first:
+ *
+ *   its own verdict   a peer has finished it   the member
+ *   off                                        skips the command
+ *   finished                                   ignores the request
+ *   open              yes                      copies a state that has the command's effect
+ *   open              no                       makes the request a rule, and skips the command
+ *
+ * A member that has said "open" never finishes the command (`Interpreter.verdictOn`). So members can differ only if one that has finished it
+ * is unreachable, and that needs a resync.
+ */
+
+import { MemberRole } from "../../core/abi.js";
+import { sleep } from "../../base/runtime.js";
+import type { NodeId } from "../../traits/transport.js";
+import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
+import type { ProgramStatus } from "../cluster/peer-status.js";
+import type { ProgramContext } from "../context.js";
+import type { StateReplacement } from "../copying/state-replacement.js";
+import type { QueuedEntry } from "../state/batches.js";
+import { decodeEntry, isEntry } from "../state/entry.js";
+import { type SkipVerdict, StateNeededError } from "../state/interpreter.js";
+import { entryIn, SKIP_VARIABLE } from "../state/skip-rules.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
+
+export interface SkippedHandler {
+  readonly kind: "command" | "query" | "due";
+  readonly name: string;
+}
+
+export class SkipAgreement implements PeerSubscriber {
+  constructor(
+    private readonly context: ProgramContext,
+    private readonly monitor: PeerMonitor,
+    private readonly replacement: StateReplacement,
+    private readonly stalls: StallMonitor,
+  ) {}
+
+  /** The handlers of the running code that are turned off. */
+  get skipped(): SkippedHandler[] {
+    const { rules, versions } = this.context.interpreter;
+    const { commands, due = {}, queries } = versions.machine;
+    const select = (kind: SkippedHandler["kind"], handlers: object) =>
+      Object.keys(handlers)
+        .filter((name) =>
+          kind === "command"
+            ? rules.isCommandOff(name, versions.bundle)
+            : rules.isReaderOff(kind, name, versions.runningBundle),
+        )
+        .map((name) => ({ kind, name }));
+    return [...select("command", commands), ...select("query", queries), ...select("due", due)];
+  }
+
+  open(): void {
+    const { rules, versions } = this.context.interpreter;
+    for (const value of rules.values) {
+      if (!versions.hasBundles)
+        this.#ignore(value, "it needs the option bundle. Without that, a restart with corrected code is enough");
+      else if (entryIn(value) === undefined && !/^[^@]+@[\da-f]{16}$/.test(value))
+        this.#ignore(value, "it is not a value that a member has printed. Copy the whole variable from the log");
+    }
+  }
+
+  status(): Pick<ProgramStatus, "skipValues" | "skipVerdicts"> {
+    const { interpreter } = this.context;
+    const { values } = interpreter.rules;
+    const verdicts = interpreter.rules
+      .entries()
+      .map(([index, seed]) => [`${index}.${seed}`, interpreter.verdictOn(index, seed)]);
+    if (!interpreter.versions.hasBundles || values.length + verdicts.length === 0) return {};
+    return { skipValues: values, skipVerdicts: Object.fromEntries(verdicts) };
+  }
+
+  learn(peer: NodeId, { skipValues = [], skipVerdicts = {} }: ProgramStatus): void {
+    const { id, interpreter, notices } = this.context;
+    if (!interpreter.versions.hasBundles) return;
+    interpreter.rules.learnValues(peer, skipValues);
+    for (const [key, theirs] of Object.entries(skipVerdicts)) {
+      const [index, seed] = entryIn(key) ?? [0, 0];
+      // A request that is settled needs no further spreading.
+      if (theirs !== "finished") interpreter.rules.request(key);
+      const own = interpreter.verdictOn(index, seed);
+      const { stalled } = this.stalls;
+      if (theirs === "off" && stalled?.kind === "command" && stalled.index === index) {
+        const message = `member ${peer} skips the command at index ${index}: restart member ${id}, which then skips it too`;
+        notices.once({ kind: "command-skipped", message });
+      } else if (own !== "open" && theirs !== "open" && own !== theirs && !this.#isResyncing) {
+        const [skipping, finishing] = own === "off" ? [id, peer] : [peer, id];
+        const hint = `run "metalraft resync --from ${finishing}" to keep its effect, or "metalraft resync --from ${skipping}" to drop it`;
+        notices.once({
+          kind: "skip-differs",
+          message: `member ${skipping} skips the command at index ${index}, which member ${finishing} has applied: ${hint}`,
+        });
+      }
+    }
+  }
+
+  /** Runs in the machine's queue, before an entry whose index a request names. */
+  async decide({ bytes, index }: QueuedEntry): Promise<void> {
+    const { id, interpreter, notice } = this.context;
+    const { name, seedLow: seed } = isEntry(bytes) ? decodeEntry(bytes) : { name: "", seedLow: 0 };
+    const isCommand = name !== "" && interpreter.versions.bundle !== undefined;
+    if (!isCommand || index <= interpreter.index || !interpreter.rules.isRequested(index, seed)) return;
+    const verdict = interpreter.verdictOn(index, seed);
+    if (verdict === "finished") return;
+    if (verdict === "open" && (await this.#askPeers(index, seed)).includes("finished")) {
+      const cause = `a peer has finished command "${name}" at index ${index}, so ${SKIP_VARIABLE} must not undo it`;
+      if (await this.replacement.replace(index, cause)) return;
+      throw new StateNeededError(cause, "start that member");
+    }
+    await interpreter.rules.grant([{ index, seed }]);
+    const message = `member ${id} skips command "${name}" from index ${index} on, while bundle ${interpreter.versions.bundle} is active`;
+    if (verdict === "open") notice({ kind: "command-skipped", message });
+  }
+
+  /** The member has caught up, so each request that it has not granted has come too late. */
+  reportIgnored(): void {
+    const { interpreter } = this.context;
+    for (const value of interpreter.versions.hasBundles ? interpreter.rules.values : []) {
+      const entry = entryIn(value);
+      if (entry !== undefined && interpreter.verdictOn(...entry) !== "off")
+        this.#ignore(value, "that command has finished, or is not in this cluster's log. Remove the value");
+    }
+  }
+
+  get #isResyncing(): boolean {
+    return (this.context.record.facts.resync?.unsaved.length ?? 0) > 0;
+  }
+
+  /** If a majority has finished the command, any other majority includes one of them. So it waits for that many verdicts. */
+  async #askPeers(index: number, seed: number): Promise<SkipVerdict[]> {
+    const { heartbeat, id, node, peers, runtime, signal } = this.context;
+    for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {
+      // A member that joins knows its leader before it knows the members.
+      const asked = [...new Set([...peers(), node.status.leader])].filter((peer) => peer !== 0 && peer !== id);
+      const statuses = await Promise.all(asked.map((peer) => this.monitor.poll(peer)));
+      const verdicts = statuses.flatMap((status) => (status === undefined ? [] : verdictIn(status, index, seed)));
+      const voters = node.members().filter(({ roles }) => (roles & MemberRole.VOTER) !== 0);
+      const heard = voters.filter((voter) => voter.id === id || statuses[asked.indexOf(voter.id)] !== undefined);
+      if (verdicts.some((verdict) => verdict !== "open") || 2 * heard.length > voters.length) return verdicts;
+    }
+    throw new StateNeededError(
+      `the command at index ${index} is neither skipped nor applied`,
+      "start the member again",
+    );
+  }
+
+  #ignore(value: string, reason: string): void {
+    const { id, notices } = this.context;
+    notices.once({
+      kind: "skip-ignored",
+      message: `member ${id} ignores ${JSON.stringify(value)} in ${SKIP_VARIABLE}, because ${reason}`,
+    });
+  }
+}
+
+/** Releases before 0.7.0 give no verdict. */
+function verdictIn({ code, resumedAt = 0, skipVerdicts }: ProgramStatus, index: number, seed: number): SkipVerdict {
+  return skipVerdicts?.[`${index}.${seed}`] ?? (Math.max(code?.index ?? 0, resumedAt) >= index ? "finished" : "open");
+}

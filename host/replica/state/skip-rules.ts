@@ -1,0 +1,140 @@
+/**
+ * The handlers that METALRAFT_SKIP turns off. Each is off whenever the bundle in which it was faulty is active.
+ *
+ *   checkOut@INDEX.SEED    a command, from the entry with this index and seed on
+ *   search@DIGEST          a query
+ *   due.expire@DIGEST      a timer's function
+ *
+ * The last two are off while this member or a peer has the value. The first is only a request, which the members agree on when they reach
+ * that entry (faulty-code/skip-agreement.ts). A request that is granted becomes a rule in the record, before the entry is applied. Applying the
+ * entry turns the command off. That is replicated state, like the sessions: snapshots hold it, and the variable plays no further part.
+ */
+
+import type { SkippedCommands } from "../../member/directory/record.js";
+import type { NodeId } from "../../traits/transport.js";
+
+export const SKIP_VARIABLE = "METALRAFT_SKIP";
+
+/** A rule that is in effect. */
+export interface SkipRule {
+  readonly index: number;
+  readonly seed: number;
+  readonly command: string;
+  readonly bundle: string;
+}
+
+interface RuleFacts {
+  readonly skipRules?: SkippedCommands | undefined;
+}
+
+interface RuleRecord {
+  readonly facts: RuleFacts;
+  update?(change: RuleFacts): Promise<void>;
+  durable?(): Promise<void>;
+}
+
+/** Names are escaped, so that a value needs no quotes in a shell or in YAML. */
+export function skipValueOf(kind: "command" | "query" | "due", name: string, place: string): string {
+  const encode = (char: string) => [...new TextEncoder().encode(char)].map((byte) => `+${byte.toString(16)}`).join("");
+  return `${kind === "due" ? "due." : ""}${name.replace(/[^\w-]/gu, encode)}@${place}`;
+}
+
+/** @returns the index and the seed; undefined unless the text ends with those of an entry */
+export function entryIn(text: string): [index: number, seed: number] | undefined {
+  const [, index, seed] = /(?:^|@)(\d{1,15})\.(\d{1,10})$/.exec(text) ?? [];
+  return index === undefined ? undefined : [Number(index), Number(seed)];
+}
+
+export class SkipRules {
+  #inEffect: readonly SkipRule[] = [];
+  /** By index, the seeds of the requests. A restored cluster reaches the same index with another seed. */
+  readonly #requests = new Map<number, Set<number>>();
+  readonly #peerValues = new Map<NodeId, readonly string[]>();
+  /** The values of this member and of its peers. */
+  #allValues: ReadonlySet<string>;
+
+  /**
+   * @param record without `update`, it is only read
+   * @param values those of this member's variable
+   */
+  constructor(
+    private readonly record: RuleRecord,
+    readonly values: readonly string[] = [],
+  ) {
+    this.#allValues = new Set(values);
+    for (const value of values) this.request(value);
+  }
+
+  isCommandOff(command: string, bundle: string | undefined): boolean {
+    return (
+      this.#inEffect.length > 0 && this.#inEffect.some((rule) => rule.command === command && rule.bundle === bundle)
+    );
+  }
+
+  isReaderOff(kind: "query" | "due", name: string, bundle: string | undefined): boolean {
+    return this.#allValues.size > 0 && this.#allValues.has(skipValueOf(kind, name, bundle ?? ""));
+  }
+
+  learnValues(peer: NodeId, values: readonly string[]): void {
+    this.#peerValues.set(peer, values);
+    this.#allValues = new Set([this.values, ...this.#peerValues.values()].flat());
+  }
+
+  /** @param text is ignored unless it names an entry */
+  request(text: string): void {
+    const entry = entryIn(text);
+    if (entry !== undefined) this.#requests.set(entry[0], new Set(this.#requests.get(entry[0])).add(entry[1]));
+  }
+
+  /** @param seed default: any */
+  isRequested(index: number, seed?: number): boolean {
+    const seeds = this.#requests.size === 0 ? undefined : this.#requests.get(index);
+    return seeds !== undefined && (seed === undefined || seeds.has(seed));
+  }
+
+  /** The entries of all requests and rules. */
+  entries(): [index: number, seed: number][] {
+    const requested = [...this.#requests].flatMap(([index, seeds]) => [...seeds].map((seed) => [index, seed]));
+    return [...requested, ...Object.entries(this.#granted).map((entry) => entry.map(Number))] as [number, number][];
+  }
+
+  isGranted(index: number, seed: number): boolean {
+    return this.record.facts.skipRules?.[index] === seed;
+  }
+
+  /** Resolves when the record is durable. Otherwise a durable store could pass the entry, and its next start not know that the command is off. */
+  async grant(rules: readonly Pick<SkipRule, "index" | "seed">[]): Promise<void> {
+    this.#keep({ ...this.#granted, ...seedsOf(rules) });
+    await this.record.durable?.();
+  }
+
+  turnOff(rule: SkipRule): void {
+    this.#inEffect = [...this.#inEffect, rule];
+  }
+
+  /** For the head of a snapshot. */
+  get inEffect(): readonly SkipRule[] {
+    return this.#inEffect;
+  }
+
+  /** Takes the rules of a state that has the entries up to an index. They replace this member's own up to there. */
+  load(last: number, rules: readonly SkipRule[]): void {
+    const later = Object.entries(this.#granted).filter(([index]) => Number(index) > last);
+    this.#inEffect = rules;
+    this.#keep({ ...seedsOf(rules), ...Object.fromEntries(later) });
+  }
+
+  get #granted(): SkippedCommands {
+    return this.record.facts.skipRules ?? {};
+  }
+
+  /** A write that fails is made up for by the next one. */
+  #keep(rules: SkippedCommands): void {
+    if (JSON.stringify(rules) === JSON.stringify(this.#granted)) return;
+    this.record.update?.({ skipRules: Object.keys(rules).length === 0 ? undefined : rules }).catch(() => undefined);
+  }
+}
+
+function seedsOf(rules: readonly Pick<SkipRule, "index" | "seed">[]): SkippedCommands {
+  return Object.fromEntries(rules.map(({ index, seed }) => [index, seed]));
+}
