@@ -121,16 +121,8 @@ export class ProgramGuards {
 
   /** The phase "opening" begins. */
   open(): void {
-    for (const part of [
-      this.#skips,
-      this.agreement,
-      this.previous,
-      this.schema,
-      this.bundles,
-      this.rehearsals,
-      this.#replacement,
-    ])
-      part?.open();
+    for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
+      part.open();
     this.monitor.open([this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits]);
   }
 

@@ -339,6 +339,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       responses: loaded.store.durability && parts.responses,
       calls: () => this.calls,
       ignoresBundles: isDevelopment,
+      onUnusable: (digest, error) => this.#guards.bundles?.reportUnusable(digest, error),
       mayLackCode: () => this.#lone.isAlone,
       acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
       onActivated: (before, index) => this.#guards.activated(before, index),

@@ -7,7 +7,7 @@ import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { findMachine, loadBundle } from "../../machine/bundle/load.js";
 import type { Machine } from "../../machine/machine.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
-import { loadKeptBundles } from "../../replica/start/kept-bundles.js";
+import { keptBundlesIn } from "../../replica/start/kept-bundles.js";
 import type { BundleCode } from "../../replica/state/bundles.js";
 import { loadMachine } from "../../wasm-machine/wasm-machine.js";
 import { UsageError } from "../process/output.js";
@@ -15,7 +15,7 @@ import { UsageError } from "../process/output.js";
 const FORM = "give a bundle, a JavaScript module that exports the machine, or a .wasm file";
 
 /**
- * Loads the machine, and the bundles that the directory has kept.
+ * Loads the machine, and lists the bundles that the directory has kept.
  * @throws {UsageError}
  */
 export async function loadCode(
@@ -27,8 +27,8 @@ export async function loadCode(
   // A module takes the place of the next bundle.
   const machine = { bundle: "given", ...given };
   const application = given.bundle === undefined ? dirname(file) : file;
-  const kept = await loadKeptBundles(stored.directory, machine, { application, name });
-  if (given.bundle === undefined && kept.machines.size + kept.faults.size === 1) return { machine: given };
+  const kept = keptBundlesIn(stored.directory, { application, name });
+  if (given.bundle === undefined && kept.digests.length === 0) return { machine: given };
   return { machine, bundles: { ...kept, standIn: facts?.standIn } };
 }
 

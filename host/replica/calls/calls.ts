@@ -62,7 +62,7 @@ export class Calls implements CallListeners {
       ...options,
       limits,
       handlers,
-      hasPrevious: interpreter.versions.all.length > 1,
+      hasPrevious: interpreter.versions.hasEarlierCode,
     });
     const validation = new Validation({ machine, limits, handlers, stalls: options.stalls });
     this.#options = options;
@@ -106,7 +106,6 @@ export class Calls implements CallListeners {
 
   /** The leader's work during one term. */
   async runTimers(signal: AbortSignal, term: number): Promise<void> {
-    if (this.#options.interpreter.versions.all.every(({ due }) => due === undefined)) return;
     this.#scheduler = new Scheduler({ ...this.#options, handlers: this.handlers, counts: this.#counts }, signal, term);
     await this.#scheduler.run();
   }

@@ -99,6 +99,8 @@ export class Scheduler {
   }
 
   changed(): void {
+    const hasTimers = this.#times.size + this.#unreadable.size > 0;
+    if (!hasTimers && this.#options.interpreter.versions.machine.due === undefined) return;
     this.#hasChanged = true;
     this.#wake?.();
   }

@@ -33,7 +33,7 @@ export async function prepareBundle(directory: string, program: Machine): Promis
       const difference = findDifference(program, machine);
       if (difference !== undefined)
         throw new BundleError(`the bundle in ${directory} is not of this program: ${difference}. ${BUILD_HINT}`);
-      return { machine, bundles: await loadKeptBundles(data, machine, options) };
+      return { machine, bundles: keptBundlesIn(data, options) };
     } catch (error) {
       if (data !== undefined && !isIntact) removeBundle(kept);
       throw error;
@@ -41,27 +41,17 @@ export async function prepareBundle(directory: string, program: Machine): Promis
   };
 }
 
-/** @param own is not loaded again */
-export async function loadKeptBundles(
-  data: string | undefined,
-  own: Machine,
-  options: LoadOptions,
-): Promise<KeptBundles> {
+export function keptBundlesIn(data: string | undefined, options: LoadOptions): KeptBundles {
   const root = join(data ?? "", "bundles");
-  const digests = data !== undefined && existsSync(root) ? readdirSync(root).filter(isDigest) : [];
-  const machines = new Map([[own.bundle as string, own]]);
-  const faults = new Map<string, string>();
-  for (const digest of digests.filter((each) => each !== own.bundle)) {
-    const directory = join(root, digest);
-    try {
-      const machine = await loadBundle(directory, options);
-      if (machine.bundle !== digest) throw new BundleError(`${directory} holds bundle ${machine.bundle}`);
-      machines.set(digest, machine);
-    } catch (error) {
-      faults.set(digest, reasonOf(error));
-    }
-  }
-  return { machines, faults, remove: (digest) => removeBundle(join(root, digest)) };
+  return {
+    digests: data !== undefined && existsSync(root) ? readdirSync(root).filter(isDigest) : [],
+    async load(digest) {
+      const machine = await loadBundle(join(root, digest), options);
+      if (machine.bundle !== digest) throw new BundleError(`${join(root, digest)} holds bundle ${machine.bundle}`);
+      return machine;
+    },
+    remove: (digest) => removeBundle(join(root, digest)),
+  };
 }
 
 /** The program's types and its calls rest on these. */

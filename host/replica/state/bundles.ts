@@ -6,18 +6,18 @@ import type { Machine } from "../../machine/machine.js";
 /** In place of a digest: no code at all. It is active in a restored state, until the first activation. */
 export const NO_CODE = "none";
 
-/** The bundles with which a member has been started, by digest. */
+/** The bundles with which a member has been started. Their code may crash or have effects, so each is loaded only when it is needed. */
 export interface KeptBundles {
-  readonly machines: ReadonlyMap<string, Machine>;
-  /** The others, each with the reason why it cannot be run. */
-  readonly faults: ReadonlyMap<string, string>;
+  readonly digests: readonly string[];
+  /** @throws the reason why it cannot be run */
+  load(digest: string): Promise<Machine>;
   remove(digest: string): void;
 }
 
-/** Stores the bundle of a start, and loads all kept ones. Call it once the data directory is locked. */
+/** Stores the bundle of a start, and lists the kept ones. Call it once the data directory is locked. */
 export type OpenBundles = (data: string | undefined) => Promise<{ machine: Machine; bundles: KeptBundles }>;
 
-export interface BundleCode extends Pick<KeptBundles, "machines" | "faults"> {
+export interface BundleCode extends Pick<KeptBundles, "digests" | "load"> {
   /** The bundle that runs the entries from before the cluster's first bundle. Default: the member's own. */
   readonly standIn?: string | undefined;
 }

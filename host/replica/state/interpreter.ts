@@ -258,7 +258,7 @@ export class Interpreter {
   }
 
   /**
-   * Applies an entry; {@link notify} must follow. Only a durable machine can make it return a promise.
+   * Applies an entry; {@link notify} must follow. Only a durable machine or an activation can make it return a promise.
    * @throws if this member cannot apply the entry like the others
    */
   apply(bytes: Uint8Array, index: number): MaybePromise<void> {
@@ -454,6 +454,8 @@ export class Interpreter {
     // A store that was copied from a peer holds the activation already.
     if (failure !== undefined && index > this.#storedIndex)
       throw this.#activationError(activation, index, "the error came before this start");
+    const loading = index > this.#storedIndex ? this.versions.loadCode(activation) : undefined;
+    if (loading !== undefined) return loading.then(() => this.#activate(activation, index));
     const before = this.versions.active;
     const changesState = index > this.#storedIndex && activation.version > before.version;
     if (changesState) {

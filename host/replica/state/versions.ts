@@ -104,6 +104,8 @@ export interface VersionsOptions {
   readonly ignoresBundles?: boolean;
   /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
   mayLackCode?(): boolean;
+  /** A kept bundle is needed, and cannot be run. */
+  onUnusable?(digest: string, error: unknown): void;
 }
 
 export class Versions {
@@ -114,6 +116,9 @@ export class Versions {
   readonly #options: VersionsOptions;
   readonly #own: Machine;
   readonly #bundles: BundleCode | undefined;
+  /** By digest, the kept bundles that were needed, and why the others among them cannot be run. */
+  readonly #loaded = new Map<string, Machine>();
+  readonly #faults = new Map<string, unknown>();
   readonly #store: StateStore;
   /** The machine whose `open` has opened a durable store. */
   #opener: Machine;
@@ -155,9 +160,9 @@ export class Versions {
     return this.#bundles !== undefined;
   }
 
-  /** Every machine that may run on this member. */
-  get all(): Machine[] {
-    return [...(this.#bundles?.machines.values() ?? [this.#own])].flatMap(chainOf);
+  /** Whether this member has the code of several versions or bundles. */
+  get hasEarlierCode(): boolean {
+    return this.#own.previous !== undefined || this.#bundles?.digests.some((digest) => digest !== this.#own.bundle) === true;
   }
 
   get version(): number {
@@ -185,8 +190,28 @@ export class Versions {
     if (this.#chainOf(bundle).length > 0) return undefined;
     const digest = bundle ?? this.#bundles?.standIn ?? NO_CODE;
     if (digest === NO_CODE) return "the program from before its first bundle, which this member lacks";
-    const fault = this.#bundles?.faults.get(digest);
-    return `bundle ${digest}, ${fault === undefined ? "which this member lacks" : `whose copy on this member is unusable (${fault})`}`;
+    const fault = this.#faults.get(digest);
+    return `bundle ${digest}, ${fault === undefined ? "which this member lacks" : `whose copy on this member is unusable (${reasonOf(fault)})`}`;
+  }
+
+  /**
+   * Loads the kept bundle of a release, because the state or the log needs it now. Until then, a placeholder stands for it.
+   * @returns undefined if there is nothing to load
+   */
+  loadCode(release: Pick<MachineVersion, "bundle">): Promise<void> | undefined {
+    const bundles = this.#bundles;
+    const bundle = this.#bundleOf(release);
+    const digest = bundle ?? bundles?.standIn ?? NO_CODE;
+    const isSettled = digest === this.#own.bundle || this.#loaded.has(digest) || this.#faults.has(digest);
+    if (isSettled || bundles?.digests.includes(digest) !== true) return undefined;
+    const use = (machine: Machine) => {
+      this.#loaded.set(digest, machine);
+      if (this.#machines.length === 0) this.#use(this.#version, [...this.#commands], this.#machine.version, this.#bundle);
+    };
+    return bundles.load(digest).then(use, (error: unknown) => {
+      this.#faults.set(digest, error);
+      this.#options.onUnusable?.(digest, error);
+    });
   }
 
   /**
@@ -195,6 +220,8 @@ export class Versions {
    */
   openStore(release: Pick<MachineVersion, "bundle">): Promise<void> | undefined {
     if (!this.hasBundles) return undefined;
+    const loading = this.loadCode(release);
+    if (loading !== undefined) return loading.then(() => this.openStore(release));
     const [opener = this.#opener] = this.#chainOf(this.#bundleOf(release));
     if (opener === this.#opener) return undefined;
     this.#opener = opener;
@@ -322,6 +349,7 @@ export class Versions {
     this.#expectDigest(saved);
     const needed = Math.max(version, stateVersion);
     const bundle = this.#bundleOf(saved);
+    if (restore !== undefined) await this.loadCode(saved);
     this.#find(needed, bundle);
     if (restore !== undefined) {
       await this.openStore(saved);
@@ -352,7 +380,7 @@ export class Versions {
   #chainOf(bundle: string | undefined): Machine[] {
     const digest = bundle ?? this.#bundles?.standIn;
     return chainOf(
-      digest === undefined || digest === this.#own.bundle ? this.#own : this.#bundles?.machines.get(digest),
+      digest === undefined || digest === this.#own.bundle ? this.#own : this.#loaded.get(digest),
     );
   }
 

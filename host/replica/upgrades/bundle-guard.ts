@@ -18,7 +18,7 @@ import type { ReplicaParts } from "../parts.js";
 import { type BundleCode, type BundleState, bundleNeededError, type KeptBundles, NO_CODE } from "../state/bundles.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 
-/** With more, an activation is followed by a snapshot. A quiet cluster would otherwise load all its past bundles at each start. */
+/** With more, an activation is followed by a snapshot. A quiet cluster would otherwise replay all its past bundles at each start. */
 const MAX_KEPT_WITHOUT_SNAPSHOT = 4;
 
 export interface BundleGuardOptions {
@@ -63,16 +63,13 @@ export class BundleGuard {
     private readonly context: ProgramContext,
     private readonly options: BundleGuardOptions,
   ) {
-    const { faults, machines } = options.kept;
-    this.#digests = new Set([...machines.keys(), ...faults.keys()]);
+    this.#digests = new Set(options.kept.digests);
   }
 
-  open(): void {
-    const { context, options } = this;
-    for (const [digest, fault] of options.kept.faults) {
-      const message = `member ${context.id} will not run its copy of bundle ${digest}: ${fault}. Unless that is the active bundle, the member can do without it`;
-      context.notice({ kind: "bundle-damaged", message });
-    }
+  reportUnusable(digest: string, error: unknown): void {
+    const { id, notice } = this.context;
+    const message = `member ${id} cannot run its copy of bundle ${digest}, and can do without it unless it is the active one: ${reasonOf(error)}`;
+    notice({ kind: "bundle-damaged", message });
   }
 
   get state(): BundleState {

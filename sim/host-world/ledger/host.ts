@@ -81,11 +81,12 @@ export class LedgerHost extends ReplicaHost {
     if (digest !== undefined) this.#kept.set(digest, own);
     const machines = new Map<string, Machine>();
     for (const [each, code] of this.#kept) if (code !== undefined) machines.set(each, this.#machineOf(code, isAlive));
+    const load = async (each: string) => machines.get(each) as Machine;
     const remove = (each: string) => {
       if (isAlive()) this.#kept.set(each, undefined);
       world.probe("bundles deleted");
     };
-    this.#bundles = digest === undefined ? undefined : { machines, faults: new Map(), remove };
+    this.#bundles = digest === undefined ? undefined : { digests: [...machines.keys()], load, remove };
     return {
       machine: this.#machineOf(own, isAlive),
       observer: {

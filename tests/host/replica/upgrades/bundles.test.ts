@@ -2,8 +2,7 @@
 
 import { expect, it } from "vitest";
 import { defineMachine, type Machine } from "../../../../host/index.js";
-import type { ReplicaParts } from "../../../../host/replica/parts.js";
-import { Deployment } from "./deployment.js";
+import { Bundled } from "./bundled.js";
 
 function list(bundle: string, version = 1): Machine {
   const machine = defineMachine({
@@ -14,17 +13,6 @@ function list(bundle: string, version = 1): Machine {
     queries: { all: ({ items }) => items.join() },
   });
   return { ...machine, bundle } as Machine;
-}
-
-class Bundled extends Deployment {
-  readonly kept = new Map<number, Map<string, Machine>>();
-
-  override open<State, C, Q>(machine: Machine<State, C, Q>, id: number, more: Partial<ReplicaParts> = {}) {
-    const machines = this.kept.get(id) ?? new Map();
-    this.kept.set(id, machines.set(machine.bundle, machine));
-    const bundles = { machines, faults: new Map(), remove: (digest: string) => void machines.delete(digest) };
-    return super.open(machine, id, { bundles, ...more });
-  }
 }
 
 it("a bundle runs once all members have it, also after a roll-out that was overtaken", async () => {
@@ -84,4 +72,14 @@ it("a member that has lost the active bundle stops, and names it", async () => {
   await cluster.start(list("b"), 3);
   await cluster.until(() => cluster.failures.length > 0);
   expect(String(cluster.failures.splice(0))).toContain("the cluster runs bundle a, which this member lacks");
+});
+
+it("a start loads only the bundles that its state or its log needs", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  await cluster.roll(list("crashes"), 1);
+  expect(cluster.loads.splice(0)).toEqual(["1:a"]);
+  await cluster.roll(list("a"), 1);
+  await cluster.command(1, "add");
+  expect(cluster.loads).toEqual([]);
 });
