@@ -217,6 +217,7 @@ export class ProgramGuards {
       stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
       failedActivations: record.facts.failedActivations,
       skipped: record.facts.skipped,
+      activationFailure: this.bundles?.refusal ?? this.rehearsals.failure,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: this.rehearsals.isBackingOff,
       bundleState: this.bundles?.state,

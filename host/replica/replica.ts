@@ -186,6 +186,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       stalls,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
+      activationFailure: () => guards.upgrades.failure,
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
       monitor: this.operations.calls,
       keys: parts.keys,
@@ -399,7 +400,10 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
         this.calls.close(reason);
         this.#leadership.changed();
       },
-      onChecked: () => this.#leadership.changed(),
+      onChecked: () => {
+        this.#leadership.changed();
+        this.calls.submitter.refuseParked();
+      },
     });
   }
 

@@ -19,7 +19,7 @@ type ByName<Value> = Readonly<Record<string, Value>>;
 export interface CallsOptions
   extends Omit<SchedulerOptions, "handlers" | "counts">,
     Pick<HandlerMonitorOptions, "onThrow">,
-    Pick<QueriesOptions, "replayEnd" | "onError" | "phases"> {
+    Pick<QueriesOptions, "replayEnd" | "onError" | "phases" | "activationFailure"> {
   readonly machine: Machine;
   /** Counts calls for the metrics. */
   readonly monitor: {
@@ -54,10 +54,10 @@ export class Calls implements CallListeners {
   #scheduler: Scheduler | undefined;
 
   constructor(options: CallsOptions) {
-    const { interpreter, keys, forwarding, machine, maxPending, monitor, node, runtime, timeout } = options;
+    const { interpreter, keys, machine, maxPending, monitor, runtime, timeout } = options;
     const limits = new CallLimits(runtime, timeout, maxPending);
     const handlers = new HandlerMonitor(options);
-    const submitter = new Submitter({ node, forwarding, versions: interpreter.versions, limits, runtime });
+    const submitter = new Submitter({ ...options, versions: interpreter.versions, limits });
     const queryRunner = new QueryRunner({
       ...options,
       limits,

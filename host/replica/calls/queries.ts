@@ -83,6 +83,8 @@ export interface QueriesOptions {
   /** An earlier run of this member has applied the log up to here. */
   readonly replayEnd: number;
   readonly phases: StartPhases;
+  /** See `Upgrades.failure`. */
+  activationFailure(): string | undefined;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;
   readonly handlers: HandlerMonitor;
@@ -259,6 +261,9 @@ export class QueryRunner {
     if (!this.#pending.has(pending)) return;
     const { delivery, name } = pending;
     const isKnown = handlerOf(this.#options.interpreter.versions.machine.queries, name) !== undefined;
+    const failure = isKnown ? undefined : this.#options.activationFailure();
+    if (failure !== undefined)
+      return this.#settle(pending, { error: new NotAppliedError(`query "${name}" is not active: ${failure}`) });
     if (!isKnown || !this.#fitsCode()) {
       pending.obstacle = isKnown ? "this member has not caught up yet" : "not all members have it yet";
       return this.#retry(pending);

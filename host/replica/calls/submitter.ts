@@ -62,6 +62,8 @@ export interface SubmitterOptions {
   readonly forwarding: Forwarding;
   readonly versions: Versions;
   readonly limits: CallLimits;
+  /** See `Upgrades.failure`. */
+  activationFailure(): string | undefined;
   readonly runtime: MemberRuntime;
 }
 
@@ -194,6 +196,12 @@ export class Submitter implements SessionClient {
     this.wake();
   }
 
+  /** Call this regularly. Commands do not wait for an activation that has failed. */
+  refuseParked(): void {
+    const failure = this.#parked.size === 0 ? undefined : this.#options.activationFailure();
+    if (failure !== undefined) for (const pending of this.#parked) this.#refuse(pending, failure);
+  }
+
   restored(sessions: SessionTable): void {
     const responses = sessions.responsesOf(this.session);
     for (const pending of this.#queued()) {
@@ -297,11 +305,21 @@ export class Submitter implements SessionClient {
       const message = `${needs} or later on all members: upgrade and start the others, or remove them`;
       this.#settle(pending, { error: new UpgradeNeededError(message) });
     } else if (kind === EntryKind.CLIENT_SESSION || versions.hasCommand(pending.name)) return true;
-    else if (pending.mayPark) {
-      this.#vacate(pending);
-      this.#parked.add(pending);
-    } else this.#settle(pending, { error: new NotAppliedError(`not all members have command "${pending.name}" yet`) });
+    else {
+      const failure = this.#options.activationFailure();
+      if (failure === undefined && pending.mayPark) {
+        this.#vacate(pending);
+        this.#parked.add(pending);
+      } else this.#refuse(pending, failure);
+    }
     return false;
+  }
+
+  #refuse(pending: Pending, failure: string | undefined): void {
+    const command = `command "${pending.name}"`;
+    const message =
+      failure === undefined ? `not all members have ${command} yet` : `${command} is not active: ${failure}`;
+    this.#settle(pending, { error: new NotAppliedError(message) });
   }
 
   /**

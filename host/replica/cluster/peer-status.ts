@@ -48,6 +48,8 @@ export interface ProgramStatus {
   readonly standing?: StandingName;
   /** Its machine has applied the log up to here. */
   readonly appliedIndex?: number;
+  /** Why its release is not activated: its bundle is refused, or its migration fails. */
+  readonly activationFailure?: string | undefined;
   /** The values of its METALRAFT_SKIP, and by "INDEX.SEED" its verdict on each request that it knows. */
   readonly skipValues?: readonly string[];
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;

@@ -169,9 +169,9 @@ export class EditDetector implements PeerSubscriber {
     if (platforms !== undefined)
       return `${platforms}, which can change the results of arithmetic and of SQL.${except} Give all members the same platform and program, and ${RESYNC_HINT}`;
     if (interpreter.versions.bundle !== undefined)
-      return `all members run the same bundle, so a command is not deterministic, a package outside the bundle differs, or a state is damaged.${except} simulate() finds most nondeterminism. Correct the cause, and ${RESYNC_HINT}`;
+      return `all members run the same bundle, so a command is not deterministic, it reads an environment variable or a package outside the bundle that differs, or a state is damaged or was edited by hand.${except} simulate() finds most nondeterminism. Correct the cause, and ${RESYNC_HINT}`;
     if (this.#reported.size > 0)
-      return `the programs differ, unless a command is not deterministic or a state is damaged. ${HINT}`;
-    return `if the programs differ, go back to the earlier one.${except} Then ${RESYNC_HINT}`;
+      return `the programs differ, unless a command is not deterministic or reads an environment variable that differs, or a state is damaged or was edited by hand. ${HINT}`;
+    return `if the programs or their environment variables differ, go back to the earlier ones. A state may also have been edited by hand.${except} Then ${RESYNC_HINT}`;
   }
 }

@@ -62,6 +62,11 @@ export class Operations {
     return this.guards.agreement.skipped;
   }
 
+  /** Whether the cluster runs this member's own bundle or version. */
+  get isReleaseActive(): boolean {
+    return this.guards.upgrades.isOwnActive;
+  }
+
   /** By kind, the number of notices since the start. */
   get noticeCounts(): ReadonlyMap<string, number> {
     return this.context.notices.counts;
@@ -146,6 +151,7 @@ export class Operations {
       previous: previous === undefined ? "none" : use,
       standing: standing.name,
       skipped: this.skipped,
+      activationFailure: guards.upgrades.failure,
       // The other fields of the view tell these two.
       fault: standing.reason === CATCHING_UP || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
       resync: guards.resync.order,

@@ -37,6 +37,8 @@ export interface ProgramView {
   /** Releases before 0.7.0 leave out the following. */
   readonly standing?: StandingName;
   readonly skipped?: readonly SkippedHandler[];
+  /** Why its release is not activated: the bundle is refused, or the migration fails, on any member with that release. */
+  readonly activationFailure?: string | undefined;
 }
 
 /** A member's own view. */

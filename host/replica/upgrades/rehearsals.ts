@@ -57,6 +57,8 @@ export interface RehearsalsOptions {
 }
 
 export class Rehearsals {
+  /** Why the migration has failed on this member; undefined once a rehearsal has passed. */
+  failure: string | undefined;
   readonly #context: ProgramContext;
   #state: State = { name: "untried" };
   /** The ms that the last rehearsal took. */
@@ -124,6 +126,7 @@ export class Rehearsals {
   }
 
   reportFailure(message: string): void {
+    this.failure = message;
     this.#context.notices.onChange("migration", { kind: "migration-failed", message });
     this.options.onFailure(message);
   }
@@ -175,6 +178,7 @@ export class Rehearsals {
     if (typeof result !== "string") {
       this.#enter({ name: "passed", version, changedAt });
       this.#savepoint = { changedAt, undo: result };
+      this.failure = undefined;
       return "passed";
     }
     this.#backOff();

@@ -65,6 +65,22 @@ export class Upgrades implements LeaderDuties {
     return state.name === "rehearsing" || (state.name === "activating" && state.isRehearsed);
   }
 
+  /** Whether the cluster runs this member's own release. */
+  get isOwnActive(): boolean {
+    const { active } = this.#context.interpreter.versions;
+    return active.version > 0 && supports(active, this.#release);
+  }
+
+  /** Why this member's release is not activated, if waiting will not help. Any member with that release may have found the reason. */
+  get failure(): string | undefined {
+    if (this.isOwnActive) return undefined;
+    const statuses = this.#options.monitor.statuses().map(([, status]) => status);
+    const failed = statuses.find(
+      (each) => each?.activationFailure !== undefined && supports(each.release, this.#release),
+    );
+    return failed?.activationFailure;
+  }
+
   /** The work of a leader that has caught up, before it counts as ready. */
   async prepare(signal: AbortSignal): Promise<void> {
     const { bundle, version } = this.#context.interpreter.versions;
