@@ -62,6 +62,7 @@ export type ReplicaNoticeKind =
   | "fields-missing"
   | "state-needed"
   | "resynced"
+  | "resync-backup"
   | "schema-differs"
   | "digest-failed"
   | "digest-missing"

@@ -19,6 +19,7 @@ import { ReplayTracer } from "./faulty-code/replay-tracer.js";
 import { SkipAgreement } from "./faulty-code/skip-agreement.js";
 import { SkipExchange } from "./faulty-code/skip-exchange.js";
 import { StuckHandlers } from "./faulty-code/stuck-handlers.js";
+import type { ReplicaParts } from "./parts.js";
 import { type Standing, standingOf } from "./standing.js";
 import type { KeptBundles } from "./state/bundles.js";
 import type { StallMonitor } from "./state/stall-monitor.js";
@@ -39,6 +40,7 @@ export interface GuardsOptions
     Pick<PreviousGuardOptions, "onWrong"> {
   /** Whether this member is added to a running cluster. */
   readonly joins: boolean;
+  readonly files: Pick<ReplicaParts, "disk" | "writeBackup">;
   readonly stalls: StallMonitor;
   readonly kept: KeptBundles | undefined;
   readonly schemas: ExpectedSchemas | undefined;
@@ -114,7 +116,7 @@ export class ProgramGuards {
       onHealed: options.onChecked,
     });
     this.edits = new EditDetector(context, this.previous, platforms);
-    this.resync = new Resync(context, monitor, replacement, this.edits);
+    this.resync = new Resync(context, monitor, replacement, this.edits, options.files);
     this.recovery = new StateRecovery(context, { replacement, failedActivations, resync: this.resync, platforms });
     this.earlierPrograms = new EarlierPrograms(context, monitor, replacement, options.joins);
   }

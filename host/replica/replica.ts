@@ -387,6 +387,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   ): ProgramGuards {
     return new ProgramGuards(this.#context, {
       stalls,
+      files: this.#parts,
       schemas: this.#parts.schemas,
       kept: this.#parts.bundles,
       oldestBase: () => snapshots.oldestBase,

@@ -39,6 +39,8 @@ export interface Facts extends MemberFacts {
   readonly hasWrongState?: true | undefined;
   /** The outcomes up to here may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
+  /** The number of the last resync for which this member has tried to save its own state. */
+  readonly backedUpFor?: number;
   /** An index at which this version of the machine was active. Earlier snapshots may need `previous`. */
   readonly activation?: { readonly version: number; readonly index: number };
   /** From a recovery until the next start: the index up to which the log is unchanged. A durable store must not be ahead of it. */

@@ -13,6 +13,7 @@
  * A member that differs is *pending* until it is done. Its standing is "copying", and it passes no outcome on.
  */
 
+import { reasonOf } from "../../base/fs-errors.js";
 import { sleep, succeeds } from "../../base/runtime.js";
 import { NO_RESYNC, type ResyncOrder } from "../../member/directory/record.js";
 import { BadChangeError } from "../../node/errors.js";
@@ -20,7 +21,9 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import { isResyncPending, type ProgramContext } from "../context.js";
+import { backupOfState } from "../copying/state-backup.js";
 import type { StateReplacement } from "../copying/state-replacement.js";
+import type { ReplicaParts } from "../parts.js";
 import type { EditDetector } from "./edit-detector.js";
 
 /** A member that never takes part, as with `compare: "never"`, must not keep the comparisons going. */
@@ -49,6 +52,7 @@ export class Resync implements PeerSubscriber {
     private readonly monitor: PeerMonitor,
     private readonly replacement: StateReplacement,
     private readonly edits: EditDetector,
+    private readonly files: Pick<ReplicaParts, "disk" | "writeBackup">,
   ) {}
 
   get order(): ResyncOrder {
@@ -193,7 +197,7 @@ export class Resync implements PeerSubscriber {
    * @returns whether it has copied a state
    */
   async #takeCopy(): Promise<boolean> {
-    const { interpreter, peers, store } = this.context;
+    const { interpreter, peers } = this.context;
     while (this.#isPending && !this.#hasCopy) {
       const { from } = this.order;
       const result = await this.replacement.replaceWrong({
@@ -201,13 +205,34 @@ export class Resync implements PeerSubscriber {
         source: from,
         isWanted: () => this.#isPending && this.order.from === from,
         isLastState: () => !peers().includes(from),
-        prepare: async () => store.durability?.isolation?.keepAside(),
+        prepare: () => this.#keepOldState(),
       });
       if (result === "unwanted") continue;
       this.#copy = { from, index: interpreter.resumedAt };
       return result === "copied";
     }
     return false;
+  }
+
+  /** The operator may have chosen the wrong source. A member that cannot write the backup still takes its copy, or a full disk would bar the repair. */
+  async #keepOldState(): Promise<void> {
+    const { heartbeat, id, interpreter, machine, node, notice, queue, record, runtime, signal, store } = this.context;
+    const { disk, writeBackup } = this.files;
+    const { number } = this.order;
+    store.durability?.isolation?.keepAside();
+    if (disk === undefined || writeBackup === undefined || record.facts.backedUpFor === number) return;
+    // A store gives one snapshot at a time.
+    while (queue.isReading && !signal.aborted) await sleep(runtime, heartbeat, signal);
+    const file = `${disk.directory}/before-resync-${number}.backup`;
+    const position = { index: interpreter.index, term: node.term };
+    const message = await writeBackup(file, position, backupOfState(id, machine, interpreter, store)).then(
+      () =>
+        `member ${id} has saved the state that the resync replaces as ${file}: delete it once the new state has proved right`,
+      (error: unknown) => `member ${id} has no backup of the state that the resync replaces: ${reasonOf(error)}`,
+    );
+    notice({ kind: "resync-backup", message });
+    // After a crash, the state may be the copy already.
+    await record.update({ backedUpFor: number }).catch(() => undefined);
   }
 
   async #compare(): Promise<void> {

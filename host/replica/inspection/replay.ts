@@ -1,14 +1,12 @@
 /** Runs a machine over the snapshot and log of a stopped replica, with the interpreter of a running one, in a store of its own. */
 
 import { TimeSlicer } from "../../base/time-slicer.js";
-import { encodeConfiguration } from "../../core/configuration.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { encodeData } from "../../machine/codec.js";
 import { callQuery, handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
-import { encodeLabel } from "../../member/backup-label.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
-import { backupOwnerOf } from "../parts.js";
+import { backupOfState } from "../copying/state-backup.js";
 import { Batches, type QueuedEntry } from "../state/batches.js";
 import type { BundleCode } from "../state/bundles.js";
 import { NEWEST_CLUSTER_VERSION } from "../state/cluster-version.js";
@@ -141,12 +139,10 @@ export class Replay {
     );
   }
 
-  /** The contents of a backup of the present state. A restore replaces its members. */
-  async *backup(): AsyncGenerator<Uint8Array> {
+  /** The contents of a backup of the present state. */
+  backup(): AsyncGenerator<Uint8Array> {
     const { machine, stored } = this.options;
-    yield* [encodeLabel(backupOwnerOf(machine)), encodeConfiguration([{ id: stored.record.id }])];
-    yield* this.#interpreter.snapshotHead();
-    yield* this.store.snapshot(() => undefined);
+    return backupOfState(stored.record.id, machine, this.#interpreter, this.store);
   }
 
   async #play(base: number, until: number): Promise<void> {
