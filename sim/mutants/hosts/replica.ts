@@ -147,8 +147,8 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     name: "replica-activates-while-members-differ",
     rule: "No version is activated while members are known to differ.",
     file: "host/replica/guards.ts",
-    text: "this.edits.hasDifference || this.#context.node.health.corruption !== undefined || this.fault !== undefined",
-    instead: "this.edits.hasDifference && this.#context.node.health.corruption !== undefined",
+    text: "edits.hasDifference || this.#context.node.health.corruption !== undefined || isReplacing",
+    instead: "edits.hasDifference && this.#context.node.health.corruption !== undefined",
     tests: ["tests/host/replica/upgrades/previous-guard.long.test.ts"],
   },
   {
@@ -194,7 +194,7 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-resync-takes-no-snapshot",
     rule: "After a resync, no restart brings the old state back.",
-    file: "host/replica/divergence/resync.ts",
+    file: "host/replica/copying/state-replacement.ts",
     text: "await node.renewSnapshot()",
     instead: "{ index: node.status.applied }",
     ...FOUND_BY_REPLICAS,

@@ -83,3 +83,19 @@ it("a start loads only the bundles that its state or its log needs", async () =>
   await cluster.command(1, "add");
   expect(cluster.loads).toEqual([]);
 });
+
+it("a call of a command that will never be activated fails with the reason", async () => {
+  const cluster = new Bundled(3);
+  await cluster.startAll(list("a"));
+  const migrate = () => Promise.reject(new Error("duplicate address"));
+  const next = { ...list("b", 2), commands: { charge() {} }, queries: { fees() {} }, migrate };
+  await cluster.roll(next, 1);
+  const waiting = cluster
+    .member(1)
+    .commands["charge"]?.()
+    .catch((error: Error) => error.message);
+  await cluster.roll(next, 2, 3);
+  expect(await cluster.settle(Promise.resolve(waiting))).toMatch(/"charge" is not active: .*duplicate address/);
+  await expect(cluster.command(2, "charge")).rejects.toThrow("duplicate address");
+  await expect(cluster.queryAll("fees")).rejects.toThrow("duplicate address");
+});

@@ -1,46 +1,15 @@
 /** Handlers that do not finish, and the skips that members learn from each other. */
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { defineDurableMachine, type Machine } from "../../../../host/index.js";
+import type { Machine } from "../../../../host/index.js";
 import { MemberRecord, NO_FACTS } from "../../../../host/member/directory/record.js";
 import { Skips } from "../../../../host/replica/state/skips.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
 import { type Ledger, ledgers } from "../machines.js";
 import { VirtualCluster } from "../virtual-cluster.js";
+import { never, shop } from "./shop.js";
 
-const never = () => new Promise<never>(() => {});
 const SKIPPED = { name: "CommandSkippedError", code: "COMMAND_SKIPPED" };
-
-/** @param wait what the line "slow" waits for on a member */
-function shop(fileOf: (id: number) => Ledger, wait: (id: number) => unknown = never, more: object = {}) {
-  return defineDurableMachine({
-    name: "shop",
-    open: ({ id }) => ({ id, file: fileOf(id), added: [] as string[] }),
-    appliedIndex: ({ file }) => file.index,
-    async transaction(store, index, apply) {
-      store.added = [];
-      await apply();
-      Object.assign(store.file, { index, lines: [...store.file.lines, ...store.added] });
-    },
-    snapshot: ({ file }) => [Buffer.from(JSON.stringify(file))],
-    async restore({ file }, snapshot) {
-      const pieces: Uint8Array[] = [];
-      for await (const piece of snapshot) pieces.push(piece);
-      Object.assign(file, JSON.parse(Buffer.concat(pieces).toString()));
-    },
-    // An application's test may take each error that it does not know for a failure of the disk.
-    isFatal: () => true,
-    commands: {
-      async add({ added, id }, line: string) {
-        added.push(line);
-        if (line === "slow") await wait(id);
-        return line;
-      },
-    },
-    queries: { lines: ({ file }) => file.lines, hang: never },
-    ...more,
-  });
-}
 
 const noticed = (cluster: VirtualCluster, pattern: RegExp) => cluster.notices.filter((text) => pattern.test(text));
 

@@ -1,0 +1,80 @@
+/** What a member may do in each standing, on the virtual clock. The world of replicas checks the same table under faults. */
+
+import { expect, it } from "vitest";
+import type { RunningReplica } from "../../../host/replica/replica.js";
+import { STALL_MS } from "../../../host/replica/state/stall-monitor.js";
+import { never, shop } from "./faulty-code/shop.js";
+import { ledgers } from "./machines.js";
+import { VirtualCluster } from "./virtual-cluster.js";
+
+const operationsOf = (replica: unknown) => (replica as RunningReplica).operations;
+const standings = (replicas: readonly unknown[]) => replicas.map((each) => operationsOf(each).standing.name);
+const wait = (ms: number) => new Promise((done) => setTimeout(done, ms));
+
+it("a leader with a stalled query hands over, and timers go on", async () => {
+  const cluster = new VirtualCluster(3);
+  const due = { add: ({ file }: { file: { lines: string[] } }) => (file.lines.at(-1) === "set" ? 0 : undefined) };
+  const replicas = await cluster.startAll(shop(ledgers(), never, { due }));
+  replicas[0].queries.hang().catch(() => undefined);
+  await cluster.sleep(STALL_MS + 2000);
+  expect([replicas[0].isLeader, ...standings(replicas)]).toEqual([false, "stalled", "sound", "sound"]);
+  await cluster.settle(replicas[1].commands.add("set", { key: "k" }));
+  await cluster.sleep(1000);
+  expect(await cluster.settle(replicas[2].queries.lines())).toHaveLength(2);
+});
+
+it("no command enters the log behind one that hangs everywhere", async () => {
+  const cluster = new VirtualCluster(3);
+  const replicas = await cluster.startAll(shop(ledgers()), () => ({ stallTimeout: 2000 }));
+  await cluster.settle(Promise.all(replicas.map(({ commands }) => commands.add("first"))));
+  replicas[0].commands.add("slow").catch(() => undefined);
+  await cluster.sleep(3000);
+  expect(cluster.notices.join()).toContain("has not finished after 2 s");
+  const { lastIndex } = replicas[0].node.status;
+  for (const { commands } of replicas) commands.add("later").catch(() => undefined);
+  await cluster.sleep(3000);
+  expect(replicas.map(({ node }) => node.status.lastIndex)).toEqual([lastIndex, lastIndex, lastIndex]);
+});
+
+it("a slow leader is behind, hands over, and is ready again once it has caught up", async () => {
+  const cluster = new VirtualCluster(3);
+  let slow = 0;
+  const replicas = await cluster.startAll(shop(ledgers(), (id) => id === slow && wait(100)));
+  slow = replicas[0].id;
+  await cluster.settle(Promise.all(Array.from({ length: 150 }, () => replicas[1].commands.add("slow"))));
+  const seen: string[] = [];
+  for (let ms = 0; ms < 20_000; ms += 100) {
+    await cluster.sleep(100);
+    const { appliedIndex, standing } = operationsOf(replicas[0]);
+    if (standing.name !== seen.at(-1)) seen.push(standing.name);
+    if (standing.name === "behind") expect([replicas[0].isReady, appliedIndex > 0]).toEqual([false, true]);
+    if (ms === 7000) expect(replicas[0].node.status.commit - appliedIndex).toBeGreaterThan(50);
+  }
+  expect([replicas[0].isLeader, ...seen]).toEqual([false, "sound", "behind", "sound"]);
+  expect(operationsOf(replicas[0]).noticeCounts.get("member-behind")).toBe(1);
+});
+
+it("overload leaves a majority ready", async () => {
+  const cluster = new VirtualCluster(3);
+  const replicas = await cluster.startAll(shop(ledgers(), (id) => wait(50 * id)));
+  for (let calls = 0; calls < 2000; calls++) replicas[0].commands.add("slow").catch(() => undefined);
+  await cluster.sleep(20_000);
+  expect(standings(cluster.ids.map((id) => cluster.member(id)))).toEqual(["sound", "sound", "behind"]);
+  expect(replicas.filter(({ isReady }) => isReady)).toHaveLength(2);
+});
+
+it("the pause of a snapshot does not make a member behind", async () => {
+  const cluster = new VirtualCluster(3);
+  async function* snapshot() {
+    await wait(8000);
+    yield Buffer.from("{}");
+  }
+  const [leader, follower] = await cluster.startAll(shop(ledgers(), never, { snapshot }));
+  const saving = follower.node.snapshot();
+  await cluster.sleep(100);
+  await cluster.settle(leader.commands.add("meanwhile"));
+  await cluster.sleep(7000);
+  expect(operationsOf(follower).appliedIndex).toBeLessThan(operationsOf(leader).appliedIndex);
+  await cluster.settle(saving);
+  expect(operationsOf(follower).noticeCounts.has("member-behind")).toBe(false);
+});
