@@ -458,9 +458,7 @@ export class Engine<Result> implements NodeContext {
     // The core holds one chunk of a snapshot until its next flush, and would drop a second one.
     if (bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && this.running && core.holdsChunk) this.#tick();
     const isAboutEntries = bytes[Header.kind] === MessageKind.APPEND_REPLY && !core.awaitsRound;
-    const receive = () =>
-      this.#history.contradictsSnapshot(bytes) ? StatusCode.CONTRADICTION : core.receive(this.now(), bytes);
-    const status = this.input(receive, isAboutEntries);
+    const status = this.input(() => core.receive(this.now(), bytes), isAboutEntries);
     const conflict = this.#history.check(bytes, status);
     if (conflict !== undefined) this.fail(`node ${this.id} stopped: ${conflict}`, undefined);
   }

@@ -6,17 +6,7 @@
  * later entries that the state machine has already applied. In both cases the disk stays unchanged, and a restart meets the same conflict.
  */
 
-import {
-  Append,
-  Entry,
-  Header,
-  InstallSnapshot,
-  MessageFormat,
-  MessageKind,
-  Role,
-  StatusCode,
-} from "../../core/abi.js";
-import { entriesIn } from "../../core/entry.js";
+import { Header, InstallSnapshot, MessageKind, Role, StatusCode } from "../../core/abi.js";
 import type { CoreNode } from "../../core/node.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { TermReader } from "../term-reader.js";
@@ -45,38 +35,6 @@ export class HistoryMonitor {
   /** The core has been restored, and the state machine is at this index. */
   restored(applied: number): void {
     this.#applied = Math.min(applied, this.#core.last);
-  }
-
-  /**
-   * Whether a leader's message puts a higher term than the snapshot's at an earlier index. No log has that, but the core knows no terms
-   * before its snapshot, and would acknowledge such entries without storing them. So the message must not reach it.
-   */
-  contradictsSnapshot(message: Uint8Array): boolean {
-    const kind = message[Header.kind];
-    const isAppend = kind === MessageKind.APPEND;
-    if (!isAppend && kind !== MessageKind.INSTALL_SNAPSHOT) return false;
-    const { snapshotIndex, snapshotTerm } = this.#core;
-    if (snapshotIndex === 0 || message.length < MessageFormat.INSTALL_SNAPSHOT) return false;
-    const view = viewOf(message);
-    // A chunk begins with its position too.
-    let index = numberAt(view, Header.size + Append.prevIndex);
-    if (index >= snapshotIndex || !this.#isFromPossibleLeader(view)) return false;
-    let term = numberAt(view, Header.size + Append.prevTerm);
-    for (const entry of isAppend ? entriesIn(message.subarray(MessageFormat.APPEND)) : []) {
-      if (++index > snapshotIndex) break;
-      term = numberAt(viewOf(entry), Entry.term);
-    }
-    return term > snapshotTerm;
-  }
-
-  #isFromPossibleLeader(message: DataView): boolean {
-    const { plan, term } = this.#core;
-    return (
-      message.getBigUint64(Header.cluster, true) === plan.cluster &&
-      message.getUint32(Header.group, true) === plan.group &&
-      message.getUint32(Header.to, true) === plan.id &&
-      numberAt(message, Header.term) >= term
-    );
   }
 
   /**
