@@ -24,6 +24,11 @@ static inline const uint8_t *mr_node_member(const mr_node *node, uint32_t id) {
   return node->core.state->members == 0 ? NULL : mr_configuration_find(mr_node_configuration(node), id);
 }
 
+/* Whether the leader's log is known to contain all entries that are committed here. */
+static inline int mr_node_matches_leader(const mr_node *node) {
+  return node->core.state->role == METALRAFT_ROLE_LEADER || node->core.state->verified >= node->core.state->commit;
+}
+
 /* A machine without the extension has no sessions, no time and no next machine. */
 static inline const metalraft_machine_status *mr_machine_status(const mr_node *node) {
   static const metalraft_machine_status plain = {.due = UINT64_MAX};

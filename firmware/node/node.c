@@ -111,6 +111,26 @@ static void take_rpc(mr_node *node, const mr_rpc *rpc) {
   else if (rpc->kind == MR_RPC_PROPOSE) mr_forwarder_receive(node, rpc);
 }
 
+/*
+ * Stops the node if its leader lacks entries that were committed here. A stray message must not stop a healthy node, so the sender must
+ * be its own leader, or insist for an election timeout. host/node/monitors/history-monitor.ts has the same rules.
+ */
+static void check_history(mr_node *node, uint64_t now, const uint8_t *message, int32_t status) {
+  const metalraft_node *state = node->core.state;
+  const uint32_t kind = message[METALRAFT_HEADER_OFFSET_KIND], from = mr_get_u32(message + METALRAFT_HEADER_OFFSET_FROM);
+  const uint64_t timeout = node->options.plan.election_timeout;
+  mr_refusals *refusals = &node->refusals;
+  if (kind != METALRAFT_MESSAGE_KIND_APPEND && kind != METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT) return;
+  if (status == METALRAFT_STATUS_OK) refusals->from = 0;
+  if (status != METALRAFT_STATUS_CONTRADICTION || state->role == METALRAFT_ROLE_LEADER) return;
+  if (refusals->from != from || now - refusals->last >= timeout) *refusals = (mr_refusals){.from = from, .first = now};
+  refusals->last = now;
+  const int is_own_leader = from == state->leader && mr_get_u64(message + METALRAFT_HEADER_OFFSET_TERM) == state->term;
+  if (is_own_leader ? mr_node_matches_leader(node) : now - refusals->first < timeout || mr_node_member(node, from) == NULL) return;
+  mr_node_fail(node, "its history contradicts the log of the leader, which lacks entries that were committed here",
+               "other members have started from older copies of their logs. Remove this board, erase its log, and let it join with a new id");
+}
+
 static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length) {
   uint32_t length, authenticated = 0;
   mr_rpc rpc;
@@ -128,6 +148,7 @@ static void take_datagram(mr_node *node, uint64_t now, uint32_t datagram_length)
   const int has_next_chunk = message[METALRAFT_HEADER_OFFSET_KIND] == METALRAFT_MESSAGE_KIND_INSTALL_SNAPSHOT &&
                              (mr_get_u32(message + METALRAFT_HEADER_OFFSET_FLAGS) & METALRAFT_MESSAGE_FLAG_LAST) == 0;
   const int32_t status = metalraft_receive(&node->core, now, message, length);
+  check_history(node, now, message, status);
   if (status == METALRAFT_FAULT) mr_node_fail_with(node, "the core failed", status);
   else if (status < 0) node->counts.refused++;
   else if (has_next_chunk) flush(node, now);

@@ -6,9 +6,9 @@
  *   mr_node_tick    again and again: takes datagrams, fires timers, flushes, takes snapshots
  *   mr_node_stop    releases the arena and the machine
  *
- * A node that has failed (a trap, a broken invariant, flash that is worn or full, a command that this board cannot apply) has the
- * reason in `problem`, and does nothing more. Its flash holds all that it has acknowledged: stop it, reopen the core if that
- * trapped, and start it again.
+ * A node that has failed (a trap, a broken invariant, flash that is worn or full, a command that this board cannot apply, a leader with
+ * another history) has the reason in `problem`, and does nothing more. Its flash holds all that it has acknowledged: stop it, reopen the
+ * core if that trapped, and start it again.
  */
 #ifndef MR_NODE_H
 #define MR_NODE_H
@@ -272,6 +272,13 @@ typedef struct mr_duties {
   int pads_log;
 } mr_duties;
 
+/* One sender's contradicting messages, each within an election timeout of the one before. There are none if `from` is 0. */
+typedef struct mr_refusals {
+  uint32_t from;
+  uint64_t first;
+  uint64_t last;
+} mr_refusals;
+
 typedef struct mr_node_counts {
   uint64_t messages_in;
   uint64_t messages_out;
@@ -302,6 +309,7 @@ typedef struct mr_node {
   mr_upgrade upgrade;
   mr_deployment deployment;
   mr_duties duties;
+  mr_refusals refusals;
   /* The cluster's clock less the platform's, modulo 2^64, and whether it stems from a leader (machine/clock.c). */
   struct {
     uint64_t offset;

@@ -92,7 +92,8 @@ void mr_pending_reads(mr_node *node, uint64_t ticket, uint32_t is_confirmed) {
   for (unsigned i = 0; i < MR_NODE_PENDING; i++) {
     mr_pending *slot = &node->pending[i];
     if (!is_read(slot) || slot->index > ticket) continue;
-    if (is_confirmed) complete(slot, &confirmed);
+    /* A leader with another history can confirm a read before any of its messages shows the conflict. */
+    if (is_confirmed && mr_node_matches_leader(node)) complete(slot, &confirmed);
     else slot->index = NO_TICKET;
   }
 }

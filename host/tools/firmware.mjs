@@ -127,6 +127,7 @@ function posix(engine) {
       "metalraft-deploy-test",
       "metalraft-forwarding-test",
       "metalraft-hello-test",
+      "metalraft-history-test",
       "metalraft-identity-test",
       "metalraft-join-test",
       "metalraft-late-snapshot-test",

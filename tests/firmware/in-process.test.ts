@@ -117,6 +117,16 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
     ]);
   });
 
+  it.skipIf(!existsSync(fileOf("history")))("stop at a leader with another history, and confirm no read", () => {
+    expect(run("history").stdout.split("\n")).toEqual([
+      "a shorter log: stopped, 0 reads",
+      "a longer log: stopped, 0 reads",
+      "a snapshot: stopped, 0 reads",
+      "a stray message: running, 1 reads",
+      "",
+    ]);
+  });
+
   it.skipIf(!existsSync(fileOf("identity")))("agree on one identity, and refuse a board of another founding", () => {
     const { status, stderr, stdout } = run("identity");
     expect([status, stderr]).toEqual([0, ""]);

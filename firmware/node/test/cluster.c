@@ -68,6 +68,7 @@ static cluster_copies *copies;
 static cluster_machine *make_machine;
 static cluster_logger *logger;
 static uint64_t *random_state;
+static uint32_t failing_id;
 static uint8_t shelf[SECTOR * CLUSTER_SECTORS];
 
 void cluster_give_up(const char *what) {
@@ -202,6 +203,7 @@ void cluster_open(void) {
   make_machine = NULL;
   logger = NULL;
   random_state = NULL;
+  failing_id = 0;
   now = 1;
   if (metalraft_core_open(&core, &options) != METALRAFT_STATUS_OK) cluster_give_up(core.fault.detail);
 }
@@ -314,6 +316,8 @@ void cluster_unshelve(uint32_t id) {
 
 void cluster_draw_from(uint64_t *with) { random_state = with; }
 
+void cluster_allow_failure(uint32_t id) { failing_id = id; }
+
 void cluster_log_to(cluster_logger *with) { logger = with; }
 
 void cluster_remove(uint32_t id) {
@@ -344,7 +348,7 @@ const mr_kv *cluster_store(uint32_t id) { return &board_of(id)->kv; }
 /* A tick; returns whether the board has more to do at once. */
 static int tick(board *own) {
   const int32_t wait = own->nor.off ? -1 : mr_node_tick(&own->node);
-  if (own->nor.off) {
+  if (own->nor.off || (wait < 0 && own->id == failing_id)) {
     own->inbox.count = 0;
     return 0;
   }

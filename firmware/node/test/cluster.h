@@ -41,6 +41,8 @@ void cluster_shelve(uint32_t id);
 void cluster_unshelve(uint32_t id);
 /* Switches a board off for good. Its id may be started again, on blank flash. */
 void cluster_remove(uint32_t id);
+/* A board that fails ends the process, unless it is this one. */
+void cluster_allow_failure(uint32_t id);
 mr_node *cluster_board(uint32_t id);
 const mr_kv *cluster_store(uint32_t id);
 
