@@ -11,6 +11,8 @@
 
 /* The origin and the machine's digest. More follows if the sender keeps an identity. */
 #define HELLO_BYTES (4u + METALRAFT_SHA256_BYTES)
+#define KEEPS_IDENTITY 1u
+#define CLOCK_IS_SETTLED 2u
 #define AT_TIMES (HELLO_BYTES + 1u)
 #define AT_NEXT (AT_TIMES + MR_CLOCK_BYTES)
 #define AT_FILES (AT_NEXT + METALRAFT_SHA256_BYTES)
@@ -44,8 +46,8 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   uint8_t payload[MR_HELLO_BYTES];
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
-  payload[HELLO_BYTES] = 1;
   mr_clock_show(node, payload + AT_TIMES);
+  payload[HELLO_BYTES] = KEEPS_IDENTITY | (mr_node_is_time_settled(node) ? CLOCK_IS_SETTLED : 0);
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
@@ -88,7 +90,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
   hello->dropped = 0;
   if (matches(node, hello)) {
     hello->is_reported = 0;
-    if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES);
+    if (rpc->length >= AT_NEXT) mr_clock_receive(node, hello, rpc->payload + AT_TIMES, rpc->payload[HELLO_BYTES] & CLOCK_IS_SETTLED);
   }
   if (!rpc->is_response) send_hello(node, mr_wire_response(node, rpc, METALRAFT_STATUS_OK));
 }

@@ -70,9 +70,11 @@ void mr_node_fail_with(mr_node *node, const char *what, int32_t status);
 void mr_clock_advance(mr_node *node);
 /* On the leader: the time for a stamp. */
 uint64_t mr_clock_now(mr_node *node);
+/* Lets a clock that has resumed settle. */
+void mr_clock_tick(mr_node *node);
 /* Write and read the times in a hello. */
 void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]);
-void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES]);
+void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES], int is_settled);
 /* Proposes a command to the core, and stamps it if it has an envelope. */
 int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length);
 

@@ -72,6 +72,7 @@ int mr_node_start(mr_node *node, metalraft_core *core, const mr_platform *platfo
   /* A board has no clock, but its log grows from one start to the next. Where it has not, the leader names a higher number. */
   node->forwarder.incarnation = (node->log.state.last & UINT32_MAX) << 20 | (drawn & 0xfffffu);
   node->forwarder.id = node->options.plan.incarnation << 12 ^ node->forwarder.incarnation;
+  node->clock.settles_at = node->log.state.last == 0 ? 0 : UINT64_MAX;
   node->running = 1;
   mr_routes_start(node);
   mr_deployment_start(node);
@@ -227,6 +228,7 @@ int32_t mr_node_tick(mr_node *node) {
   fire_timers(node, now);
   const int has_more = flush(node, now);
   if (!node->running) return -1;
+  mr_clock_tick(node);
   const uint64_t due = advance_requests(node, now);
   mr_wire_tick(node, now);
   check_invariants(node, now);

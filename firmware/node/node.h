@@ -314,6 +314,8 @@ typedef struct mr_node {
   struct {
     uint64_t offset;
     int is_set;
+    /* When it is settled, on the platform's clock; UINT64_MAX until the node has caught up. */
+    uint64_t settles_at;
   } clock;
   /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;
@@ -382,6 +384,10 @@ int32_t mr_node_create(mr_node *node, const char *own_address, mr_node_done *don
 
 /* Queries the machine as it is on this node, and returns its code. */
 int32_t mr_node_query(mr_node *node, const uint8_t *query, uint32_t length, metalraft_buffer *result);
+
+/* False after a power cut of the whole cluster, until it knows the date or has run for ten seconds. Until then, the state may show a
+ * short timer as running that has long ended. */
+int mr_node_is_time_settled(const mr_node *node);
 
 /* On the leader: adds a learner, which with `promote` becomes a voter once it has the log; or removes a member. Returns OK once the
  * change is in the log, or the core's error. */

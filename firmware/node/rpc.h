@@ -27,11 +27,12 @@
  *   RECONFIGURE  u64 index of the present configuration, the new one
  *   TRANSFER     u32 target
  *   HELLO        u32 origin, SHA-256 of the machine's name, and the   the same of the responder (hello.c)
- *                byte 1 if the sender keeps an identity. With a
- *                .wasm machine, u64 clock and u64 date, each 0 if
- *                unknown (machine/clock.c). Before a switch,
- *                SHA-256 of the next machine's name. With a key, that
- *                or zeros, and then its files (machine/needs.c)
+ *                byte 1 if the sender keeps an identity, or 3 if its
+ *                clock is also settled. With a .wasm machine, u64
+ *                clock and u64 date, each 0 if unknown
+ *                (machine/clock.c). Before a switch, SHA-256 of the
+ *                next machine's name. With a key, that or zeros, and
+ *                then its files (machine/needs.c)
  *   DISCOVER     24 zeros; `to` is 0, and the frame is never sealed   none: the header has the responder's id (join.c)
  *   JOIN         the requester's address, and ",learner" if it        NOT_LEADER: the leader's address
  *                is not to get a vote

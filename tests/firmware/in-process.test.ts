@@ -81,7 +81,7 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
   });
 
   it.skipIf(interpreter !== "fast" || !existsSync(fileOf("clock")))(
-    "fire a timer on time, whatever one clock says",
+    "fire a timer on time, whatever one clock says, and distrust the time after a power cut",
     () => {
       expect(run("clock", TALLIES).stdout.split("\n")).toEqual([
         "an upgrade: 600",
@@ -94,6 +94,11 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
         "one date alone: 600",
         "all dates a year back: 600",
         "all dates 40 s ahead: 200",
+        "a power cut: 11 s, rung",
+        "a power cut, and one date: 11 s, rung",
+        "a power cut, and two dates: 1 s, rung",
+        "a power cut of the leader: 0 s, not rung",
+        "a power cut of two boards: 0 s, not rung",
         "",
       ]);
     },

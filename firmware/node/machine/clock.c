@@ -1,9 +1,12 @@
 /*
- * The time that a leader stamps on the commands of a typed machine. host/boards/cluster-clock.ts has the same rules.
+ * The time that a leader stamps on the commands of a typed machine. host/boards/cluster-clock.ts has the same rules for stamps.
  *
  * It is the date, if a majority of the voters has one. Otherwise it is the cluster's own clock, which the leader's hellos carry to all
  * members: so a new leader continues where the old one was. That clock is not on flash. After all members were off, it resumes at
  * the last stamp.
+ *
+ * A clock that has resumed is *unsettled*: timers that ended during the power cut seem to be still running. It settles when it is set
+ * to the date or to a peer's settled clock, or when it has run for SETTLING_TIME.
  */
 #include <string.h>
 
@@ -11,6 +14,9 @@
 
 /* ms by which two dates may differ and both be right. */
 #define MAX_SKEW 30000u
+#define SETTLING_TIME 10000u
+/* ms by which a hello may be late. A larger difference from a peer's clock is a jump. */
+#define MAX_DELAY 1000u
 
 static uint64_t read_clock(const mr_node *node) { return mr_node_now(node) + node->clock.offset; }
 
@@ -50,10 +56,25 @@ uint64_t mr_clock_now(mr_node *node) {
   const uint64_t agreed = majority_date(node);
   const uint64_t date = own <= agreed + MAX_SKEW && agreed <= own + MAX_SKEW ? own : agreed;
   /* Waiting for a date far behind the last stamp would stop all timers. */
-  if (date != 0 && date + MAX_SKEW >= mr_machine_status(node)->time) set_clock(node, date);
+  if (date != 0 && date + MAX_SKEW >= mr_machine_status(node)->time) {
+    set_clock(node, date);
+    node->clock.settles_at = 0;
+  }
   node->clock.is_set = 1;
   mr_clock_advance(node);
   return read_clock(node);
+}
+
+int mr_node_is_time_settled(const mr_node *node) { return !mr_machine_status(node)->is_typed || node->clock.settles_at <= mr_node_now(node); }
+
+void mr_clock_tick(mr_node *node) {
+  const metalraft_node *state = node->core.state;
+  const int leads = state->role == METALRAFT_ROLE_LEADER;
+  if (mr_node_is_time_settled(node)) return;
+  /* The last stamp is known only once an entry of the leader's term is applied. */
+  const int is_caught_up = state->leader != 0 && state->last_term == state->term && state->applied >= (leads ? state->term_index : state->last);
+  if (is_caught_up && node->clock.settles_at == UINT64_MAX) node->clock.settles_at = mr_node_now(node) + SETTLING_TIME;
+  if (leads) mr_clock_now(node);
 }
 
 void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]) {
@@ -62,12 +83,14 @@ void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]) {
   mr_put_u64(times + 8, date_of(node, node->options.plan.id));
 }
 
-void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES]) {
+void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES], int is_settled) {
   const uint64_t clock = mr_get_u64(times);
   const uint64_t date = mr_get_u64(times + 8);
   hello->date_offset = date == 0 ? 0 : date - mr_node_now(node);
   /* A member that has restarted takes any peer's clock: it may be elected before it hears a leader. */
   if (clock == 0 || (node->clock.is_set && hello->id != node->core.state->leader)) return;
+  if (is_settled) node->clock.settles_at = 0;
+  else if (clock > read_clock(node) + MAX_DELAY || clock + MAX_DELAY < read_clock(node)) node->clock.settles_at = UINT64_MAX;
   node->clock.is_set = 1;
   set_clock(node, clock);
 }

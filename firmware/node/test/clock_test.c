@@ -1,5 +1,6 @@
 /*
  * A timer of 600 heartbeats, while boards join, restart and lead with other clocks. Each scenario prints when it has fired.
+ * Then boards lose power, and each scenario prints when the time is settled again.
  *
  *   metalraft-clock-test tally-1.wasm tally-2.wasm
  */
@@ -126,6 +127,20 @@ static void run(const char *name, void (*scenario)(void)) {
   cluster_close();
 }
 
+/* Restarts the boards up to `last`, with a date from `first_with_date` on. Prints the seconds until the time is settled on board 1. */
+static void cut_power(const char *name, uint32_t last, uint32_t first_with_date) {
+  tally_open();
+  wait_for(5);
+  if (!mr_node_is_time_settled(cluster_board(1))) cluster_give_up("the time of a new cluster is not settled");
+  tally_commit("arm 5000");
+  for (uint32_t id = first_with_date; id <= TALLY_MEMBERS; id++) cluster_set_date(id, DATE);
+  for (uint32_t id = 1; id <= last; id++) cluster_restart(id);
+  for (beats = 0; !mr_node_is_time_settled(cluster_board(1)) && beats < MAX_BEATS; beats++) tally_pass(1);
+  tally_pass(2);
+  printf("%s: %lu s, %s\n", name, (unsigned long)(beats / SECOND), tally_query(1, "rung") ? "rung" : "not rung");
+  cluster_close();
+}
+
 int main(int count, char **arguments) {
   tally_load(count, arguments);
   run("an upgrade", upgrade);
@@ -138,5 +153,10 @@ int main(int count, char **arguments) {
   run("one date alone", one_date_alone);
   run("all dates a year back", dates_corrected);
   run("all dates 40 s ahead", dates_advanced);
+  cut_power("a power cut", 3, 4);
+  cut_power("a power cut, and one date", 3, 3);
+  cut_power("a power cut, and two dates", 3, 2);
+  cut_power("a power cut of the leader", 1, 4);
+  cut_power("a power cut of two boards", 2, 4);
   return 0;
 }

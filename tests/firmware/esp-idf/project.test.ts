@@ -29,6 +29,7 @@ const ESP_IDF = {
   COMPILER_OPTIMIZATION_PERF: "../Kconfig",
   FREERTOS_HZ: "freertos/Kconfig",
   LWIP_UDP_RECVMBOX_SIZE: "lwip/Kconfig",
+  LWIP_SNTP_STARTUP_DELAY: "lwip/Kconfig",
   UART_ISR_IN_IRAM: "esp_driver_uart/Kconfig; driver/Kconfig before 5.3",
   ESP_WIFI_IRAM_OPT: "esp_wifi/Kconfig",
   ESP_WIFI_RX_IRAM_OPT: "esp_wifi/Kconfig",

@@ -35,7 +35,7 @@
 #define FRESH_MS 1000
 /* How long an output stays on without a confirmation. That outlasts a change of leader. */
 #define HOLD_MS (CONFIG_METALRAFT_ELECTION_TIMEOUT > 1000 ? 3 * CONFIG_METALRAFT_ELECTION_TIMEOUT : 3000)
-/* Confirmed rounds in a row before an output may come on. A new leader first has to run the timers that are overdue. */
+/* Confirmed rounds in a row, with a settled time, before an output may come on. The leader first has to run the overdue timers. */
 #define STEADY_ROUNDS 3
 
 typedef enum binding_kind { UNBOUND, OUTPUT, INPUT } binding_kind;
@@ -172,8 +172,9 @@ static void run_round(void) {
   static unsigned steady_rounds;
   const int64_t asked_at = now();
   const bool can_ask = has_bindings() && metalraft_replica_leader() != 0;
+  const bool is_time_settled = can_ask && metalraft_replica_is_time_settled();
   const bool is_confirmed = can_ask && metalraft_replica_catch_up(NULL) == METALRAFT_DONE && now() - asked_at <= FRESH_MS;
-  steady_rounds = is_confirmed ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
+  steady_rounds = is_confirmed && is_time_settled ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
   for (int i = 0; i < MAX_BINDINGS && is_confirmed; i++) renew_output(&slots[i], asked_at, steady_rounds == STEADY_ROUNDS);
   for (int i = 0; i < MAX_BINDINGS; i++) send_presses(&slots[i], is_confirmed);
 }

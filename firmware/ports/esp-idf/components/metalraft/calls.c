@@ -143,6 +143,13 @@ static void run_catch_up(replica_call *call, mr_console *console) {
 
 metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply) { return perform((request){.call = {.run = run_catch_up}, .reply = reply}); }
 
+static void run_is_time_settled(replica_call *call, mr_console *console) {
+  request_of(call, console)->outcome = mr_node_is_time_settled(console->node) ? METALRAFT_DONE : METALRAFT_NOT_DONE;
+  mr_replica_complete(call);
+}
+
+bool metalraft_replica_is_time_settled(void) { return perform((request){.call = {.run = run_is_time_settled}}) == METALRAFT_DONE; }
+
 /* Returns NULL, or the problem. */
 static const char *encode(const metalraft_machine *machine, const char *text, metalraft_call_kind kind, metalraft_buffer *bytes) {
   const char *signature = mr_wasm_signature(machine, text);

@@ -116,6 +116,10 @@ metalraft_outcome metalraft_replica_query(const void *query, uint32_t length, me
  * read. Returns DONE or NOT_DONE. */
 metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply);
 
+/* False after a power cut of the whole cluster, until it knows the date or has run for ten seconds. Until then, a typed machine may show
+ * a short timer as running that has long ended, so do not switch an output on. */
+bool metalraft_replica_is_time_settled(void);
+
 typedef enum metalraft_call_kind {
   METALRAFT_CALL_COMMAND,
   METALRAFT_CALL_QUERY,
