@@ -1,4 +1,5 @@
-// A door with a card reader: 48 badges with roles, opening hours for each role, a lock that closes by itself, and the last 16 swipes.
+// A door with a card reader: 48 badges with roles, opening hours for each role, a lock that closes by itself, a door contact,
+// and the last 16 swipes.
 import { NEVER, now } from "metalraft/machine";
 
 enum Role {
@@ -44,6 +45,7 @@ const swipes = new StaticArray<Swipe>(16);
 for (let i = 0; i < swipes.length; i++) swipes[i] = new Swipe();
 let swipeCount: u32 = 0;
 let locksAt: i64 = NEVER;
+let isDoorOpen: bool = false;
 
 function slotOf(uid: u64): i32 {
   for (let i = 0; i < badges.length; i++) if (badges[i].uid == uid) return i;
@@ -93,6 +95,11 @@ export function lock(): void {
   locksAt = NEVER;
 }
 
+/** Takes the level of a contact between a pin and ground, which is high while the door is open. */
+export function doorOpen(isOpen: bool): void {
+  isDoorOpen = isOpen;
+}
+
 /** @due lock */
 export function lockingTime(): i64 {
   return locksAt;
@@ -101,6 +108,11 @@ export function lockingTime(): i64 {
 /** @query */
 export function unlocked(): bool {
   return locksAt != NEVER;
+}
+
+/** @query */
+export function ajar(): bool {
+  return isDoorOpen;
 }
 
 /** @query */

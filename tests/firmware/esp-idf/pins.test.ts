@@ -1,6 +1,6 @@
 /** The example's pins, on boards that run on the fakes of ESP-IDF. "!pin" responds with a pin's level and its number of changes. */
 
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { freePorts } from "../../support/processes/ports.js";
 import { buildOnFakes, FakeBoard } from "./fake-board.js";
-import { rootOf } from "./project.js";
+import { PROJECT, rootOf } from "./project.js";
 
 const KEY = "5e".repeat(32);
 const LAMP = `import { NEVER, now } from "metalraft/machine";
@@ -26,6 +26,10 @@ export function expire(): void { lit = false; offAt = NEVER; }
 /** @due expire */
 export function expiry(): i64 { return offAt; }
 export function press(): void { count++; }
+export function sense(value: bool): void { lit = value; count++; }
+export function say(/** @maxBytes 8 */ text: string): void {}
+/** @query */
+export function isEven(): bool { assert(count > 0, "nobody has pressed"); return count % 2 == 0; }
 /** @query */
 export function presses(): u32 { return count; }
 /** @query */
@@ -34,15 +38,21 @@ export function reached(least: u32): bool { return count >= least; }
 export function isLit(): bool { return lit; }
 `;
 /** The readings of a button that bounces when it is pressed and when it is released. */
-const PRESS = "1111010010000101101111";
+const PRESS = `${"1".repeat(12)}01001${"0".repeat(12)}10110${"1".repeat(12)}`;
+const TICK_MS = Number(/TICK_MS (\d+)/.exec(readFileSync(join(PROJECT, "main/pins.c"), "utf8"))?.[1]);
 const PATIENT = { timeout: 30_000 };
 
 let dir = "";
 
-async function startCluster(size: number): Promise<{ boards: FakeBoard[]; ports: number[] }> {
+/** The readings of an open wire with a spike of 2 ms in each half-wave of the mains. */
+const spikes = (hertz: number) =>
+  Array.from({ length: 60 }, (_, tick) => ((tick * TICK_MS) % (500 / hertz) < 2 ? "0" : "1")).join("");
+
+async function startCluster(size: number, hardware = {}): Promise<{ boards: FakeBoard[]; ports: number[] }> {
   const [flash, ports] = [temporaryDirectory(), await freePorts(size)];
   const members = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join();
-  const blank = (at: number) => new FakeBoard({ FAKE_FLASH: join(flash, `${at}`) }, join(dir, "build/example"));
+  const blank = (at: number) =>
+    new FakeBoard({ ...hardware, FAKE_FLASH: join(flash, `${at}`) }, join(dir, "build/example"));
   const boards = await Promise.all(ports.map((port, at) => blank(at).setUp({ id: at + 1, port, members })));
   for (const board of boards) await board.until("presses", /^value/);
   return { boards, ports };
@@ -95,6 +105,7 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
       "output 2 presses": "no bool",
       "output 2 press": "needs a query",
       "input 2 isLit": "needs a command",
+      "input 2 say": "arguments do not fit",
       "input 2 light 7": "arguments do not fit",
       [`output 2 reached ${"0".repeat(60)}`]: "at most 63 bytes",
       "output 3 isLit": "pins remove",
@@ -130,6 +141,51 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     await untilFollowing(board);
     expect([await pressesOn(board), sent + droppedOn(board)]).toEqual([sent, 4]);
     expect(sent).toBeGreaterThan(0);
+  });
+
+  it("take no noise for a press, and see a release in spite of it", async () => {
+    const [board] = (await startCluster(1)).boards as [FakeBoard];
+    await bind(board, "input 9 press", "input 3 sense");
+    await board.until("pins", /released/);
+    await board.type("!pile 9");
+    await board.type(`!drive 9 ${[50, 60].map(spikes).join("")}${"0".repeat(12)}${spikes(50)}0`);
+    // The level of pin 3, and two presses.
+    await expect.poll(async () => (await pressesOn(board)) + droppedOn(board), PATIENT).toBe(3);
+    await board.type("!drive 3 0");
+    await board.until("isLit", /false/);
+    expect((await pressesOn(board)) + droppedOn(board)).toBe(4);
+  });
+
+  it("send a level at the start, after a change, and when the cluster is back", async () => {
+    const [board, other] = (await startThree()).boards;
+    await bind(board, "input 3 sense");
+    await other.until("isLit", /true/);
+    await board.type("!drive 3 0");
+    await other.until("isLit", /false/);
+    expect(await board.type("pins")).toContain("input 3 sense (false)");
+
+    await board.type("!cut");
+    await board.until("!pin 5", /^1 /);
+    await board.type("!drive 3 1");
+    await board.until("pins", /sense \(true\)/);
+    await board.type("!mend");
+    await other.until("isLit", /true/);
+
+    await other.until("light false", /^ok/);
+    await board.powerCycle();
+    expect(await other.until("isLit", /true/)).toBe("value true");
+  });
+
+  it("give the error of a query that fails, and log it once", async () => {
+    const [board] = (await startCluster(1)).boards as [FakeBoard];
+    await bind(board, "output 4 isEven");
+    expect(await board.type("pins")).toMatch(/^output 4 isEven \(nobody has pressed/);
+    await expect.poll(() => board.log, PATIENT).toContain("output 4 is off, because isEven fails: nobody has pressed");
+    await bind(board, "output low 5 reached 0");
+    await untilFollowing(board);
+    for (const _ of [1, 2]) await board.until("press", /^ok/);
+    await board.until("pins", /isEven \(on\)/);
+    expect(board.log.split("isEven fails")).toHaveLength(2);
   });
 
   it("keep a press out of the log of a leader that is alone", async () => {
@@ -181,6 +237,15 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
       await untilFollowing(board);
       expect(await board.type("!pin 4")).toBe("0 after 0");
     }
+  });
+
+  it("do not repeat a short timer after a power cut of a board without the date", async () => {
+    const [board] = (await startCluster(1, { FAKE_NO_DATE: "1" })).boards as [FakeBoard];
+    await bind(board, "output 4 isLit", "output low 5 reached 0");
+    await board.until("lightFor 5000", /^ok/);
+    const again = await board.powerCycle();
+    await untilFollowing(again);
+    expect(await again.type("!pin 4")).toBe("0 after 0");
   });
 
   it.each(["!hang", "!break"])("go off after %s of the member", async (fault) => {

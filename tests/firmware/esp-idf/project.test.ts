@@ -1,5 +1,6 @@
 /** The ESP-IDF project, without ESP-IDF: its settings and partitions add up, and its sources compile for every target. */
 
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +16,7 @@ import {
   SOURCES,
   symbolsOf,
   TARGETS,
+  writeSdkconfig,
 } from "./project.js";
 
 const WAMR = rootOf("WAMR");
@@ -82,6 +84,19 @@ describe("the partitions", () => {
     expect(partition("raftlog")).toMatchObject({ offset: 0x200000, size: 0x40000, flags: "encrypted" });
     expect(partition("nvs_keys")).toMatchObject({ subtype: "nvs_keys", flags: "encrypted" });
   });
+});
+
+it.each([
+  [{}, 32],
+  [{ SPIRAM_MODE_OCT: "y" }, 37],
+  [{ ESPTOOLPY_OCT_FLASH: "y" }, 37],
+])("an ESP32-S3 with %o keeps the GPIOs up to %i for its memory", (settings, last) => {
+  const place = mkdtempSync(join(directory, "pins-"));
+  writeSdkconfig(place, "esp32s3", settings);
+  const includes = [place, join(PROJECT, "main"), join(PROJECT, "test/stubs")].map((path) => `-I${path}`);
+  const input = `#include "chip_pins.h"\nint main(void) { return !chip_is_memory_pin(${last}) || chip_is_memory_pin(${last + 1}); }`;
+  execFileSync("cc", [...includes, "-o", join(place, "check"), "-xc", "-"], { input });
+  expect(() => execFileSync(join(place, "check"))).not.toThrow();
 });
 
 describe.each(TARGETS)("the settings for %s", (target) => {

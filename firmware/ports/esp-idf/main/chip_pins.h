@@ -3,6 +3,7 @@
 #define ESP_CHIP_PINS_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 #include "driver/gpio.h"
 #include "esp_chip_info.h"
@@ -24,7 +25,11 @@ static inline bool chip_is_console_pin(int pin) { return pin >= 18 && pin <= 21;
 static inline bool chip_is_memory_pin(int pin) { return pin >= 11 && pin <= 17; }
 #elif defined(CONFIG_IDF_TARGET_ESP32S3)
 static inline bool chip_is_console_pin(int pin) { return pin == 19 || pin == 20 || pin == 43 || pin == 44; }
+#if defined(CONFIG_ESPTOOLPY_OCT_FLASH) || defined(CONFIG_SPIRAM_MODE_OCT)
 static inline bool chip_is_memory_pin(int pin) { return pin >= 26 && pin <= 37; }
+#else
+static inline bool chip_is_memory_pin(int pin) { return pin >= 26 && pin <= 32; }
+#endif
 #else
 #define CHIP_IS_UNKNOWN
 #endif

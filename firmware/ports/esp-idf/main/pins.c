@@ -1,6 +1,6 @@
 /*
  * Three tasks share the bindings. The console edits them. A thread asks the cluster, and may wait for long. A timer never waits for the
- * member: it reads the buttons, and switches off each output that the thread has not renewed in time.
+ * member: it reads the inputs, and switches off each output that the thread has not renewed in time.
  *
  * For a sensor, write a thread like `serve`: format a call such as "measured 21.5", and send it as `send_command` does.
  */
@@ -25,11 +25,14 @@
 #define CALL_BYTES 64
 #define ENCODED_BYTES 128
 #ifndef PINS_STACK
-#define PINS_STACK 3072
+#define PINS_STACK 3584
 #endif
 
-#define TICK_MS 10
-#define DEBOUNCE_TICKS 3
+/* Mains puts a spike on a wire every 10 or 8.3 ms. Readings every 3 ms cannot keep in step with either. */
+#define TICK_MS 3
+#define DEBOUNCE_TICKS 11
+/* Ticks pile up while a flash sector is erased, and then come at once. Readings closer than this are skipped. */
+#define MIN_TICK_US 2000
 #define ROUND_MS 100
 /* A confirmation or a press that is older than this does not count. */
 #define FRESH_MS 1000
@@ -39,6 +42,8 @@
 #define STEADY_ROUNDS 3
 
 typedef enum binding_kind { UNBOUND, OUTPUT, INPUT } binding_kind;
+
+typedef enum contact { UNREAD, OPEN, CLOSED } contact;
 
 typedef struct binding {
   binding_kind kind;
@@ -51,12 +56,16 @@ typedef struct slot {
   binding binding;
   /* An output: when it goes off; 0 while it is off. */
   int64_t on_until;
-  /* An input: its debounced state, and the ticks for which the pin has differed from that. */
-  bool is_released;
-  uint8_t differing_ticks;
+  /* An input: its debounced state, and the readings that speak for each state. */
+  contact contact;
+  uint8_t closed_ticks, open_ticks;
+  /* Whether the cluster has the present level, or is being sent it. */
+  bool is_level_sent;
   /* The presses that wait for the thread, and the time of the oldest. */
   unsigned presses;
   int64_t pressed_at;
+  /* The problem that was last logged. It is only compared, since a deployment may free it. */
+  const char *logged;
 } slot;
 
 /* Nobody calls the member or prints while holding the lock, since the timer must not wait. */
@@ -77,18 +86,29 @@ static void set_output(slot *output, int64_t on_until) {
   gpio_set_level(output->binding.pin, (on_until != 0) != output->binding.is_active_low);
 }
 
-/* A button starts as pressed, so one that is held at the start sends nothing. */
+/*
+ * Noise gets onto an open wire, but not past a closed contact. So a contact closes only with unbroken readings, and opens once most
+ * readings say so. A button that is held at the start was never open, and sends nothing.
+ */
 static void sample(slot *input) {
-  const bool is_released = (gpio_get_level(input->binding.pin) != 0) == input->binding.is_active_low;
-  input->differing_ticks = is_released == input->is_released ? 0 : input->differing_ticks + 1;
-  if (input->differing_ticks < DEBOUNCE_TICKS) return;
-  input->differing_ticks = 0;
-  input->is_released = is_released;
-  if (!is_released && input->presses++ == 0) input->pressed_at = now();
+  const bool is_closed = (gpio_get_level(input->binding.pin) == 0) == input->binding.is_active_low;
+  input->closed_ticks = is_closed ? input->closed_ticks + (input->closed_ticks < DEBOUNCE_TICKS) : 0;
+  input->open_ticks += is_closed ? -(input->open_ticks > 0) : input->open_ticks < DEBOUNCE_TICKS;
+  const contact state = input->closed_ticks == DEBOUNCE_TICKS ? CLOSED : input->open_ticks == DEBOUNCE_TICKS ? OPEN : input->contact;
+  if (state == input->contact) return;
+  if (input->contact == OPEN && input->presses++ == 0) input->pressed_at = now();
+  input->contact = state;
+  input->is_level_sent = false;
 }
 
+static bool is_high(const slot *input) { return (input->contact == OPEN) == input->binding.is_active_low; }
+
 static void tick(void *unused) {
+  static uint64_t last_tick;
+  const uint64_t time = (uint64_t)esp_timer_get_time();
   (void)unused;
+  if (time - last_tick < MIN_TICK_US) return;
+  last_tick = time;
   pthread_mutex_lock(&lock);
   for (slot *each = slots; each < slots + MAX_BINDINGS; each++) {
     if (each->binding.kind == INPUT) sample(each);
@@ -98,58 +118,79 @@ static void tick(void *unused) {
 }
 
 /* The call is looked up at each use, since a deployment may add, change or remove it. Returns NULL, or the problem. */
-static const char *encode(const binding *bound, uint8_t bytes[ENCODED_BYTES], uint32_t *length) {
+static const char *encode(const binding *bound, const char *suffix, uint8_t bytes[ENCODED_BYTES], uint32_t *length) {
+  char text[CALL_BYTES + sizeof " false"];
   metalraft_reply reply = {.result = bytes, .capacity = ENCODED_BYTES};
   const metalraft_call_kind kind = bound->kind == OUTPUT ? METALRAFT_CALL_BOOL_QUERY : METALRAFT_CALL_COMMAND;
-  const bool is_encoded = metalraft_replica_encode(bound->call, kind, &reply) == METALRAFT_DONE;
+  strcpy(text, bound->call);
+  strcpy(text + strlen(text), suffix);
+  const bool is_encoded = metalraft_replica_encode(text, kind, &reply) == METALRAFT_DONE;
   *length = reply.length;
   return is_encoded ? NULL : reply.reason;
 }
 
-static const char *check_call(const binding *bound) {
+/* Returns NULL, or the problem. An input sends its level if its call lacks only a bool. A text would take "true" too, but not as a 1. */
+static const char *check_call(const binding *bound, bool *sends_level) {
   uint8_t bytes[ENCODED_BYTES];
   uint32_t length;
-  return encode(bound, bytes, &length);
+  const char *problem = encode(bound, "", bytes, &length);
+  *sends_level = problem != NULL && bound->kind == INPUT && encode(bound, " true", bytes, &length) == NULL && bytes[length - 1] == 1;
+  return *sends_level ? NULL : problem;
 }
 
-static bool is_true(const binding *output) {
+/* Returns NULL, or why the query has no value. */
+static const char *ask(const binding *output, bool *is_true) {
   uint8_t bytes[ENCODED_BYTES], value = 0;
   uint32_t length;
-  metalraft_reply reply = {.result = &value, .capacity = sizeof value};
-  if (encode(output, bytes, &length) != NULL) return false;
-  return metalraft_replica_query(bytes, length, METALRAFT_LOCAL, &reply) == METALRAFT_DONE && reply.code == 0 && value != 0;
+  metalraft_reply reply = {.result = &value, .capacity = sizeof value, .reason = encode(output, "", bytes, &length)};
+  const bool has_value = reply.reason == NULL && metalraft_replica_query(bytes, length, METALRAFT_LOCAL, &reply) == METALRAFT_DONE && reply.code == 0;
+  *is_true = has_value && value != 0;
+  return has_value ? NULL : reply.reason;
 }
 
-/* Returns NULL, or the problem. */
-static const char *send_command(const binding *input) {
+/* Logs a failure. Returns whether the machine has seen the command, even if it has refused it. */
+static bool send_command(const binding *input, const char *suffix) {
   uint8_t bytes[ENCODED_BYTES];
   uint32_t length;
-  metalraft_reply reply = {.reason = encode(input, bytes, &length)};
-  if (reply.reason != NULL) return reply.reason;
-  return metalraft_replica_propose(bytes, length, &reply) == METALRAFT_DONE && reply.code == 0 ? NULL : reply.reason;
+  metalraft_reply reply = {.reason = encode(input, suffix, bytes, &length)};
+  const bool is_done = reply.reason == NULL && metalraft_replica_propose(bytes, length, &reply) == METALRAFT_DONE;
+  if (!is_done || reply.code != 0) ESP_LOGW("metalraft", "input %d: %s", (int)input->pin, reply.reason);
+  return is_done || reply.code != 0;
 }
 
 static void renew_output(slot *shared, int64_t asked_at, bool may_switch_on) {
   const binding asked = copy_of(shared).binding;
   if (asked.kind != OUTPUT) return;
-  const bool is_on = is_true(&asked);
+  bool is_on;
+  const char *problem = ask(&asked, &is_on);
   pthread_mutex_lock(&lock);
+  const bool is_new_problem = problem != NULL && problem != shared->logged;
+  shared->logged = problem;
   const bool is_unchanged = shared->binding.kind == OUTPUT && strcmp(shared->binding.call, asked.call) == 0;
   const bool may_be_on = (may_switch_on || shared->on_until != 0) && now() - asked_at <= FRESH_MS;
   if (is_unchanged && (!is_on || may_be_on)) set_output(shared, is_on ? asked_at + HOLD_MS : 0);
   pthread_mutex_unlock(&lock);
+  if (is_new_problem) ESP_LOGW("metalraft", "output %d is off, because %s fails: %s", (int)asked.pin, asked.call, problem);
 }
 
-/* A leader that is cut off would keep the command in its log, and might commit it hours later. So a press needs a confirmed round too. */
-static void send_presses(slot *shared, bool is_confirmed) {
+/* A leader that is cut off would keep the command in its log, and might commit it hours later. So an input needs a confirmed round too. */
+static void send_input(slot *shared, bool is_confirmed) {
   pthread_mutex_lock(&lock);
   slot taken = *shared;
   shared->presses = 0;
+  shared->is_level_sent = true;
   pthread_mutex_unlock(&lock);
-  for (; taken.presses > 0; taken.presses--) {
-    const bool is_in_time = is_confirmed && now() - taken.pressed_at <= FRESH_MS;
-    const char *problem = is_in_time ? send_command(&taken.binding) : "the press is dropped, because no leader responds";
-    if (problem != NULL) ESP_LOGW("metalraft", "input %d: %s", (int)taken.binding.pin, problem);
+  bool sends_level = false;
+  if (taken.binding.kind != INPUT || taken.contact == UNREAD) return;
+  /* A member that starts again, or a call that returns with a deployment, gets the level anew. */
+  bool is_sent = check_call(&taken.binding, &sends_level) == NULL && sends_level && taken.is_level_sent;
+  if (sends_level && !is_sent && is_confirmed) is_sent = send_command(&taken.binding, is_high(&taken) ? " true" : " false");
+  pthread_mutex_lock(&lock);
+  shared->is_level_sent &= is_sent;
+  pthread_mutex_unlock(&lock);
+  for (; taken.presses > 0 && !sends_level; taken.presses--) {
+    if (is_confirmed && now() - taken.pressed_at <= FRESH_MS) send_command(&taken.binding, "");
+    else ESP_LOGW("metalraft", "input %d: the press is dropped, because no leader responds", (int)taken.binding.pin);
   }
 }
 
@@ -176,7 +217,7 @@ static void run_round(void) {
   const bool is_confirmed = can_ask && metalraft_replica_catch_up(NULL) == METALRAFT_DONE && now() - asked_at <= FRESH_MS;
   steady_rounds = is_confirmed && is_time_settled ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
   for (int i = 0; i < MAX_BINDINGS && is_confirmed; i++) renew_output(&slots[i], asked_at, steady_rounds == STEADY_ROUNDS);
-  for (int i = 0; i < MAX_BINDINGS; i++) send_presses(&slots[i], is_confirmed);
+  for (int i = 0; i < MAX_BINDINGS; i++) send_input(&slots[i], is_confirmed);
 }
 
 static void *serve(void *unused) {
@@ -198,6 +239,10 @@ static void install(slot *target, binding wanted) {
   pthread_mutex_unlock(&lock);
   if (has_pulls) gpio_set_level(wanted.pin, wanted.is_active_low);
   gpio_config(&config);
+  if (!has_pulls && wanted.kind == INPUT) {
+    ESP_LOGW("metalraft", "input %d: this GPIO has no pull-%s resistor, so it reads noise: connect 10 kOhm to %s", (int)wanted.pin,
+             wanted.is_active_low ? "up" : "down", wanted.is_active_low ? "3.3 V" : "ground");
+  }
   pthread_mutex_lock(&lock);
   target->binding = wanted;
   pthread_mutex_unlock(&lock);
@@ -232,8 +277,9 @@ static const char *parse_binding(char *line, binding *parsed, slot **target) {
 static const char *add_binding(char *line) {
   binding wanted;
   slot *target;
+  bool sends_level;
   const char *problem = parse_binding(line, &wanted, &target);
-  if (problem == NULL) problem = check_call(&wanted);
+  if (problem == NULL) problem = check_call(&wanted, &sends_level);
   if (problem == NULL) problem = settings_set_pin(wanted.pin, line);
   if (problem == NULL) install(target, wanted);
   return problem;
@@ -252,6 +298,18 @@ static const char *remove_binding(char *number) {
   return problem;
 }
 
+/* The state of a binding, or its problem. */
+static const char *describe(const slot *each) {
+  bool is_true = false, sends_level = false;
+  const char *problem = each->binding.kind == OUTPUT ? ask(&each->binding, &is_true) : check_call(&each->binding, &sends_level);
+  if (problem != NULL) return problem;
+  if (each->binding.kind == INPUT && each->contact == UNREAD) return "no steady level yet";
+  if (sends_level) return is_high(each) ? "true" : "false";
+  if (each->binding.kind == INPUT) return each->contact == CLOSED ? "pressed" : "released";
+  if (each->on_until != 0) return "on";
+  return is_true && !metalraft_replica_is_time_settled() ? "off until the cluster knows the date, or has run for ten seconds" : "off";
+}
+
 static void show_bindings(void) {
   const char *separator = "";
   for (int i = 0; i < MAX_BINDINGS; i++) {
@@ -259,9 +317,7 @@ static void show_bindings(void) {
     const binding *bound = &each.binding;
     if (bound->kind == UNBOUND) continue;
     const char *word = bound->kind == OUTPUT ? (bound->is_active_low ? "output low" : "output") : (bound->is_active_low ? "input" : "input high");
-    const char *state = bound->kind == OUTPUT ? (each.on_until != 0 ? "on" : "off") : (each.is_released ? "released" : "pressed");
-    const char *problem = check_call(bound);
-    printf("%s%s %d %s (%s)", separator, word, (int)bound->pin, bound->call, problem == NULL ? state : problem);
+    printf("%s%s %d %s (%s)", separator, word, (int)bound->pin, bound->call, describe(&each));
     separator = "; ";
   }
   printf("%s\n", separator[0] == '\0' ? "no pins are bound: type output PIN QUERY, or input PIN COMMAND" : "");

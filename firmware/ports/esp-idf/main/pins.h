@@ -3,6 +3,7 @@
  *
  *   output [low] PIN QUERY     the pin is high (or low) while the query returns true
  *   input [high] PIN COMMAND   a button from the pin to ground (or to 3.3 V) sends the command
+ *                              or, if the call lacks only a bool, the command gets the pin's level
  *   pins, pins remove PIN      lists the bindings, or removes one
  */
 #ifndef ESP_PINS_H

@@ -6,6 +6,7 @@
  *   FAKE_ENCRYPTED   flash encryption is on
  *   FAKE_IP          the address that the router gives; 127.0.0.1 by default
  *   FAKE_MMU_GAP     a mapping of one page goes into a gap elsewhere; the cache works as in ESP-IDF 5.4.1
+ *   FAKE_NO_DATE     the clock is never set
  *   FAKE_NO_NETWORK  the Wi-Fi network is never found
  *   FAKE_USB         the typed bytes arrive on the chip's own USB port, and not on the UART
  *   FAKE_BAD_ANTENNA the board connects only with a transmit power of at most 8.5 dBm
@@ -15,6 +16,7 @@
  *   !led             the level that was last written to an output, and how often that has changed
  *   !pin N           the level of a pin (-1 if it floats), and how often it has changed
  *   !drive N LEVELS  puts levels on a pin from outside, one for each reading, such as 0101000. The last one stays
+ *   !pile N          fires the timer 50 times at once, as after an erase, while a spike pulls the pin low
  *   !wifi, !lose     the calls of the Wi-Fi driver, and the same after a loss of the connection
  *   !cut, !mend      drops all datagrams from and to this board, and ends that
  *   !break, !hang    makes the flash fail, or the member's thread hang
@@ -31,6 +33,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -455,6 +458,8 @@ static char next_byte(void) {
   return byte;
 }
 
+static void pile_up(volatile struct pin *pin);
+
 static void take_line_for_fakes(void) {
   char line[256] = "";
   int number, end;
@@ -464,6 +469,7 @@ static void take_line_for_fakes(void) {
   if (strcmp(line, "hang") == 0) hangs = 1;
   if (strcmp(line, "cut") == 0 || strcmp(line, "mend") == 0) is_cut_off = line[0] == 'c';
   if (sscanf(line, "drive %d %n", &number, &end) == 1) pin_at(number)->driven = strdup(line + end);
+  if (sscanf(line, "pile %d", &number) == 1) pile_up(pin_at(number));
   if (sscanf(line, "pin %d", &number) == 1) printf("%d after %d\n", level_of(pin_at(number)), pin_at(number)->changes);
   else if (strcmp(line, "led") == 0) printf("%d after %d\n", led_level, led_changes);
   else printf("%s\n", wifi_calls);
@@ -505,6 +511,11 @@ int64_t esp_timer_get_time(void) {
   return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
+int gettimeofday(struct timeval *time, void *zone) {
+  *time = (struct timeval){0};
+  return getenv("FAKE_NO_DATE") != NULL ? 0 : (int)syscall(SYS_gettimeofday, time, zone);
+}
+
 /* A program has one timer. */
 static struct esp_timer {
   esp_timer_create_args_t args;
@@ -513,8 +524,14 @@ static struct esp_timer {
   pthread_mutex_t lock;
 } only_timer = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
+static void pile_up(volatile struct pin *pin) {
+  pin->driven = "0";
+  for (int i = 0; i < 50; i++) only_timer.args.callback(only_timer.args.arg);
+  pin->driven = "1";
+}
+
 static void *run_timer(void *argument) {
-  for (struct esp_timer *timer = argument;; usleep(2500)) {
+  for (struct esp_timer *timer = argument;; usleep(1000)) {
     pthread_mutex_lock(&timer->lock);
     const bool is_due = timer->due != 0 && timer->due <= esp_timer_get_time();
     if (is_due) timer->due = timer->period == 0 ? 0 : esp_timer_get_time() + timer->period;

@@ -21,7 +21,7 @@
 
 /* A byte above 127 stands for one of these, unless its second bit is set too. */
 static const char *const words[] = {"output ", "input ", "pins", " remove ", "low ", "high ", "4 ", "9 ", "unlocked", "swipe 7", "lock",
-                                    "count", "setup ", "power ", "\noutput 4 unlocked\n", "\ninput 9 swipe 7\n"};
+                                    "doorOpen", "setup ", "power ", "\noutput 4 unlocked\n", "\ninput 9 swipe 7\n"};
 
 static mr_console console;
 static int64_t ticks;
