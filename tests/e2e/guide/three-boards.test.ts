@@ -96,6 +96,8 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   await second.until("count", /^value 2$/);
   await first.until("!pin 4", /^1 /);
   await first.until("!pin 4", /^0 /);
+  await typeBlock(first, "metalraft>input 5");
+  await second.until("ajar", /^value true$/);
   for (const board of boards) expect(board.log).not.toContain("E metalraft");
 
   expect(await inProject("machine deploy").ends(1)).toContain("keep metalraft machine serve");
