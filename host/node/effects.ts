@@ -43,6 +43,8 @@ export interface EffectTargets<Result> extends NodeTicks {
   readonly disk: Pick<DiskMonitor, "isSilent">;
   readonly applier: Applier<Result>;
   readonly reads: () => Reads;
+  /** See `HistoryMonitor.matchesLeader`. */
+  readonly matchesLeader: () => boolean;
   readonly snapshots: () => Snapshots;
   /** The node follows another leader; 0 for none. */
   readonly leaderChanged: (leader: NodeId, term: number) => void;
@@ -134,7 +136,11 @@ export function makeEffects<Result>(targets: EffectTargets<Result>): Effects {
       }, SnapshotResult.FAILED),
     writeSnapshot: (index, term, offset, bytes, length, last) =>
       targets.snapshots().writeChunk(index, term, offset, slice(bytes, length), last),
-    reads: (ticket, _index, answered) => applier.after(() => targets.reads().respond(ticket, answered)),
+    reads: (ticket, _index, isConfirmed) => {
+      // A leader with another history can confirm a read before any of its messages shows the conflict.
+      const answered = isConfirmed && targets.matchesLeader();
+      applier.after(() => targets.reads().respond(ticket, answered));
+    },
     event: (kind, first, second) => {
       if (kind === EventKind.LEADER) targets.leaderChanged(first, second);
       if (kind === EventKind.CONFIGURATION) targets.configurationChanged();

@@ -615,6 +615,7 @@ export class Engine<Result> implements NodeContext {
       disk: this.disk,
       applier: this.#applier,
       reads: () => this.reads,
+      matchesLeader: () => this.#history.matchesLeader,
       snapshots: () => this.snapshots,
       leaderChanged: (leader, term) => {
         this.hadLeader ||= leader !== 0;

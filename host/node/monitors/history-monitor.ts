@@ -37,6 +37,11 @@ export class HistoryMonitor {
     this.#applied = Math.min(applied, this.#core.last);
   }
 
+  /** Whether the leader's log is known to contain all entries that are committed here. */
+  get matchesLeader(): boolean {
+    return this.#core.role === Role.LEADER || this.#core.verified >= this.#core.commit;
+  }
+
   /**
    * Call this between the core's receipt of a message and the next flush.
    * @param status the core's response to the message
@@ -74,7 +79,7 @@ export class HistoryMonitor {
     const core = this.#core;
     const from = message.getUint32(Header.from, true);
     if (from === core.leader && numberAt(message, Header.term) === core.term)
-      return core.verified < core.commit ? this.#explain(from) : undefined;
+      return this.matchesLeader ? undefined : this.#explain(from);
     if (core.role === Role.LEADER || core.rolesOf(from) === 0) return undefined;
     const { electionTimeout } = core.plan;
     const now = this.#now();

@@ -142,6 +142,7 @@ describe("entries that were removed", () => {
       applier: {} as Applier<unknown>,
       observer: undefined,
       reads: () => ({}) as Reads,
+      matchesLeader: () => true,
       snapshots: () => ({ appended: () => {} }) as unknown as Snapshots,
       leaderChanged: () => {},
       configurationChanged: () => {},

@@ -1,6 +1,8 @@
 /** All members start from copies of their disks, and one copy was made later than the others. */
 
 import { describe, expect, it } from "vitest";
+import { Header, MessageKind } from "../../../../host/core/abi.js";
+import type { Capacity } from "../../../../host/core/plan.js";
 import { type Machine, MemorySnapshotStore, MemoryStorage, type Replica } from "../../../../host/index.js";
 import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import { recordCopiedStore } from "../../../../host/replica/cluster/store-position.js";
@@ -20,7 +22,10 @@ class Restoration {
   readonly files = ledgers();
   readonly machine: Machine;
 
-  constructor(kind: "durable" | "memory") {
+  constructor(
+    kind: "durable" | "memory",
+    readonly capacity: Partial<Capacity> = {},
+  ) {
     this.machine = (kind === "durable" ? durableJournal(this.files) : journal) as Machine;
   }
 
@@ -29,8 +34,8 @@ class Restoration {
   }
 
   async start(...ids: number[]): Promise<void> {
-    const { cluster, machine } = this;
-    await cluster.settle(Promise.all(ids.map((id) => cluster.open(machine, id, { cluster: CLUSTER }))));
+    const { capacity, cluster, machine } = this;
+    await cluster.settle(Promise.all(ids.map((id) => cluster.open(machine, id, { capacity, cluster: CLUSTER }))));
   }
 
   async add(count: number, line: string): Promise<void> {
@@ -52,15 +57,15 @@ class Restoration {
     return this.cluster.settle(Promise.all(ids.map((id) => this.member(id).node.snapshot())));
   }
 
-  /** Members 1 and 2 go back to a time before 15 commands, which member 3 keeps. It stays stopped. */
-  async restore({ hasSnapshot = false } = {}): Promise<void> {
+  /** Members 1 and 2 go back to a time before some commands, which member 3 keeps. It stays stopped. */
+  async restore({ hasSnapshot = false, lost = 15 } = {}): Promise<void> {
     const { cluster, files } = this;
     await this.start(1, 2, 3);
     await this.add(2, "early");
     await cluster.stop(1, 2, 3);
     const copies = await Promise.all([1, 2].map((id) => this.#copy(id)));
     await this.start(1, 2, 3);
-    await this.add(15, "late");
+    await this.add(lost, "late");
     if (hasSnapshot) await this.snapshot(3);
     await cluster.stop(1, 2, 3);
     for (const { disk, file, id } of copies) {
@@ -131,6 +136,22 @@ describe("the member that is ahead", () => {
     await restoration.add(20, "new");
     await restoration.expectConflict();
     await restoration.expectConflict();
+  });
+
+  it("answers no query while a snapshot's chunks are lost, and only heartbeats arrive that fit every log", async () => {
+    const restoration = new Restoration("memory", { windowEntries: 16 });
+    const { cluster } = restoration;
+    await restoration.restore({ hasSnapshot: true, lost: 60 });
+    for (const _ of [1, 2]) {
+      await restoration.add(16, "new");
+      await restoration.snapshot(1, 2);
+    }
+    await restoration.add(1, "new");
+    let lostChunks = 0;
+    cluster.drops = (_, to, bytes) =>
+      to === 3 && bytes[Header.kind] === MessageKind.INSTALL_SNAPSHOT && lostChunks++ < 20;
+    await restoration.expectConflict();
+    expect(lostChunks).toBeGreaterThan(20);
   });
 
   it.each([
