@@ -166,6 +166,7 @@ export class ProgramGuards {
       this.check();
       this.#clock.check();
       this.rehearsals.forgetStale();
+      this.agreement.forgetRemovedPeers();
       this.upgrades.reportWait();
       void this.bundles?.check();
       void this.schema.check();

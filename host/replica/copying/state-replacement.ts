@@ -95,7 +95,8 @@ export class StateReplacement {
         const index = Math.max(interpreter.index, interpreter.storedIndex, journal.last);
         const hasSource = source !== undefined && peers().includes(source);
         const isCopied = await (hasSource ? this.#transfer.receiveOnce(source, index) : this.#transfer.receive(index));
-        if (!isCopied && (signal.aborted || !wrong.isLastState())) continue;
+        // The source may have been removed during this attempt, and then the other peers have yet to be asked.
+        if (!isCopied && (signal.aborted || hasSource || !wrong.isLastState())) continue;
         journal.clear();
         journal.flush();
         return isCopied ? "copied" : "kept";

@@ -9,8 +9,8 @@
  *   open              yes                      copies a state that has the command's effect
  *   open              no                       makes the request a rule, and skips the command
  *
- * A member that has said "open" never finishes the command (`Interpreter.verdictOn`). So members can differ only if one that has finished it
- * is unreachable, and that needs a resync.
+ * A member that has said "open" does not finish the command in that run (`Interpreter.verdictOn`). So members can differ only if one that has
+ * finished it is unreachable, or if one restarts without the variable and reaches the entry before it hears of the rule. Both need a resync.
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -85,7 +85,7 @@ export class SkipAgreement implements PeerSubscriber {
       const own = interpreter.verdictOn(index, seed);
       const { stalled } = this.stalls;
       if (theirs === "off" && stalled?.kind === "command" && stalled.index === index) {
-        const message = `member ${peer} skips the command at index ${index}: restart member ${id}, which then skips it too`;
+        const message = `member ${peer} skips the command at index ${index}: restart member ${id}, which then skips it too. Give it the same ${SKIP_VARIABLE}`;
         notices.once({ kind: "command-skipped", message });
       } else if (own !== "open" && theirs !== "open" && own !== theirs && !this.#isResyncing) {
         const [skipping, finishing] = own === "off" ? [id, peer] : [peer, id];
@@ -114,6 +114,11 @@ export class SkipAgreement implements PeerSubscriber {
     await interpreter.rules.grant([{ index, seed }]);
     const message = `member ${id} skips command "${name}" from index ${index} on, while bundle ${interpreter.versions.bundle} is active`;
     if (verdict === "open") notice({ kind: "command-skipped", message });
+  }
+
+  /** Call this regularly. A peer's values end with its membership. */
+  forgetRemovedPeers(): void {
+    this.context.interpreter.rules.keepValuesOf(this.context.peers());
   }
 
   /** The member has caught up, so each request that it has not granted has come too late. */

@@ -326,7 +326,7 @@ export class Interpreter {
     return !this.journal.isBorrowed(index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED;
   }
 
-  /** Once this has said "open" for a request, the command cannot finish on this member. */
+  /** Once this has said "open" for a request, the command cannot finish in this run. */
   verdictOn(index: number, seedLow: number): SkipVerdict {
     if (this.rules.isGranted(index, seedLow)) return "off";
     if (this.hasOutcome({ seedLow }, index) || this.skips.has({ seedLow }, index)) return "finished";

@@ -80,6 +80,10 @@ export class SkipRules {
     this.#allValues = new Set([this.values, ...this.#peerValues.values()].flat());
   }
 
+  keepValuesOf(peers: readonly NodeId[]): void {
+    for (const peer of this.#peerValues.keys()) if (!peers.includes(peer)) this.learnValues(peer, []);
+  }
+
   /** @param text is ignored unless it names an entry */
   request(text: string): void {
     const entry = entryIn(text);

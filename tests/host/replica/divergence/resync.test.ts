@@ -196,3 +196,20 @@ describe("resync", () => {
     expect(mergeOrders({ ...order, unsaved: [2, 3] }, { ...order, unsaved: [1, 3] }).unsaved).toEqual([3]);
   });
 });
+
+it("a member copies another peer if the source is removed during an attempt", async () => {
+  const cluster = await split([22, 22, 22, 22, 24]);
+  const leader = () => [...cluster.running.values()].find(({ isLeader }) => isLeader) as RunningReplica;
+  await cluster.crash(5);
+  await cluster.sleep(2000);
+  const source = leader().id === 1 ? 2 : 1;
+  await cluster.resync(source);
+  await cluster.sleep(2000);
+  await cluster.crash(source);
+  await cluster.run(5);
+  await cluster.sleep(3000);
+  const { node } = leader();
+  await cluster.settle(node.reconfigure(node.members().filter(({ id }) => id !== source)));
+  await cluster.sleep(5000);
+  expect(await cluster.queryAll("lines")).toEqual(["22", "22", "22", "22"]);
+});
