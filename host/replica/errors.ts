@@ -1,4 +1,4 @@
-/** The errors of commands that did not run. */
+/** The errors of calls that did not run. */
 
 import { RaftError } from "../node/errors.js";
 

@@ -43,7 +43,7 @@ type CommandChanges<C> = {
     : never;
 };
 
-/** docs/reference/replicas.md explains those of the replica itself. */
+/** docs/guide/troubleshooting.md explains each kind. */
 export type ReplicaNoticeKind =
   | NoticeKind
   | (NodeNotice | MemberNotice | StoreNotice)["kind"]

@@ -136,6 +136,7 @@ export class ProgramGuards {
   standing(): Standing {
     const { interpreter, node, phases } = this.#context;
     const { bundles, missingNames, previous, resync, schema, stuck } = this;
+    // The last comparison has found this member in the minority, and no resync overrules that.
     const isOutlier = node.isCorrupt && resync.fault === undefined && !isResyncSource(this.#context);
     const reasons = {
       wrong: previous.isWrong ? previous.fault : isOutlier ? STATE_DIFFERS : undefined,
@@ -204,7 +205,7 @@ export class ProgramGuards {
     this.previous.noteActivation(index);
     this.bundles?.activated();
     void this.schema.check();
-    // The log does not hold a first state.
+    // A database that is older than the cluster cannot be rebuilt from the log, so it needs a snapshot.
     if (this.#context.interpreter.resumedAt === index) void this.#replacement.snapshotSoon();
   }
 
@@ -229,6 +230,7 @@ export class ProgramGuards {
       seesDifference: this.seesDifference,
       platform: platformOf(this.#context),
       resync: this.resync.order,
+      // Unlike `sendsState`, this lets the operator choose an outlier, or a member that is copying, as the source of a resync.
       canSendState: (this.previous.fault ?? this.stuck.fault) === undefined && !interpreter.versions.isMigratedEarly,
     };
   }

@@ -11,7 +11,7 @@
  *   misfit     its code lacks a column, a command or a bundle
  *   behind     it applies the log seconds later than a majority does
  *
- * The first that applies counts. A later one makes a better leader.
+ * A member has the first standing that applies. A leader that hands over prefers the voter whose standing is latest in this list.
  */
 export const STANDINGS = ["wrong", "copying", "stalled", "starting", "misfit", "behind", "sound"] as const;
 export type StandingName = (typeof STANDINGS)[number];
@@ -19,7 +19,7 @@ export type StandingName = (typeof STANDINGS)[number];
 export interface Rights {
   /** Its node may still have a reason not to be ready, such as no leader or a hanging disk. */
   readonly isReady: boolean;
-  /** Whether it does the work of a leader while it has that role: commands, timers, activations and `whileLeader`. */
+  /** Whether it does the work of a leader for as long as it has that role: commands, timers, activations and `whileLeader`. */
   readonly leads: boolean;
   /** As the leader, it hands over to a voter with this standing, or a better one. */
   readonly handsOverTo: StandingName | undefined;

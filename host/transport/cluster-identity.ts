@@ -2,7 +2,7 @@
  * The two ids of a cluster, and the check that two nodes belong to the same one.
  *
  * The name is chosen by an operator, so two clusters can have the same. The identity is drawn at random when the cluster is
- * founded (node/identity-monitor.ts). Neither is a secret: they guard against stale addresses, not against attackers.
+ * founded (node/monitors/identity-monitor.ts). Neither is a secret: they guard against stale addresses, not against attackers.
  *
  * Members that restore a backup begin with a provisional identity: its upper half follows from the backup, and its lower half is 0. It
  * matches every identity with that upper half. Their first leader draws the lower half, so that two restores give two clusters.

@@ -19,7 +19,7 @@ const MAX_POLLS = 3;
 export interface PeerSubscriber {
   /** A peer's status has arrived, in a poll or in a response. */
   learn?(peer: NodeId, status: ProgramStatus): void;
-  /** The outcomes that the next poll of a peer should compare. */
+  /** The outcomes that the next poll of a peer should compare. Only one subscriber may have this. */
   nextRange?(peer: NodeId, status: ProgramStatus | undefined): OutcomeRange | undefined;
   /** Its share of the response to a poll. */
   respond?(poll: Poll): Omit<PollResponse, "status">;

@@ -23,7 +23,7 @@ export class EarlierPrograms {
 
   /** Runs in the machine's queue, before the first entry. */
   prepareReplay(): Promise<void> {
-    return this.#lacksState ? this.#skip() : this.#borrowOutcomes();
+    return this.#lacksState ? this.#takeLeaderState() : this.#borrowOutcomes();
   }
 
   /**
@@ -44,7 +44,7 @@ export class EarlierPrograms {
   }
 
   /** A member without a state takes the leader's, in place of the log before the leader's last restart. */
-  async #skip(): Promise<void> {
+  async #takeLeaderState(): Promise<void> {
     const { heartbeat, interpreter, node, peers, runtime, signal } = this.context;
     while (!signal.aborted && !node.isLeader) {
       const peer = node.status.leader || peers()[0];
@@ -57,7 +57,7 @@ export class EarlierPrograms {
     }
   }
 
-  /** The leader may have recorded outcomes that this member has missed, or know of a command that is skipped. */
+  /** Waits for the leader's status, which brings the outcomes that this member has missed, and the commands that are skipped. */
   async #borrowOutcomes(): Promise<void> {
     const { heartbeat, id, node, runtime, signal } = this.context;
     for (let { leader } = node.status; leader !== 0 && leader !== id && !signal.aborted; { leader } = node.status) {

@@ -2,7 +2,7 @@
  * The only part that replaces this member's state by a peer's. Its callers give the cause, and perhaps a source.
  *
  *   state     the member                                                       next
- *   idle      applies the log                                                  copying; saving, as the source of a resync
+ *   idle      applies the log                                                  copying; saving, if only a snapshot is wanted
  *   copying   applies nothing, and waits for the whole state of a peer         saving; idle, if it gets none
  *   saving    applies the log, and takes a snapshot when that has caught up    idle; copying
  *
@@ -35,7 +35,7 @@ const MAX_BACKOFF = 16;
 export interface WrongState {
   /** It follows "because" in the notice. */
   readonly cause: string;
-  /** Default: any peer. Another one also stands in for a source that has been removed. */
+  /** The peer to copy. Without it, or once it has been removed from the cluster, any peer will do. */
   readonly source?: NodeId;
   /** The attempts end when this returns false. */
   isWanted?(): boolean;
@@ -80,7 +80,7 @@ export class StateReplacement {
   }
 
   /**
-   * Steps 1 and 2 for a wrong state. Call it from the machine's queue, and {@link dropOldState} outside of it.
+   * Waits until the caller's record is durable (step 1), and copies a state (step 2). Call it from the machine's queue, and {@link dropOldState} outside of it.
    * @throws {StateNeededError} if the replica stops first
    */
   replaceWrong(wrong: WrongState): Promise<"copied" | "kept" | "unwanted"> {

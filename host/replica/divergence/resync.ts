@@ -227,7 +227,7 @@ export class Resync implements PeerSubscriber {
     const position = { index: interpreter.index, term: node.term };
     const message = await writeBackup(file, position, backupOfState(id, machine, interpreter, store)).then(
       () =>
-        `member ${id} has saved the state that the resync replaces as ${file}: delete it once the new state has proved right`,
+        `member ${id} has saved its state at index ${position.index}, which the resync replaces, as ${file}: delete it once the new state has proved right`,
       (error: unknown) => `member ${id} has no backup of the state that the resync replaces: ${reasonOf(error)}`,
     );
     notice({ kind: "resync-backup", message });

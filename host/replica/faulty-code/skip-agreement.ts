@@ -135,7 +135,7 @@ export class SkipAgreement implements PeerSubscriber {
     return (this.context.record.facts.resync?.unsaved.length ?? 0) > 0;
   }
 
-  /** If a majority has finished the command, any other majority includes one of them. So it waits for that many verdicts. */
+  /** Waits for the verdicts of a majority: if a majority has finished the command, at least one of them is among those. */
   async #askPeers(index: number, seed: number): Promise<SkipVerdict[]> {
     const { heartbeat, id, node, peers, runtime, signal } = this.context;
     for (; !signal.aborted; await sleep(runtime, heartbeat, signal)) {

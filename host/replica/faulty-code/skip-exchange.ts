@@ -1,4 +1,4 @@
-/** A member takes over the skips of its peers (state/skips.ts), unless it has begun that command. */
+/** A member takes over its peers' decisions of `metalraft skip` (state/skips.ts), unless it has begun that command. */
 
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerSubscriber } from "../cluster/peer-monitor.js";

@@ -5,7 +5,7 @@ import { sleep, succeeds } from "../../base/runtime.js";
 import type { Machine } from "../../machine/machine.js";
 import { encodeLabel } from "../../member/backup-label.js";
 import type { ResyncOrder } from "../../member/directory/record.js";
-import { CATCHING_UP, checkReadiness, STATE_DIFFERS } from "../../member/readiness.js";
+import { checkReadiness, STATE_DIFFERS } from "../../member/readiness.js";
 import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
@@ -90,7 +90,8 @@ export class Operations {
   checkReadiness(): string | undefined {
     const { isReady, name, reason } = this.standing;
     if (this.hasStopped) return "the replica has stopped";
-    // The node can say what a start waits for. Its limit on the lag would make all members of an overloaded cluster unready.
+    // During a start, the node's reason is more exact. Its limit on the lag is turned off, because that would make all members of an
+    // overloaded cluster unready.
     if (isReady || name === "starting") return checkReadiness(this.context.node, isReady, Number.POSITIVE_INFINITY);
     return reason;
   }
@@ -152,8 +153,8 @@ export class Operations {
       standing: standing.name,
       skipped: this.skipped,
       activationFailure: guards.upgrades.failure,
-      // The other fields of the view tell these two.
-      fault: standing.reason === CATCHING_UP || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
+      // `unreadyReason` and `corrupt` already report a start and a state that differs.
+      fault: standing.name === "starting" || standing.reason === STATE_DIFFERS ? undefined : standing.reason,
       resync: guards.resync.order,
       unreadyReason: this.checkReadiness(),
       platform: platformOf(context),

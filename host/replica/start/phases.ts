@@ -1,7 +1,7 @@
 /**
  * The phases of a replica's state during its start. They follow each other in this order, once in each run:
  *
- *   opening     the node reads its disk, and the machine gets the snapshot and the entries that are known to be committed
+ *   opening     the node reads its disk, and the machine gets the snapshot, and the entries that a durable store holds already
  *   loaded      the state has everything that the disk gives it, and waits for a leader
  *   checking    the state has everything that was committed before this start, and the program is checked against it
  *   caught up   the checks have ended
@@ -46,6 +46,7 @@ export class StartPhases {
   }
 
   loaded(): void {
+    // This fixes the value before a leader's entries arrive.
     this.#logEnd = this.logEnd;
     this.#enter("loaded");
     this.#onLoaded();

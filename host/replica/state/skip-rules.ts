@@ -71,6 +71,7 @@ export class SkipRules {
     );
   }
 
+  /** For the handlers that only read the state. */
   isReaderOff(kind: "query" | "due", name: string, bundle: string | undefined): boolean {
     return this.#allValues.size > 0 && this.#allValues.has(skipValueOf(kind, name, bundle ?? ""));
   }
@@ -121,7 +122,7 @@ export class SkipRules {
     return this.#inEffect;
   }
 
-  /** Takes the rules of a state that has the entries up to an index. They replace this member's own up to there. */
+  /** Adopts the rules of a loaded state. Of this member's own rules, only those for entries after `last` remain. */
   load(last: number, rules: readonly SkipRule[]): void {
     const later = Object.entries(this.#granted).filter(([index]) => Number(index) > last);
     this.#inEffect = rules;

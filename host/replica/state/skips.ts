@@ -1,5 +1,5 @@
 /**
- * The commands that an operator has skipped. The log cannot hold that decision, because no member gets past the command to read it. So it is in
+ * The commands that an operator has skipped with `metalraft skip`. The log cannot hold that decision, because no member gets past the command to read it. So it is in
  * the member's record, and spreads in two ways: a snapshot brings the decisions up to its index, and peers tell each other the later ones
  * (faulty-code/skip-exchange.ts).
  */
