@@ -5,10 +5,12 @@
  *   machine.cjs       the machine and all that it imports, as one function (load.ts)
  *   machine.cjs.map   its source map
  *   files/            the included files, in their places within the project
+ *
+ * The output of a build also has a .gitattributes. It is no part of the bundle, and neither is any other file beside these.
  */
 
 import { createHash } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { removeTree } from "../../base/file-tree.js";
@@ -20,6 +22,8 @@ import { replaceFileWith } from "../../storage/fs/replace-file.js";
 export const MANIFEST = "bundle.json";
 export const CODE = "machine.cjs";
 export const INCLUDED = "files";
+/** All names in the top directory. */
+export const PARTS = [MANIFEST, INCLUDED, `${CODE}.map`, CODE];
 
 const FORMAT = 1;
 /** A digest tells one application's builds apart. It is no signature. */
@@ -58,7 +62,8 @@ export async function readBundle(directory: string): Promise<Bundle> {
   const read = (name: string) =>
     readFile(join(directory, name)).catch((cause: unknown) => {
       const problem = codeOf(cause) === "ENOENT" ? "is missing" : `cannot be read (${reasonOf(cause)})`;
-      throw new BundleError(`${join(directory, name)} ${problem}`, { cause });
+      const hint = codeOf(cause) === "EACCES" ? ": let this user read the bundle, for example with chmod -R a+rX" : "";
+      throw new BundleError(`${join(directory, name)} ${problem}${hint}`, { cause });
     });
   const damaged = (name: string) => new BundleError(`${join(directory, name)} is damaged, or was edited`);
   const manifest = parseManifest(await read(MANIFEST));
@@ -68,7 +73,12 @@ export async function readBundle(directory: string): Promise<Bundle> {
   for (const [name, hash] of Object.entries(manifest.files)) {
     if (name.split(/[\\/]/).includes("..")) throw damaged(MANIFEST);
     const bytes = await read(name);
-    if (sha256(bytes) !== hash) throw damaged(name);
+    if (sha256(bytes) !== hash) {
+      if (sha256(Buffer.from(bytes.toString("latin1").replaceAll("\r\n", "\n"), "latin1")) !== hash)
+        throw damaged(name);
+      const hint = 'commit a .gitattributes with the line "* -text" in that directory, and clone the repository again';
+      throw new BundleError(`the line ends of ${join(directory, name)} were changed to CRLF. If Git did that, ${hint}`);
+    }
     files.set(name, bytes);
   }
   return { digest: manifest.digest, files };
@@ -85,12 +95,15 @@ export async function writeBundle(directory: string, bundle: Bundle): Promise<vo
     await replaceFileWith(fs, join(directory, name), (file) => file.write(bytes, 0));
 }
 
-/** Writes the output of a build. Its modes follow the umask, because another user may run it. */
+/** Writes the output of a build, and leaves other files in place. Its modes follow the umask, because another user may run it. */
 export function exportBundle(directory: string, bundle: Bundle): void {
+  for (const name of PARTS) removeTree(join(directory, name));
   for (const [name, bytes] of contentsOf(bundle)) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });
     writeFileSync(join(directory, name), bytes);
   }
+  const attributes = join(directory, ".gitattributes");
+  if (!existsSync(attributes)) writeFileSync(attributes, "# Git must not change a bundle's line ends.\n* -text\n");
 }
 
 export function removeBundle(directory: string): void {

@@ -1,9 +1,9 @@
 /** Runs the code of a bundle. It may lie in a data directory, far from the application's packages, so it gets those from its caller. */
 
-import { createRequire } from "node:module";
+import Module, { createRequire, isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { reasonOf } from "../../base/fs-errors.js";
 import { defineDurableMachine } from "../durable.js";
 import { InputError } from "../inputs.js";
 import type { Machine } from "../machine.js";
@@ -11,15 +11,28 @@ import { defineMachine } from "../plain.js";
 import { DataError } from "../plain-data.js";
 import { sqliteStore } from "../sqlite/store.js";
 import { BundleError, CODE, INCLUDED, readBundle } from "./format.js";
+import { ApplicationPackages, type ImportKind } from "./packages.js";
 
-/** The argument of the function in machine.cjs. Bundles are stored, so later releases must keep all of it. */
+/**
+ * The argument of the function in machine.cjs. Bundles are stored, so later releases must keep all of it.
+ * After a rollback, 0.6.0 runs the bundles of later releases. It ignores `kind` and {@link Imports}, and lacks `resolve`.
+ */
 interface Outside {
   /** Loads a module that is not in the bundle. */
-  require(name: string): unknown;
+  require(name: string, kind?: ImportKind): unknown;
   /** The `import.meta` of a module, by its path within the project. */
-  meta(path: string): { url: string; filename: string; dirname: string };
+  meta(path: string): { url: string; filename: string; dirname: string; resolve(specifier: string): string };
 }
 
+/** The property `imports` of that function: the outside modules that the code imports. They are loaded before it runs. */
+export interface Imports {
+  readonly specifiers: readonly string[];
+  /** Whether the sources are ES modules. Otherwise, the application's compiler may have turned each `import` into a `require`. */
+  readonly isModule: boolean;
+}
+
+const KEEP_HINT =
+  "That bundle runs until the next one is active. Bring back the environment variable or package that it needs, and keep it for one more release";
 const LIBRARY = ["metalraft", "metalraft/replica"];
 /** A machine must come from the copy of this library that runs it. In a bundled server, no other copy may be installed. */
 const DEFINITIONS = {
@@ -38,22 +51,37 @@ export interface LoadOptions {
   readonly application: string;
   /** See {@link findMachine}. */
   readonly name?: string | undefined;
+  /** Set for the bundle of an earlier release, which the application's present environment may no longer suit. */
+  readonly isEarlier?: boolean | undefined;
 }
+
+/** A bundle's files are intact, but its code fails. Another copy of it would fail too. */
+export class BundleLoadError extends BundleError {}
 
 /**
  * Checks a bundle's files, and then runs its code.
- * @throws {BundleError}
+ * @throws {BundleError} which is a {@link BundleLoadError} if the code fails
  */
-export async function loadBundle(directory: string, { application, name }: LoadOptions): Promise<Machine> {
+export async function loadBundle(directory: string, options: LoadOptions): Promise<Machine> {
+  const { application, isEarlier = false, name } = options;
   const { digest, files } = await readBundle(directory);
   const code = new TextDecoder().decode(files.get(CODE));
   const entryPoints = LIBRARY.filter((each) => code.includes(`require("${each}")`));
+  // Some packages that check the environment end the process instead of throwing.
+  const explainExit = (status: number) => {
+    if (status !== 0)
+      console.error(`metalraft: the process has ended while bundle ${digest} was loading. ${KEEP_HINT}`);
+  };
+  if (isEarlier) process.once("exit", explainExit);
   try {
     const machine = findMachine(await run(resolve(directory), application, entryPoints), name);
-    if (machine === undefined) throw new Error("it exports no machine");
+    if (machine === undefined) throw new Error("it exports no machine: export the result of defineMachine()");
     return { ...machine, bundle: digest };
   } catch (cause) {
-    throw new BundleError(`the code of bundle ${digest} does not load: ${reasonOf(cause)}`, { cause });
+    const hint = isEarlier ? `. ${KEEP_HINT}` : "";
+    throw new BundleLoadError(`the code of bundle ${digest} does not load: ${reasonOf(cause)}${hint}`, { cause });
+  } finally {
+    process.off("exit", explainExit);
   }
 }
 
@@ -71,37 +99,77 @@ async function run(
   application: string,
   entryPoints: readonly string[],
 ): Promise<Record<string, unknown>> {
-  const require = createRequire(join(resolve(application), CODE));
-  const locate = (name: string) => {
-    try {
-      return require.resolve(name);
-    } catch (error) {
-      if (codeOf(error) !== "MODULE_NOT_FOUND") throw error;
-    }
-    try {
-      return createRequire(resolve(CODE)).resolve(name);
-    } catch {
-      const message = `the package "${name}" is not part of the bundle, and is not installed: install it in the application`;
-      throw Object.assign(new Error(message), { code: "MODULE_NOT_FOUND" });
-    }
-  };
-  const installed = async (name: string) =>
-    import(/* webpackIgnore: true */ /* @vite-ignore */ pathToFileURL(locate(name)).href);
+  const packages = new ApplicationPackages(application);
+  const nodeModule = withPackages(packages);
+  const replaced = new Map<string, object>([
+    ["module", nodeModule],
+    ["node:module", nodeModule],
+  ]);
   // Before Node 22, `require` cannot load this package.
-  const library = new Map<string, object>();
   for (const name of entryPoints)
-    library.set(name, { ...(await installed(name).catch(() => undefined)), ...DEFINITIONS });
-  const outside: Outside = {
-    require: (name) => library.get(name) ?? require(locate(name)),
+    replaced.set(name, { ...(await packages.import(name).catch(() => undefined)), ...DEFINITIONS });
+  const code = compile(join(directory, CODE));
+  const imported = await preload(packages, code.imports);
+  return code({
+    require(name, kind) {
+      const getImported = kind === "import" ? imported.get(name) : undefined;
+      return getImported?.() ?? replaced.get(name) ?? packages.require(name);
+    },
     meta(path) {
       const filename = join(directory, INCLUDED, path);
-      return { url: pathToFileURL(filename).href, filename, dirname: dirname(filename) };
+      const url = pathToFileURL(filename).href;
+      const resolve = (specifier: string) => {
+        if (/^(\.|\/|\w+:)/.test(specifier)) return new URL(specifier, url).href;
+        return isBuiltin(specifier) ? `node:${specifier}` : pathToFileURL(packages.locate(specifier, "import")).href;
+      };
+      return { url, filename, dirname: dirname(filename), resolve };
     },
-  };
+  });
+}
+
+function compile(path: string): { (outside: Outside): Promise<Record<string, unknown>>; readonly imports?: Imports } {
   // Stack traces then name the sources. Node reads only the maps of modules that are loaded afterwards.
   process.setSourceMapsEnabled?.(true);
-  const file = require.resolve(join(directory, CODE));
+  const require = createRequire(path);
+  const file = require.resolve(path);
   // A later build may have replaced the file.
   delete require.cache[file];
-  return require(file)(outside);
+  return require(file);
+}
+
+/** A failure counts only when the code reaches that import, which may be optional. */
+async function preload(
+  packages: ApplicationPackages,
+  { isModule, specifiers }: Imports = { specifiers: [], isModule: false },
+): Promise<Map<string, () => object>> {
+  const modules = new Map<string, () => object>();
+  for (const name of specifiers.filter((each) => isModule || !packages.isRequired(each))) {
+    try {
+      const module = await packages.import(name);
+      modules.set(name, () => module);
+    } catch (error) {
+      modules.set(name, () => {
+        throw error;
+      });
+    }
+  }
+  return modules;
+}
+
+/** `node:module` as the bundle sees it: a `require` from `createRequire` also finds the application's packages. */
+function withPackages(packages: ApplicationPackages): object {
+  const create = (from: string | URL) => {
+    const require = createRequire(from);
+    const resolve: (name: string, options?: { paths?: string[] }) => string = (name, options) => {
+      try {
+        return require.resolve(name, options);
+      } catch (error) {
+        if (name.startsWith(".")) throw error;
+        return packages.locate(name);
+      }
+    };
+    Object.assign(resolve, require.resolve);
+    return Object.assign((name: string) => require(resolve(name)), require, { resolve });
+  };
+  return new Proxy(Module, { get: (target, key) => (key === "createRequire" ? create : Reflect.get(target, key)) });
 }
