@@ -1,26 +1,37 @@
 /** `metalraft bundle`: builds the code of a machine for the option `bundle` of `startReplica`. */
 
-import { existsSync, readdirSync, realpathSync, renameSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { Command } from "#included/commander";
-import { codeOf, reasonOf } from "../base/fs-errors.js";
-import { buildBundle, holds } from "../machine/bundle/build.js";
-import { type Bundle, CODE, exportBundle, INCLUDED, MANIFEST, removeBundle } from "../machine/bundle/format.js";
-import { loadBundle } from "../machine/bundle/load.js";
-import type { Machine } from "../machine/machine.js";
+import { shellWord } from "../base/text.js";
+import { type Build, buildBundle, LITTER } from "../machine/bundle/build.js";
+import type { CheckReport, CheckRequest } from "../machine/bundle/check.js";
+import { CODE, exportBundle, INCLUDED, MANIFEST, PARTS } from "../machine/bundle/format.js";
+import { holds } from "../machine/bundle/paths.js";
 import { say, sayJson, tell, UsageError } from "./process/output.js";
+import { makeTemporaryDirectory, removeAtEnd, removeTemporary } from "./process/temporary-directory.js";
+
+const CHECK = fileURLToPath(new URL("../machine/bundle/check.js", import.meta.url));
+/** A bound on a module or an `initial` that hangs. */
+const MAX_CHECK_MINUTES = 5;
 
 const EXAMPLES = `
 Example:
   metalraft bundle src/machine.ts --out dist/machine --include src/migrations
 
 The bundle has the module, everything that it imports, and the included files. Give its directory to startReplica
-as the option bundle. The command needs esbuild in your project, and runs the module once to check it.`;
+as the option bundle. The command needs esbuild in your project, and checks the bundle by running it in
+a process of its own, outside the project.`;
 
 interface Flags {
   readonly out: string;
   readonly include?: readonly string[];
   readonly external?: readonly string[];
+  readonly allow?: readonly string[];
+  readonly initial: boolean;
   readonly json?: boolean;
 }
 
@@ -36,17 +47,33 @@ export function bundleCommand(): Command {
       "leave this package outside, and load it from the application (repeatable)",
       collect,
     )
+    .option("--allow <name>", "silence the warning about this package, variable, class or file (repeatable)", collect)
+    .option("--no-initial", "do not run the machine's initial() in the check")
     .option("--json", "end with one JSON object on standard output")
     .addHelpText("after", EXAMPLES)
     .action(runBundle);
 }
 
 async function runBundle(entry: string, flags: Flags): Promise<void> {
-  const { include = [], external: outside = [], out } = flags;
+  const { allow = [], include = [], out } = flags;
   checkTarget(out, include);
-  const { bundle, external, warnings } = await buildBundle({ entry, include, external: outside });
+  const { build, movedOutside, report } = await buildAndCheck(entry, flags);
+  const warnings = build.warnings
+    .filter(({ subject }) => !allow.includes(subject))
+    .map(({ message, subject }) => `${message}. If this is harmless, add --allow ${shellWord(subject)}`);
+  if (movedOutside.length > 0) {
+    const added = `the check passed only after the build had added ${externalFlags(movedOutside)}`;
+    warnings.push(`${added}. Members need those packages installed. To silence this warning, give the same flags`);
+  }
   for (const warning of warnings) tell(`warning: ${warning}`);
-  const { name, version } = await install(bundle, resolve(out), entry);
+  if ("failure" in report) throw new UsageError(`${entry} does not run as a bundle: ${explain(report, build)}`);
+  const { isWasm, name, version } = report;
+  if (isWasm)
+    throw new UsageError(
+      `${entry} exports a .wasm machine, whose file pins its code already: start it without a bundle`,
+    );
+  const { bundle, external } = build;
+  exportBundle(out, bundle);
   const { digest, files } = bundle;
   const bytes = [...files.values()].reduce((sum, { length }) => sum + length, 0);
   if (flags.json === true) sayJson({ digest, machine: name, version, bytes, external, warnings });
@@ -54,49 +81,85 @@ async function runBundle(entry: string, flags: Flags): Promise<void> {
     say(`bundle ${digest} in ${out}: version ${version} of machine "${name}", ${Math.ceil(bytes / 1000)} kB`);
     say(`not in the bundle, and so not pinned: ${["Node", ...external].join(", ")}`);
   }
-  // The module may have left a timer or a connection.
-  process.stdout.write("", () => process.exit());
 }
 
-/** The directory is replaced, so it must hold nothing else. */
+/** A directory that holds other files, and no bundle yet, was probably given by mistake. */
 function checkTarget(out: string, include: readonly string[]): void {
   const inside = include.find((path) => holds(resolve(path), resolve(out)));
   if (inside !== undefined) throw new UsageError(`--include ${inside} holds ${out}: give another directory as --out`);
   if (!existsSync(out)) return;
   const names = statSync(out).isDirectory() ? readdirSync(out) : [out];
-  const known = [
-    MANIFEST,
-    CODE,
-    `${CODE}.map`,
-    ...(names.includes(CODE) || names.includes(MANIFEST) ? [INCLUDED] : []),
-  ];
-  const other = names.find((name) => !known.includes(name) && name !== ".DS_Store");
+  if (names.includes(MANIFEST) && names.includes(CODE)) return;
+  const known = [...LITTER, ...PARTS.filter((name) => name !== INCLUDED || names.includes(CODE))];
+  const other = names.find((name) => name === out || !(known.includes(name) || name.startsWith(".")));
   if (other !== undefined)
     throw new UsageError(
       `"${out}" holds "${other}", which is no part of a bundle: give the bundle a directory of its own`,
     );
 }
 
-/** An earlier bundle stays until the new one has loaded. */
-async function install(bundle: Bundle, out: string, entry: string): Promise<Machine> {
-  const unfinished = `${out}.${bundle.digest}.new`;
+/** A package that needs its own files can only work outside the bundle. So if the check fails, such packages get a second try there. */
+async function buildAndCheck(entry: string, flags: Flags) {
+  const { allow = [], external = [], include = [] } = flags;
+  const attempt = async (moved: readonly string[]) => {
+    const build = await buildBundle({ entry, include, external: [...external, ...moved] });
+    const report = await check(build, entry, flags);
+    return { build, report, movedOutside: "failure" in report ? [] : moved };
+  };
+  const first = await attempt([]);
+  const suspects = suspectsOf(first.build).filter((name) => !allow.includes(name));
+  return "failure" in first.report && suspects.length > 0 ? attempt(suspects) : first;
+}
+
+/** Runs the bundle as a member will: from a copy outside the project, with the external packages of the project. */
+async function check({ bundle, warnings }: Build, entry: string, { initial, out }: Flags): Promise<CheckReport> {
+  const temporary = makeTemporaryDirectory("bundle");
+  // Such a bundle can only run within the project, and its warning says so.
+  const needsProject = warnings.some(({ kind }) => kind === "script");
+  const request: CheckRequest = {
+    bundle: needsProject ? `${resolve(out)}.${bundle.digest}.new` : join(temporary, bundle.digest),
+    application: dirname(realpathSync(entry)),
+    scratch: initial ? temporary : undefined,
+    report: join(temporary, "report.json"),
+  };
+  removeAtEnd(request.bundle);
+  exportBundle(request.bundle, bundle);
+  // Standard output is for results, so the machine's own output goes to standard error.
+  const child = spawn(process.execPath, [...process.execArgv, CHECK, JSON.stringify(request)], {
+    stdio: ["ignore", 2, 2],
+    timeout: MAX_CHECK_MINUTES * 60_000,
+    killSignal: "SIGKILL",
+  });
+  const kill = () => child.kill("SIGKILL");
+  process.once("exit", kill);
   try {
-    exportBundle(unfinished, bundle);
-    const application = dirname(realpathSync(entry));
-    const machine = await loadBundle(unfinished, { application }).catch(({ cause }: Error) => {
-      const hint = ". Add a file that the machine reads with --include, or give its package as --external";
-      throw new UsageError(
-        `${entry} does not run as a bundle: ${reasonOf(cause)}${codeOf(cause) === "ENOENT" ? hint : ""}`,
-      );
-    });
-    if ((machine.fingerprint ?? machine.codeDigest) !== undefined)
-      throw new UsageError(
-        `${entry} exports a .wasm machine, whose file pins its code already: start it without a bundle`,
-      );
-    removeBundle(out);
-    renameSync(unfinished, out);
-    return machine;
+    const [status, signal] = await once(child, "exit");
+    if (existsSync(request.report)) return JSON.parse(readFileSync(request.report, "utf8"));
+    if (child.killed) return { failure: `it has not finished within ${MAX_CHECK_MINUTES} minutes` };
+    return { failure: `it ends its process with ${signal ?? `status ${status}`}` };
   } finally {
-    removeBundle(unfinished);
+    process.off("exit", kill);
+    for (const path of [request.bundle, temporary]) removeTemporary(path);
   }
+}
+
+function explain({ code, failure, isOfInitial }: Extract<CheckReport, { failure: string }>, build: Build): string {
+  const suspects = suspectsOf(build);
+  const sentences = [isOfInitial === true ? `initial() fails: ${failure}` : failure];
+  if (code === "ENOENT")
+    sentences.push("Add a file that the machine reads with --include, and locate it from import.meta.dirname");
+  // pino looks for the package of a transport from the file that calls it.
+  if (failure.includes("transport target")) sentences.push('Give the target as import.meta.resolve("NAME")');
+  if (suspects.length > 0) sentences.push(`If a package is the cause, add ${externalFlags(suspects)}`);
+  if (isOfInitial === true) sentences.push("If initial() can only run on a member, add --no-initial");
+  return sentences.join(". ");
+}
+
+/** The packages in a bundle that may need files which it lacks. */
+function suspectsOf({ warnings }: Build): string[] {
+  return warnings.filter(({ kind }) => kind === "package").map(({ subject }) => subject);
+}
+
+function externalFlags(names: readonly string[]): string {
+  return names.map((name) => `--external ${name}`).join(" ");
 }

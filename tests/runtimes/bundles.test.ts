@@ -23,13 +23,15 @@ it("the guide prints the example", () => {
   for (const line of (block("journal") + block("startReplica")).split("\n")) expect(example).toContain(line);
 });
 
-it("a bundle without its migrations founds no cluster, so a corrected one can", async () => {
+it("a bundle without its migrations fails its build and founds no cluster, so a corrected one can", async () => {
   const auction = await Auction.create();
   const options = { cwd: auction.directory };
   auction.edit("main.ts", "id, members, ", "");
   auction.compile();
-  const { stderr } = await runProcess(argumentsOf("metalraft bundle").slice(0, -2), options);
-  expect(stderr).toContain("add --include migrations");
+  const withoutMigrations = argumentsOf("metalraft bundle").slice(0, -2);
+  const stderr = expect.stringMatching(/add --include migrations.*initial\(\) fails.*--no-initial/s);
+  expect(await runProcess(withoutMigrations, options)).toMatchObject({ code: 1, stderr });
+  await runProcess([...withoutMigrations, "--no-initial"], options);
   auction.launch(1);
   expect(await auction.ended(1)).toMatchObject({ code: 1 });
   expect(auction.log(1)).toMatch(/initial\(\) of bundle \w+ fails: .*--include/);

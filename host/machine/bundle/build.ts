@@ -6,21 +6,22 @@
 
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
-import { dirname, join, relative, resolve, sep } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import type * as Esbuild from "esbuild";
 import { reasonOf } from "../../base/fs-errors.js";
-import { shellWord } from "../../base/text.js";
 import { type Bundle, BundleError, bundleOf, CODE, INCLUDED } from "./format.js";
+import type { Imports } from "./load.js";
+import { mapSubpath, packageNameOf, readPackage } from "./packages.js";
+import { holds, parentsOf, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
+import { findWarnings, isOwnSource, type Warning } from "./warnings.js";
 
 /** A member holds a bundle in memory while it checks and stores it. */
 const MAX_INCLUDED_BYTES = 256 << 20;
 /** File managers leave these on some hosts only. */
-const LITTER = [".DS_Store", "Thumbs.db", "desktop.ini"];
+export const LITTER = [".DS_Store", "Thumbs.db", "desktop.ini"];
 const LIBRARY = /^metalraft(\/|$)/;
 const NATIVE_LOADERS =
   /^(bindings|node-gyp-build.*|prebuild-install|@mapbox\/node-pre-gyp|@neon-rs\/load|detect-libc)$/;
-const SCRIPT = /\.[cm]?[jt]sx?$/;
-const USES_LOCATION = /\bimport\.meta\b|\b__(dir|file)name\b/;
 
 export interface BuildOptions {
   /** The module that exports the machine. */
@@ -35,15 +36,23 @@ export interface Build {
   readonly bundle: Bundle;
   /** The packages that stay outside, without Node's own modules. */
   readonly external: readonly string[];
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Warning[];
+}
+
+/** The specifiers that stay outside, without Node's own modules. */
+interface Externals {
+  readonly required: Set<string>;
+  readonly imported: Set<string>;
 }
 
 /** @throws {BundleError} */
 export async function buildBundle(options: BuildOptions): Promise<Build> {
-  const [entry = "", ...included] = [options.entry, ...options.include].map(realPathOf);
+  const entry = realPathOf(options.entry);
+  const included = [...new Set(options.include.flatMap((path) => [realPathOf(path), linkedPathOf(path, entry)]))];
   const root = rootOf(entry, included);
   const esbuild = esbuildFor(entry);
-  const external = new Set<string>();
+  const externals: Externals = { required: new Set(), imported: new Set() };
+  const located: string[] = [];
   const result = await esbuild
     .build({
       stdin: {
@@ -63,7 +72,7 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
       banner: { js: '"use strict"; module.exports = async (__outside, require = __outside.require, __exports) => {' },
       footer: { js: "return __exports; };" },
       define: { "import.meta": "__meta", __dirname: "__meta.dirname", __filename: "__meta.filename" },
-      plugins: [keepOutside(options.external, external), locateModules(root)],
+      plugins: [keepOutside(options.external.map(packageNameOf), externals), locateModules(root, located)],
       metafile: true,
       write: false,
       logLevel: "silent",
@@ -74,15 +83,58 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
       throw new BundleError(`${options.entry} cannot be bundled:\n${reasons}\n${hint}`, { cause });
     });
   const files = new Map(result.outputFiles.map(({ contents, path }) => [pathIn(root, path), contents]));
-  for (const file of listFiles(included)) files.set(`${INCLUDED}/${pathIn(root, file)}`, readFileSync(file));
-  const sources = Object.keys(result.metafile.inputs).filter((path) => isOwnSource(root, path));
-  const warnings = [...result.warnings.map(describe), ...sources.flatMap((path) => warningsOf(root, path, included))];
+  const code = new TextDecoder().decode(files.get(CODE));
+  files.set(CODE, Buffer.from(withImports(code, [...externals.imported].sort(), entry)));
+  const listed = listFiles(included);
+  for (const file of listed) files.set(`${INCLUDED}/${pathIn(root, file)}`, readFileSync(file));
+  for (const file of placeholdersFor(root, located, listed))
+    files.set(`${INCLUDED}/${pathIn(root, file)}`, Buffer.from("This file keeps its directory in the bundle.\n"));
+  const warnings = [
+    ...result.warnings.map((warning) => ({ subject: warning.id || "esbuild", message: describe(warning) })),
+    ...options.include
+      .filter((path) => listFiles([path]).length === 0)
+      .map((path) => ({
+        subject: path,
+        message: `${path} is empty, and a bundle keeps no empty directory: put a file in it`,
+      })),
+    ...(await findWarnings(esbuild, { root, code, modules: result.metafile.inputs, included: listed })),
+  ];
+  const external = new Set([...externals.required, ...externals.imported].map(packageNameOf));
   return { bundle: bundleOf(files), external: [...external].sort(), warnings };
+}
+
+/** Adds the list of imports after the function, where it moves no line of the source map. */
+function withImports(code: string, specifiers: readonly string[], entry: string): string {
+  const isModule = /\.m[jt]s$/.test(entry) || nearestPackage(entry)?.["type"] === "module";
+  const imports: Imports = { specifiers, isModule };
+  const end = code.lastIndexOf("//# sourceMappingURL");
+  return `${code.slice(0, end)}module.exports.imports = ${JSON.stringify(imports)};\n${code.slice(end)}`;
+}
+
+/** The path "src/../migrations" leads nowhere unless "src" exists, and neither Git nor a manifest keeps an empty directory. */
+function placeholdersFor(root: string, modules: readonly string[], included: readonly string[]): string[] {
+  if (included.length === 0) return [];
+  return modules
+    .filter((path) => holds(root, path) && isOwnSource(root, pathIn(root, path)))
+    .map(dirname)
+    .filter((directory) => !included.some((file) => holds(directory, file)))
+    .map((directory) => join(directory, "placeholder.txt"));
 }
 
 function realPathOf(path: string): string {
   if (existsSync(path)) return realpathSync(path);
   throw new BundleError(`there is no file or directory "${path}": give a path from the current directory`);
+}
+
+/** The path by which the entry reaches an included file. It keeps the symbolic links below the directory that both have in common. */
+function linkedPathOf(path: string, entry: string): string {
+  const common = parentsOf(resolve(path)).find((parent) => holds(realpathSync(parent), entry));
+  return common === undefined ? realPathOf(path) : join(realpathSync(common), relative(common, path));
+}
+
+function nearestPackage(file: string): Record<string, unknown> | undefined {
+  const directory = parentsOf(file).find((parent) => existsSync(join(parent, "package.json")));
+  return directory === undefined ? undefined : readPackage(directory);
 }
 
 /** The directory of the entry's package, or a higher one that also holds the included files. */
@@ -103,41 +155,50 @@ function esbuildFor(entry: string): typeof Esbuild {
   throw new BundleError("esbuild is not installed: run npm install --save-dev esbuild");
 }
 
-/** Replaces each import that stays outside by a call of the loader, and collects the names of such packages. */
-function keepOutside(given: readonly string[], found: Set<string>): Esbuild.Plugin {
+/** Replaces each import that stays outside by a call of the loader, and collects such imports. */
+function keepOutside(given: readonly string[], found: Externals): Esbuild.Plugin {
   return {
     name: "outside",
     setup(build) {
-      build.onResolve({ filter: /^[^./#]/ }, ({ kind, path, resolveDir }) => {
-        const name = /^(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? path;
+      build.onResolve({ filter: /^[^./]/ }, ({ importer, kind, path: written, resolveDir }) => {
+        const how = kind === "require-call" ? "require" : "import";
+        const path = written.startsWith("#")
+          ? mapSubpath(nearestPackage(importer)?.["imports"], written, how)
+          : written;
+        if (path === undefined || path.startsWith(".")) return undefined;
+        const name = packageNameOf(path);
         const isOfRuntime = isBuiltin(path) || /^(node|bun):/.test(path);
         if (!isOfRuntime && !LIBRARY.test(path) && !given.includes(name) && !isNative(name, resolveDir))
           return undefined;
-        if (!isOfRuntime) found.add(name);
-        const isRequired = kind === "require-call" || LIBRARY.test(path);
-        return { path, namespace: isRequired ? "required" : "imported" };
+        const namespace = how === "require" || LIBRARY.test(path) ? "required" : "imported";
+        if (!isOfRuntime) found[namespace].add(path);
+        return { path, namespace };
       });
-      build.onResolve({ filter: /^\/required$/ }, ({ importer }) => ({ path: importer, namespace: "required" }));
+      build.onResolve({ filter: /^\/exports$/ }, ({ importer }) => ({ path: importer, namespace: "exports" }));
+      build.onLoad({ filter: /./, namespace: "exports" }, ({ path }) => ({
+        contents: `module.exports = __outside.require(${quote(path)}, "import");`,
+      }));
       build.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({
         contents: `module.exports = __outside.require(${quote(path)});`,
       }));
       // As in Node, the default export of a CommonJS module is the whole module.
       build.onLoad({ filter: /./, namespace: "imported" }, ({ path }) => ({
-        contents: `export * from "/required"; const all = __outside.require(${quote(path)});
+        contents: `export * from "/exports"; const all = __outside.require(${quote(path)}, "import");
           export default all?.[Symbol.toStringTag] === "Module" ? all.default : all;`,
       }));
     },
   };
 }
 
-/** Gives each module the location that it has among the included files. Its lines keep their numbers. */
-function locateModules(root: string): Esbuild.Plugin {
+/** Gives each module the location that it has among the included files, and collects the modules that use it. Their lines keep their numbers. */
+function locateModules(root: string, located: string[]): Esbuild.Plugin {
   return {
     name: "locations",
     setup(build) {
       build.onLoad({ filter: SCRIPT, namespace: "file" }, ({ path }) => {
         const text = readFileSync(path, "utf8");
         if (!USES_LOCATION.test(text)) return undefined;
+        located.push(path);
         const meta = `var __meta = __outside.meta(${quote(pathIn(root, path))});`;
         return { contents: meta + text.replace(/^\uFEFF?#!/, "//"), loader: "default" };
       });
@@ -175,47 +236,8 @@ function listFiles(paths: readonly string[]): string[] {
   return files;
 }
 
-function isOwnSource(root: string, path: string): boolean {
-  return SCRIPT.test(path) && !path.split("/").includes("node_modules") && existsSync(join(root, path));
-}
-
-/** Finds mistakes that work in development, where the program's own modules run. */
-function warningsOf(root: string, path: string, included: readonly string[]): string[] {
-  const text = readFileSync(join(root, path), "utf8");
-  const classes = [...text.matchAll(/\bclass\s+([\w$]+)\s+extends\s+[\w$.]*Error\b/g)].map(
-    ([, name]) =>
-      `${path} defines the error class ${name}. The bundle has its own copy of it, so instanceof fails outside the machine: compare the error's code`,
-  );
-  const located = text.split("\n").filter((line) => USES_LOCATION.test(line));
-  const files = [...located.join().matchAll(/["'`}]\/?([\w./-]+)["'`]/g)]
-    .flatMap(([, name = ""]) => [resolve(root, dirname(path), name), resolve(root, path, name)].find(existsSync) ?? [])
-    .filter((file) => ![join(root, path), ...included].some((each) => holds(each, file) || holds(file, each)))
-    .map((file) => `${path} refers to a file that the bundle lacks: add --include ${shellWord(relative(".", file))}`);
-  const migrations = /\bmigrations?Folder\s*[:=]\s*["']/.test(text)
-    ? [
-        `${path} reads its migrations from the working directory, so the bundle does not pin them: locate them with import.meta.url`,
-      ]
-    : [];
-  return [...classes, ...files, ...migrations];
-}
-
 function describe({ location, text }: Esbuild.Message): string {
   return location === null ? text : `${location.file}:${location.line}: ${text}`;
-}
-
-/** From the nearest to the file system's root. */
-function parentsOf(path: string): string[] {
-  const parent = dirname(path);
-  return parent === path ? [] : [parent, ...parentsOf(parent)];
-}
-
-/** Whether a path is a directory itself, or lies below it. */
-export function holds(directory: string, path: string): boolean {
-  return path === directory || parentsOf(path).includes(directory);
-}
-
-function pathIn(root: string, path: string): string {
-  return relative(root, path).split(sep).join("/");
 }
 
 function quote(text: string): string {

@@ -1,9 +1,12 @@
 /** `metalraft bundle`. */
 
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { readBundle, writeBundle } from "../../../../host/machine/bundle/format.js";
+import { snippet } from "../../../e2e/guide/snippets.js";
+import { ROOT } from "../../../support/processes/example.js";
 import { listSource, Project } from "./project.js";
 
 const APPLICATION = {
@@ -53,6 +56,13 @@ it.each([
   ["no machine", "export const a = 1", /it exports no machine/],
   ["a file that is not included", APPLICATION["src/texts/greeting.ts"], /ENOENT.*--include/],
   ["a start of a replica", 'import { startReplica } from "metalraft"; startReplica()', /module of its own/],
+  ["a module that ends its process", "process.exit(3)", /ends its process with status 3/],
+  [
+    "a worker thread that fails",
+    `import { Worker } from "node:worker_threads";
+    new Worker("throw new Error('late')", { eval: true, execArgv: [] }).unref(); ${listSource("1")}`,
+    /does not run as a bundle: late/,
+  ],
 ])("refuses %s, and keeps the earlier bundle", async (_, source, message) => {
   const project = new Project().write({ "src/machine.ts": listSource("1") });
   await project.build("dist/machine");
@@ -65,11 +75,137 @@ it.each([
   expect(readdirSync(project.path("dist"))).toEqual(["machine"]);
 });
 
-it("replaces no other directory, and warns of what works only in development", async () => {
-  const source = `class SoldOut extends Error {} ${listSource('new URL("prices", import.meta.url)')}`;
-  const project = new Project().write({ "src/machine.ts": source, "src/prices": "" });
-  const build = (out: string) => project.run("bundle", "src/machine.ts", "--out", out);
-  expect(await build("src")).toMatchObject({ code: 1, stderr: expect.stringContaining("no part of a bundle") });
-  const warnings = /error class SoldOut.*\n.*add --include src.prices/;
-  expect(await build("out")).toMatchObject({ code: 0, stderr: expect.stringMatching(warnings) });
+it("replaces no other directory, keeps stray files, and survives Git's conversion of line ends", async () => {
+  const project = new Project().write({ "src/machine.ts": listSource("1"), "out/.gitkeep": "" });
+  const refused = await project.run("bundle", "src/machine.ts", "--out", "src");
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("no part of a bundle") });
+  await project.build("out");
+  const { digest } = await project.write({ "out/README.md": "", "out/files/stale": "" }).build("out");
+  const names = [".gitattributes", ".gitkeep", "README.md", "bundle.json", "machine.cjs", "machine.cjs.map"];
+  expect(readdirSync(project.path("out")).sort()).toEqual(names);
+
+  const git = (...words: string[]) =>
+    execFileSync("git", ["-c", "core.autocrlf=true", ...words], { cwd: project.directory, stdio: "pipe" });
+  git("init");
+  git("add", "out");
+  git("checkout-index", "--all", "--prefix=clone/");
+  expect(await readBundle(project.path("clone/out"))).toMatchObject({ digest });
+  project.write({ "out/machine.cjs": readFileSync(project.path("out/machine.cjs"), "utf8").replaceAll("\n", "\r\n") });
+  await expect(readBundle(project.path("out"))).rejects.toThrow(/line ends.*gitattributes/);
+});
+
+it("warns of what a digest cannot pin, and each warning can be silenced", async () => {
+  const project = new Project().write({
+    "src/machine.ts": `import { createRequire } from "node:module";
+      import { inWords } from "dates";
+      import { font } from "fonts";
+      import { one } from "harmless";
+      // process.env.IN_A_COMMENT
+      export class SoldOut extends Error {}
+      export const load = createRequire(import.meta.url);
+      export const options = { migrationsFolder: "./drizzle" };
+      ${listSource('inWords() + font() + one + process.env.PRICE + new URL("prices", import.meta.url)')}`,
+    "src/prices": "",
+    "scripts/1.mjs": 'import "dates";',
+    "node_modules/dates/index.js": 'exports.inWords = require("locales").load;',
+    "node_modules/locales/index.js": "exports.load = (name) => require(name);",
+    "node_modules/fonts/index.js": "exports.font = () => __dirname;",
+    "node_modules/harmless/index.js": `try { require("optional"); } catch {}
+      exports.one = typeof require + process.env.NODE_ENV + require("node:os").EOL;`,
+  });
+  for (const name of ["dates", "locales", "fonts", "harmless"])
+    project.write({ [`node_modules/${name}/package.json`]: "{}" });
+  mkdirSync(project.path("empty"));
+  const build = (...flags: string[]) =>
+    project.run("bundle", "src/machine.ts", "--out", "out", "--include", "scripts", "--include", "empty", ...flags);
+  const { code, stderr } = await build();
+  expect(code).toBe(0);
+  expect(stderr.trim().split("\n")).toEqual(
+    [
+      /empty is empty/,
+      /error class SoldOut/,
+      /add --include src.prices/,
+      /migrations from the working directory/,
+      /reads process.env.PRICE/,
+      /through createRequire/,
+      /dates loads modules by computed names.*--external dates/,
+      /fonts uses files in its own directory.*--external fonts/,
+      /scripts.1.mjs imports "dates"/,
+    ].map((pattern) => expect.stringMatching(pattern)),
+  );
+  const allowed = [...stderr.matchAll(/--allow \S+$/gm)].flatMap(([flag]) => flag.split(" "));
+  expect(await build(...allowed)).toMatchObject({ code: 0, stderr: "" });
+});
+
+it("leaves pino outside if its transport fails inside, and says so", async () => {
+  const source = `import pino from "pino"; pino({ transport: { target: "pino/file" } }); ${listSource("1")}`;
+  const project = new Project().write({ "src/machine.ts": source });
+  symlinkSync(join(ROOT, "node_modules/pino"), project.path("node_modules/pino"));
+  expect(await project.run("bundle", "src/machine.ts", "--out", "out")).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/^metalraft: warning: the check passed only .* --external pino\..*\n$/),
+    stdout: expect.stringContaining("not pinned: Node, metalraft, pino\n"),
+  });
+});
+
+it("computes what the sources compute, with a data directory outside the project", async () => {
+  const exports = { ".": { import: "./index.mjs", require: "./index.cjs" }, "./*": { import: "./parts/*.mjs" } };
+  const project = new Project().write({
+    "package.json": JSON.stringify({ type: "module", imports: { "#zones": "zones", "#own/*": "./src/*.js" } }),
+    "node_modules/zones/package.json": JSON.stringify({ exports }),
+    "node_modules/zones/index.mjs": 'export const settings = { zone: "unset" };',
+    "node_modules/zones/index.cjs": 'exports.settings = { zone: "required" };',
+    "node_modules/zones/parts/late.mjs": 'export default await "awaited";',
+    "shared/1.txt": "linked",
+    "src/texts.js": `import { readFileSync } from "node:fs";
+      import { createRequire } from "node:module";
+      import { settings } from "#zones";
+      import late from "zones/late";
+      export const texts = () => [
+        settings.zone,
+        late,
+        createRequire(import.meta.url)("zones").settings.zone,
+        readFileSync(\`\${import.meta.dirname}/../words/1.txt\`, "utf8"),
+        readFileSync(new URL(import.meta.resolve("../words/1.txt")), "utf8"),
+        import.meta.resolve("zones").split("/").pop(),
+      ];`,
+    "src/machine.js": `import { texts } from "#own/texts"; ${listSource("...texts()")}`,
+    "main.js": `import { startReplica } from "metalraft/replica";
+      import { settings } from "zones";
+      import { list } from "./src/machine.js";
+      settings.zone = "set";
+      const replica = await startReplica(list, JSON.parse(process.argv[2]));
+      await replica.commands.add();
+      console.log(await replica.queries.all());
+      await replica.stop();`,
+  });
+  symlinkSync(project.path("shared"), project.path("words"));
+  const built = await project.run(
+    "bundle",
+    "src/machine.js",
+    "--out",
+    "out",
+    "--include",
+    "words",
+    "--external",
+    "zones",
+  );
+  expect(built).toMatchObject({ code: 0 });
+  for (const options of [{}, { bundle: "out", data: new Project().path("data") }])
+    expect(project.node("main.js", JSON.stringify(options))).toBe("set,awaited,required,linked,linked,index.mjs");
+});
+
+it("the reference's machine builds without a warning, and its server logs and sets the price", async () => {
+  const block = (phrase: string) => snippet("reference/changing/bundles", phrase);
+  const start = `import { startReplica } from "metalraft/replica";
+    import { library } from "./machine.js";
+    const replica = await startReplica(library, { bundle: "out" });
+    const log = console;`;
+  const end = "await replica.commands.setDailyCents(120); await replica.commands.lend(2); await replica.stop();";
+  const project = new Project().write({
+    "machine.js": block("MAX_DAYS"),
+    "main.js": `${start}\n${block('on("change"')}\n${end}`,
+  });
+  expect(await project.run("bundle", "machine.js", "--out", "out")).toMatchObject({ code: 0, stderr: "" });
+  expect(project.node("main.js")).toMatch(/command: 'lend', result: 240/);
 });

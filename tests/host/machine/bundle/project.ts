@@ -1,5 +1,6 @@
 /** An application's directory, whose machine is built by `metalraft bundle`. */
 
+import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "vitest";
@@ -37,6 +38,11 @@ export class Project {
 
   run(...args: string[]): Promise<Ran> {
     return runProcess(args, { cwd: this.directory });
+  }
+
+  /** Runs a program of the project, and returns its output. */
+  node(...args: string[]): string {
+    return execFileSync(process.execPath, args, { cwd: this.directory, encoding: "utf8", stdio: "pipe" }).trim();
   }
 
   /** Builds src/machine.ts. The machine of the result is a copy of its own, as that of an application is. */

@@ -1,0 +1,141 @@
+/**
+ * Finds what a bundle cannot pin, and what works only in development, where the program's own modules run.
+ * Most checks read the built code, because it has neither comments nor the unused parts of a package.
+ */
+
+import { existsSync, readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { dirname, join, relative, resolve } from "node:path";
+import type * as Esbuild from "esbuild";
+import { shellWord } from "../../base/text.js";
+import { packageNameOf } from "./packages.js";
+import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
+
+/** esbuild renames each `require` that it cannot follow. A call with a literal loads an optional package that is not installed. */
+const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
+const COMPUTED_IMPORT = /(?<![\w$.#"'`]|async )import\((?!"[^"]*"[,)]|[^()]*\) \{)/;
+const OWN_DIRECTORY = /\b__meta\d*\.(url|dirname|filename|resolve)\b/;
+const ENVIRONMENT = /(?:process\w*|__meta\d*|Bun)\.env\b(?:\??\.(\w+)|\["(\w+)"\])?|\benv\b[^=\n]*\} = process;/g;
+
+export interface Warning {
+  /** Set if the remedy is to leave the package outside, or if the script finds packages only within the project. */
+  readonly kind?: "package" | "script";
+  /** The package, variable, class or file. `--allow` with this name silences the warning. */
+  readonly subject: string;
+  readonly message: string;
+}
+
+export interface BuiltCode {
+  readonly root: string;
+  readonly code: string;
+  /** By their paths within the root. */
+  readonly modules: Esbuild.Metafile["inputs"];
+  /** The absolute paths of the included files. */
+  readonly included: readonly string[];
+}
+
+export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): Promise<Warning[]> {
+  const { included, modules, root } = built;
+  const scripts = included.filter((file) => SCRIPT.test(file) && !(pathIn(root, file) in modules));
+  // A migrator imports included scripts by their paths, which works.
+  const isComputed = (code: string) =>
+    COMPUTED_REQUIRE.test(code) || (scripts.length === 0 && COMPUTED_IMPORT.test(code));
+  const parts = splitCode(built);
+  const own = Object.keys(modules).filter((path) => isOwnSource(root, path));
+  const warnings = [
+    ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, parts.get(path) ?? "", isComputed)]),
+    ...[...dependenciesOf(modules, own)].flatMap(([name, paths]) =>
+      checkPackage(name, [...paths].map((path) => parts.get(path)).join("\n"), isComputed),
+    ),
+    ...(await checkScripts(esbuild, root, scripts)),
+  ];
+  return [...new Map(warnings.map((warning) => [warning.message, warning])).values()];
+}
+
+export function isOwnSource(root: string, path: string): boolean {
+  return SCRIPT.test(path) && !path.split("/").includes("node_modules") && existsSync(join(root, path));
+}
+
+/** The built code of each module. esbuild starts it with a comment that has the module's path. */
+function splitCode({ code, modules }: BuiltCode): Map<string, string> {
+  const parts = new Map<string, string>();
+  let path = "";
+  for (const part of code.split(/^\/\/ /m)) {
+    const heading = part.slice(0, part.indexOf("\n"));
+    if (Object.hasOwn(modules, heading)) path = heading;
+    parts.set(path, (parts.get(path) ?? "") + part);
+  }
+  return parts;
+}
+
+/** Each package that the application imports, with all modules that it reaches. With pnpm, only such a package can stay outside. */
+function dependenciesOf(modules: BuiltCode["modules"], own: readonly string[]): Map<string, Set<string>> {
+  const importsOf = (path: string) => modules[path]?.imports.map((each) => each.path) ?? [];
+  const dependencies = new Map<string, Set<string>>();
+  for (const path of own.flatMap(importsOf).filter((each) => each.includes("node_modules/"))) {
+    const name = packageNameOf(path.replace(/.*node_modules\//, ""));
+    dependencies.set(name, (dependencies.get(name) ?? new Set<string>()).add(path));
+  }
+  for (const paths of dependencies.values())
+    for (const path of paths) for (const next of importsOf(path)) paths.add(next);
+  return dependencies;
+}
+
+function checkPackage(name: string, code: string, isComputed: (code: string) => boolean): Warning[] {
+  if (!OWN_DIRECTORY.test(code) && !isComputed(code)) return [];
+  const habit = OWN_DIRECTORY.test(code) ? "uses files in its own directory" : "loads modules by computed names";
+  const message = `the package ${name} ${habit}. The bundle lacks them, so the package may fail or give other results: add --external ${name}`;
+  return [{ kind: "package", subject: name, message }];
+}
+
+function checkCode(path: string, code: string, isComputed: (code: string) => boolean): Warning[] {
+  const warnings = [...code.matchAll(ENVIRONMENT)].map(([, dotted, quoted]) => {
+    const name = dotted ?? quoted;
+    const message = `${path} reads process.env${name === undefined ? "" : `.${name}`}, which may differ between members: keep a setting that commands use in the code or in the state, and read others in a module that the machine does not import`;
+    return { subject: name ?? path, message };
+  });
+  if (!isComputed(code) && !/\bcreateRequire\b/.test(code)) return warnings;
+  const message = `${path} loads a module through createRequire or by a computed name, so the bundle lacks that module: use an import statement`;
+  return [...warnings, { subject: path, message }];
+}
+
+function checkSource({ included, root }: BuiltCode, path: string): Warning[] {
+  const text = readFileSync(join(root, path), "utf8");
+  const classes = [...text.matchAll(/\bclass\s+([\w$]+)\s+extends\s+[\w$.]*Error\b/g)].map(([, name = ""]) => ({
+    subject: name,
+    message: `${path} defines the error class ${name}. The bundle has its own copy of it, so instanceof fails outside the machine: compare the error's code`,
+  }));
+  const located = text.split("\n").filter((line) => USES_LOCATION.test(line));
+  const files = [...located.join().matchAll(/["'`}]\/?([\w./-]+)["'`]/g)]
+    .flatMap(([, name = ""]) => [resolve(root, dirname(path), name), resolve(root, path, name)].find(existsSync) ?? [])
+    .filter((file) => ![join(root, path), ...included].some((each) => holds(file, each)))
+    .map((file) => ({
+      subject: pathIn(root, file),
+      message: `${path} refers to a file that the bundle lacks: add --include ${shellWord(relative(".", file))}`,
+    }));
+  const migrations = [...text.matchAll(/\b(migrations?Folder)\s*[:=]\s*["']/g)].map(([, name = ""]) => ({
+    subject: name,
+    message: `${path} reads its migrations from the working directory, so the bundle does not pin them: locate them from import.meta.dirname, and add them with --include`,
+  }));
+  return [...classes, ...files, ...migrations];
+}
+
+/** Node runs an included script from the data directory, and looks for its packages from there. One warning covers a directory. */
+async function checkScripts(esbuild: typeof Esbuild, root: string, scripts: readonly string[]): Promise<Warning[]> {
+  const warnings = new Map<string, Warning>();
+  for (const script of scripts) {
+    const subject = pathIn(root, dirname(script)) || ".";
+    if (warnings.has(subject)) continue;
+    const options = { bundle: true, external: ["*"], format: "esm", logLevel: "silent" } satisfies Esbuild.BuildOptions;
+    // A file that does not compile is only data.
+    const result = await esbuild
+      .build({ ...options, entryPoints: [script], metafile: true, write: false })
+      .catch(() => undefined);
+    const imports = Object.values(result?.metafile.outputs ?? {}).flatMap((output) => output.imports);
+    const name = imports.find(({ path }) => !path.startsWith(".") && !isBuiltin(path))?.path;
+    if (name === undefined) continue;
+    const message = `the included script ${pathIn(root, script)} imports "${name}", which a member finds only if its data directory lies in the project: import the script in the machine's module instead of including it. For migrations, give the migrator the imported modules instead of a folder`;
+    warnings.set(subject, { kind: "script", subject, message });
+  }
+  return [...warnings.values()];
+}
