@@ -30,14 +30,8 @@ export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
 export { StoreAheadError } from "./replica/cluster/store-position.js";
 export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
-export type {
-  ChangeEvent,
-  ChangeEventOf,
-  LeaderEvent,
-  ReplicaEvents,
-  ReplicaNotice,
-  ReplicaNoticeKind,
-} from "./replica/events.js";
+export type { ChangeEvent, ChangeEventOf, LeaderEvent, ReplicaEvents } from "./replica/events.js";
+export type { ReplicaNotice, ReplicaNoticeKind } from "./replica/notices.js";
 export type { ReplicaOptions } from "./replica/start/start.js";
 export { startReplica } from "./replica/start/start-replica.js";
 export type { KeySettings } from "./replica/state/deduplication.js";

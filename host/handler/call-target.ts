@@ -3,7 +3,7 @@
 import type { MemoryBudget, Transfer } from "../base/memory-budget.js";
 import type { MemberRuntime } from "../member/runtime.js";
 import type { WatchResult } from "../replica/calls/watches.js";
-import type { KnownNotice } from "../replica/events.js";
+import type { KnownNotice } from "../replica/notices.js";
 import type { Ticket } from "../replica/state/deduplication.js";
 
 export type Consistency = "linearizable" | "local";

@@ -1,6 +1,6 @@
 /** Notices that any caller can cause. */
 
-import type { KnownNotice } from "../replica/events.js";
+import type { KnownNotice } from "../replica/notices.js";
 import type { CallTarget } from "./call-target.js";
 
 const INTERVAL_MS = 10_000;

@@ -1,12 +1,9 @@
 /** The events of a replica. */
 
-import type { StoreNotice } from "../machine/machine.js";
-import { type MemberNotice, warnUnlessRoutine } from "../member/notices.js";
-import type { NodeNotice } from "../node/options.js";
+import { warnUnlessRoutine } from "../member/notices.js";
 import type { NodeId } from "../traits/transport.js";
-import type { NoticeKind } from "../transport/notice.js";
 import type { Member } from "./cluster/membership.js";
-import { Notices } from "./notices.js";
+import { type KnownNotice, Notices, type ReplicaNotice } from "./notices.js";
 
 export interface LeaderEvent {
   /** 0 while no leader is known. */
@@ -42,70 +39,6 @@ type CommandChanges<C> = {
     ? ChangeEvent & { readonly command: Name; readonly input: Rest[0]; readonly result?: Awaited<Result> }
     : never;
 };
-
-/** docs/guide/troubleshooting.md explains each kind. */
-export type ReplicaNoticeKind =
-  | NoticeKind
-  | (NodeNotice | MemberNotice | StoreNotice)["kind"]
-  | "activated"
-  | "upgrade-waits"
-  | "migration-failed"
-  | "leader-stuck"
-  | "bundle-refused"
-  | "bundle-damaged"
-  | "commands-withdrawn"
-  | "programs-differ"
-  | "sources-differ"
-  | "previous-differs"
-  | "history-replayed"
-  | "not-migrated"
-  | "fields-missing"
-  | "state-needed"
-  | "resynced"
-  | "resync-backup"
-  | "schema-differs"
-  | "digest-failed"
-  | "digest-missing"
-  | "clock-ahead"
-  | "clock-behind"
-  | "time-frozen"
-  | "due-stuck"
-  | "due-failed"
-  | "command-failed"
-  | "query-failed"
-  | "schema-failed"
-  | "slow-call"
-  | "member-behind"
-  | "handler-stalled"
-  | "command-interrupted"
-  | "command-skipped"
-  | "skip-differs"
-  | "skip-ignored"
-  | "responses-failed"
-  | "credentials-refused"
-  | "certificates-end"
-  | "certificates-renewed"
-  | "no-data-directory"
-  | "loopback-address"
-  | "request-failed"
-  | "authorize-failed"
-  | "live-queries-refused"
-  | "live-queries-behind"
-  | "tags-failed"
-  | "restore-ignored";
-
-export interface ReplicaNotice {
-  /** Releases add kinds, so a program may name any. With `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
-  readonly kind: ReplicaNoticeKind | (string & {});
-  readonly message: string;
-}
-
-/** A notice of this release. */
-export interface KnownNotice extends ReplicaNotice {
-  readonly kind: ReplicaNoticeKind;
-  /** Those of a stack. Each becomes a line of the message. */
-  readonly frames?: readonly string[];
-}
 
 export interface ReplicaEvents<Change = ChangeEvent> {
   /** The leader has changed. A new listener first hears of the present one. */

@@ -1,7 +1,74 @@
-/** The one way out for a replica's notices. It decides which of them are repeats, and counts the others by kind. */
+/** The kinds of a replica's notices, and their one way out, which decides which of them are repeats, and counts the others by kind. */
 
 import { escapeControls } from "../base/text.js";
-import type { KnownNotice, ReplicaNotice } from "./events.js";
+import type { StoreNotice } from "../machine/machine.js";
+import type { MemberNotice } from "../member/notices.js";
+import type { NodeNotice } from "../node/options.js";
+import type { NoticeKind } from "../transport/notice.js";
+
+/** docs/guide/troubleshooting.md explains each kind. */
+export type ReplicaNoticeKind =
+  | NoticeKind
+  | (NodeNotice | MemberNotice | StoreNotice)["kind"]
+  | "activated"
+  | "upgrade-waits"
+  | "migration-failed"
+  | "leader-stuck"
+  | "bundle-refused"
+  | "bundle-damaged"
+  | "commands-withdrawn"
+  | "programs-differ"
+  | "sources-differ"
+  | "previous-differs"
+  | "history-replayed"
+  | "not-migrated"
+  | "fields-missing"
+  | "state-needed"
+  | "resynced"
+  | "resync-backup"
+  | "schema-differs"
+  | "digest-failed"
+  | "digest-missing"
+  | "clock-ahead"
+  | "clock-behind"
+  | "time-frozen"
+  | "due-stuck"
+  | "due-failed"
+  | "command-failed"
+  | "query-failed"
+  | "schema-failed"
+  | "slow-call"
+  | "member-behind"
+  | "handler-stalled"
+  | "command-interrupted"
+  | "command-skipped"
+  | "skip-differs"
+  | "skip-ignored"
+  | "responses-failed"
+  | "credentials-refused"
+  | "certificates-end"
+  | "certificates-renewed"
+  | "no-data-directory"
+  | "loopback-address"
+  | "request-failed"
+  | "authorize-failed"
+  | "live-queries-refused"
+  | "live-queries-behind"
+  | "tags-failed"
+  | "restore-ignored";
+
+export interface ReplicaNotice {
+  /** Releases add kinds, so a program may name any. With `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
+  readonly kind: ReplicaNoticeKind | (string & {});
+  readonly message: string;
+}
+
+/** A notice of this release. */
+export interface KnownNotice extends ReplicaNotice {
+  readonly kind: ReplicaNoticeKind;
+  /** Those of a stack. Each becomes a line of the message. */
+  readonly frames?: readonly string[];
+}
 
 /** The shortest time between two throttled notices on one topic. */
 const THROTTLE_MS = 60_000;

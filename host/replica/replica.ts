@@ -182,7 +182,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       timeout,
       electionTimeout,
       maxPending,
-      phases,
+      hasSynced: () => phases.hasReached("checking"),
       stalls,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),

@@ -3,8 +3,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { hasEngineMessage } from "../../machine/engine-errors.js";
 import { DataError } from "../../machine/plain-data.js";
-import type { KnownNotice } from "../events.js";
-import type { Notices } from "../notices.js";
+import type { KnownNotice, Notices } from "../notices.js";
 
 const MAX_TEXT_LENGTH = 500;
 const MAX_FRAMES = 10;

@@ -22,7 +22,6 @@ import type { MemberRuntime } from "../../member/runtime.js";
 import { CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
 import { QuerySkippedError } from "../errors.js";
-import type { StartPhases } from "../start/phases.js";
 import type { Interpreter } from "../state/interpreter.js";
 import { detachError, type Outcome } from "../state/outcome.js";
 import type { QueuedMachine } from "../state/queued-machine.js";
@@ -82,7 +81,8 @@ export interface QueriesOptions {
   readonly hasPrevious: boolean;
   /** An earlier run of this member has applied the log up to here. */
   readonly replayEnd: number;
-  readonly phases: StartPhases;
+  /** Whether the state has everything that was committed before this start. */
+  hasSynced(): boolean;
   /** See `Upgrades.failure`. */
   activationFailure(): string | undefined;
   readonly onError: (error: unknown) => void;
@@ -203,8 +203,8 @@ export class QueryRunner {
 
   /** After a restart, the state may lack commands that this member had completed, and only a leader can commit them again. */
   #isReplaying(): boolean {
-    const { interpreter, phases, replayEnd } = this.#options;
-    return Math.max(interpreter.index, interpreter.storedIndex) < replayEnd && !phases.hasReached("checking");
+    const { hasSynced, interpreter, replayEnd } = this.#options;
+    return Math.max(interpreter.index, interpreter.storedIndex) < replayEnd && !hasSynced();
   }
 
   #retry(pending: Pending): void {

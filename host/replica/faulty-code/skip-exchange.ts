@@ -4,7 +4,7 @@ import type { NodeId } from "../../traits/transport.js";
 import type { PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";
 import type { ProgramContext } from "../context.js";
-import type { KnownNotice } from "../events.js";
+import type { KnownNotice } from "../notices.js";
 import { SKIPPED } from "../state/outcome-journal.js";
 import type { StallMonitor } from "../state/stall-monitor.js";
 import type { ReplayTracer } from "./replay-tracer.js";

@@ -11,7 +11,8 @@
 
 import { invariant } from "../../base/invariant.js";
 import { sleep, succeeds } from "../../base/runtime.js";
-import type { ProgramContext } from "../context.js";
+import type { ClusterContext } from "../../member/context.js";
+import type { QueuedMachine } from "../state/queued-machine.js";
 
 const PHASES = ["opening", "loaded", "checking", "caught up"] as const;
 type Phase = (typeof PHASES)[number];
@@ -31,7 +32,7 @@ export class StartPhases {
 
   /** @param check the work of the phase "checking" */
   constructor(
-    private readonly context: Pick<ProgramContext, "node" | "queue" | "runtime" | "signal">,
+    private readonly context: Pick<ClusterContext, "node" | "runtime" | "signal"> & { readonly queue: QueuedMachine },
     private readonly check: () => Promise<void>,
   ) {}
 

@@ -4,7 +4,7 @@ import { isExposed } from "../../member/notices.js";
 import type { NodeId } from "../../traits/transport.js";
 import { parseAddress } from "../../transport/address.js";
 import type { Names } from "../../transport/names.js";
-import type { KnownNotice } from "../events.js";
+import type { KnownNotice } from "../notices.js";
 
 export function noDataNotice(id: NodeId): KnownNotice {
   return {

@@ -17,8 +17,9 @@ import type { PemInput } from "../../transport/tls/pem-input.js";
 import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
-import { Events, type ReplicaNotice } from "../events.js";
+import { Events } from "../events.js";
 import { watchInitial } from "../faulty-code/stuck-handlers.js";
+import type { ReplicaNotice } from "../notices.js";
 import {
   COMPARE_MODES,
   clusterOf,

@@ -199,7 +199,7 @@ describe("resync", () => {
 
 it("a member copies another peer if the source is removed during an attempt", async () => {
   const cluster = await split([22, 22, 22, 22, 24]);
-  const leader = () => [...cluster.running.values()].find(({ isLeader }) => isLeader) as RunningReplica;
+  const leader = () => [...cluster.running.values()].find(({ isLeader }) => isLeader) as unknown as RunningReplica;
   await cluster.crash(5);
   await cluster.sleep(2000);
   const source = leader().id === 1 ? 2 : 1;
