@@ -159,6 +159,12 @@ export const COMMANDS: readonly Listing[] = [
   },
   {
     group: ADMINISTER,
+    name: "rollout",
+    summary: "wait until a bundle is active on all replicas, or say why it is not",
+    load: async () => (await import("./admin/rollout.js")).rolloutCommand(),
+  },
+  {
+    group: ADMINISTER,
     name: "resync",
     summary: "have the replicas whose state differs from one member's take a copy of it",
     load: async () => (await import("./admin/resync.js")).resyncCommand(),

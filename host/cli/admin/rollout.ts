@@ -1,0 +1,123 @@
+/** `metalraft rollout`: waits until a bundle is active on all members, so that a deployment learns whether its release runs. */
+
+import { Command } from "#included/commander";
+import * as v from "#included/valibot";
+import { reasonOf } from "../../base/fs-errors.js";
+import { escapeControls } from "../../base/text.js";
+import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
+import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
+import { readBundle } from "../../machine/bundle/format.js";
+import { Retrier } from "../../server/desired-state/reconcile.js";
+import { say, sayJson, UsageError } from "../process/output.js";
+import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
+
+const EXAMPLES = `
+Example:
+  metalraft rollout dist/machine --node 127.0.0.1:8201
+
+Run it once, after the last restart of a deployment. It changes nothing. For a long migration, raise --timeout.
+Exit status 0: all members were started with this bundle, and it is active.
+Exit status 1: the bundle is refused, its migration fails, or the time is over.`;
+
+/** Each request gets this long, even just before the deadline, so that the last error names the real obstacle. */
+const REQUEST_TIMEOUT_MS = 5000;
+
+const statusSchema = v.object({
+  id: v.number(),
+  running: v.optional(v.boolean()),
+  members: v.optional(v.array(v.object({ id: v.number() })), []),
+  /** Only replicas have one. */
+  program: v.optional(
+    v.object({
+      bundle: v.optional(v.string()),
+      activeBundle: v.optional(v.string()),
+      bundleRefusal: v.optional(v.string()),
+      fault: v.optional(v.string()),
+      unreadyReason: v.optional(v.string()),
+      seesDifference: v.optional(v.boolean()),
+      /** Members of 0.6.0 leave out the following. */
+      standing: v.optional(v.string()),
+      activationFailure: v.optional(v.string()),
+    }),
+  ),
+});
+type Status = v.InferOutput<typeof statusSchema>;
+
+/** By member, its program; undefined if the member is down. */
+type Programs = ReadonlyMap<number, Status["program"]>;
+
+export function rolloutCommand(): Command {
+  const command = new Command("rollout").argument("<bundle>", "the directory that metalraft bundle has written");
+  return addAdminFlags(command).addHelpText("after", EXAMPLES).action(runRollout);
+}
+
+async function runRollout(directory: string, flags: AdminFlags): Promise<void> {
+  const { digest } = await readBundle(directory).catch((error: unknown) => {
+    throw new UsageError(`${reasonOf(error)}: name the directory that metalraft bundle has written for this release`);
+  });
+  const client = new AdminClient(nodesOf(flags));
+  const attempts = new Retrier(flags.timeout, { report: (line) => process.stderr.write(`waiting: ${line}\n`) });
+  for (;;) {
+    const programs = await askAll(client);
+    const obstacle = typeof programs === "string" ? programs : checkRollout(digest, programs);
+    if (obstacle === undefined) break;
+    await attempts.wait(obstacle);
+    attempts.remaining();
+  }
+  if (flags.json === true) sayJson({ bundle: digest, active: true });
+  else say(`bundle ${digest} is active`);
+}
+
+/** @returns the members' programs, or why they are not known yet */
+async function askAll(client: AdminClient): Promise<Programs | string> {
+  const first = await askStatus(client, STATUS_PATH);
+  if (typeof first === "string") return first;
+  if (first.program === undefined) throw new UsageError("rollout is only for replicas: name one with --node");
+  if (!first.members.some(({ id }) => id === first.id))
+    return `node ${first.id}, which was asked, is not a member: name another one with --node`;
+  const programOf = async ({ id }: { readonly id: number }) => {
+    const status = id === first.id ? first : await askStatus(client, MEMBER_STATUS_PREFIX + id);
+    return [id, typeof status === "string" || status.running === false ? undefined : status.program] as const;
+  };
+  return new Map(await Promise.all(first.members.map(programOf)));
+}
+
+/** @returns the status, or why there is none at the moment, as during a restart */
+async function askStatus(client: AdminClient, path: string): Promise<Status | string> {
+  const reply = await client.send({ method: "GET", path }, REQUEST_TIMEOUT_MS);
+  if (reply.kind === "done") return parseBody(statusSchema, reply.body);
+  if (reply.kind === "refused" && reply.status < 500) throw failureOf(reply);
+  return failureOf(reply).message;
+}
+
+/**
+ * @returns what the roll-out waits for; undefined if it is complete
+ * @throws {UsageError} if the bundle is refused, or its migration fails
+ */
+export function checkRollout(digest: string, programs: Programs): string | undefined {
+  const running = [...programs.values()].flatMap((program) => program ?? []);
+  // A member with another bundle reports the failure of that one.
+  const [failure] = running.flatMap((each) =>
+    each.bundle === digest ? (each.bundleRefusal ?? each.activationFailure ?? []) : [],
+  );
+  if (failure !== undefined) throw new UsageError(escapeControls(failure), "not activated");
+
+  const obstacles = [...programs].flatMap(([id, program]) => checkMember(id, program, digest) ?? []);
+  if (obstacles.length > 0) return obstacles.join("; ");
+  if (running.every(({ activeBundle }) => activeBundle === digest)) return undefined;
+  const hints = running.flatMap(({ fault, seesDifference, standing }) => [
+    ...(fault === undefined ? [] : [fault]),
+    ...(seesDifference === true ? ["the members differ, and their notices say why"] : []),
+    ...(standing === undefined ? ["a member of metalraft 0.6.0 reports a failed migration only in its notices"] : []),
+  ]);
+  return [`all members have bundle ${digest}, but it is not active yet`, ...new Set(hints)].join("; ");
+}
+
+function checkMember(id: number, program: Status["program"], digest: string): string | undefined {
+  if (program === undefined) return `member ${id} does not respond`;
+  const { bundle, standing, unreadyReason } = program;
+  if (bundle !== digest) return `member ${id} has ${bundle === undefined ? "no bundle" : `bundle ${bundle}`}`;
+  // During a replay, its active bundle is an earlier one. After a rollback, that may be this very bundle.
+  const isStarting = standing === undefined ? unreadyReason !== undefined : standing === "starting";
+  return isStarting ? `member ${id} is not ready: ${unreadyReason}` : undefined;
+}
