@@ -2,6 +2,7 @@
 
 import { Command } from "#included/commander";
 import * as v from "#included/valibot";
+import { escapeControls } from "../../base/text.js";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
 import { RESYNC_HINT } from "../../replica/context.js";
@@ -35,6 +36,9 @@ const statusSchema = v.looseObject({
       activeBundle: v.optional(v.string()),
       bundleRefusal: v.optional(v.string()),
       seesDifference: v.optional(v.boolean()),
+      standing: v.optional(v.string()),
+      activationFailure: v.optional(v.string()),
+      skipped: v.optional(v.array(v.looseObject({ kind: v.string(), name: v.string() }))),
     }),
   ),
   id: count,
@@ -88,7 +92,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   const lost = asked.find((member) => member.id === leader && isLost(member));
   if (flags.json === true) sayJson(report(seen, asked, leader));
   else {
-    for (const line of table(seen, asked, leader)) say(line);
+    for (const line of [...table(seen, asked, leader), ...standingText(asked)]) say(line);
     const isListed = seen.members.some(({ id }) => id === answered.id);
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
@@ -98,6 +102,7 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     if (statuses.some((each) => each?.program?.seesDifference) && !statuses.some((each) => each?.corrupt))
       say(`the members differ, and their notices say why: ${RESYNC_HINT}`);
     for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);
+    for (const line of [...failureText(asked), ...skippedText(asked)]) say(escapeControls(line));
     // A node that waits for its repair knows no members yet.
     if (!isListed && !awaitsRepair(answered)) {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
@@ -171,7 +176,35 @@ function bundleText(asked: readonly Asked[], leader: number): string[] | undefin
     activeBundle === NO_CODE
       ? "no bundle is active yet"
       : `bundle ${activeBundle} is active, with version ${activeVersion}`;
-  return [active, ...own, ...programs.flatMap(({ bundleRefusal }) => bundleRefusal ?? [])];
+  return [active, ...own];
+}
+
+/** For replicas: why a release is not activated. Members repeat the reasons that they hear from each other. */
+function failureText(asked: readonly Asked[]): string[] {
+  const reasons = asked.flatMap(({ status }) => [status?.program?.bundleRefusal, status?.program?.activationFailure]);
+  return [...new Set(reasons)].filter((reason) => reason !== undefined);
+}
+
+/** For replicas: a line of its own, because scripts read the columns of the table. */
+function standingText(asked: readonly Asked[]): string[] {
+  if (asked.every(({ status }) => status?.program?.standing === undefined)) return [];
+  const standings = asked.map(({ id, status }) => `node ${id} ${status?.program?.standing ?? "unknown"}`);
+  return [`standings: ${standings.join(", ")}`];
+}
+
+function skippedText(asked: readonly Asked[]): string[] {
+  const members = new Map<string, number[]>();
+  for (const { id, status } of asked) {
+    for (const { kind, name } of status?.program?.skipped ?? []) {
+      const handler = `${kind === "due" ? "timer" : kind} "${name}"`;
+      members.set(handler, [...(members.get(handler) ?? []), id]);
+    }
+  }
+  return [...members].map(([handler, ids]) => `METALRAFT_SKIP has turned off ${handler} on ${nameNodes(ids)}`);
+}
+
+function nameNodes(ids: readonly number[]): string {
+  return `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }
 
 /** For replicas whose program has `previous`: whether it can be removed. */
@@ -184,10 +217,9 @@ function previousText(asked: readonly Asked[]): string[] {
   const idsOf = (wanted: string | undefined) =>
     asked.flatMap(({ id, status }) => (status?.program?.previous === wanted ? [id] : []));
   const [needing, unknown] = [idsOf("needed"), idsOf(undefined)];
-  const nodes = (ids: readonly number[]) => `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
   const reasons = [
-    ...(needing.length > 0 ? [`fewer than two snapshots have followed the activation on ${nodes(needing)}`] : []),
-    ...(unknown.length > 0 ? [`the need of ${nodes(unknown)} is not known`] : []),
+    ...(needing.length > 0 ? [`fewer than two snapshots have followed the activation on ${nameNodes(needing)}`] : []),
+    ...(unknown.length > 0 ? [`the need of ${nameNodes(unknown)} is not known`] : []),
   ];
   const advice =
     reasons.length > 0
