@@ -17,6 +17,8 @@ import type { TracerStats } from "../net/tracer.js";
 export interface MetricSources {
   status(): NodeStatus;
   health(): NodeHealth;
+  /** Replicas also compare the outcomes of their commands. */
+  seesDifference?(): boolean;
   transport(): Partial<TransportStats>;
   storage(): WalStats;
   /** The leader's view of each follower's progress. */
@@ -228,7 +230,7 @@ export class Metrics {
     flag(
       "metalraft_corrupt",
       "1 while the members' states differ (alarm CORRUPT).",
-      (now) => now.corruption !== undefined,
+      (now) => now.corruption !== undefined || sources.seesDifference?.() === true,
     );
     flag("metalraft_corrupt_here", "1 while this node's state differs from a majority's.", ({ corruption }) =>
       (corruption?.outliers ?? []).includes(sources.status().id),

@@ -1,8 +1,9 @@
-/** The metrics of a replica: those of every node, and its calls. */
+/** The metrics of a replica: those of every node, its standing, and its calls. */
 
 import { Counter, Gauge, Histogram } from "#included/prom-client";
 import type { CompletedCall } from "../../replica/operations/call-monitor.js";
 import type { RunningReplica } from "../../replica/replica.js";
+import { STANDINGS } from "../../replica/standing.js";
 import { WalStorage } from "../../storage/wal/wal.js";
 import { TcpTransport } from "../../transport/tcp/tcp.js";
 import { expiryOf } from "../../transport/tls/certificate-expiry.js";
@@ -11,6 +12,19 @@ import { UdpTransport } from "../../transport/udp/udp.js";
 import { DURATION_BUCKETS, Metrics } from "../observe/metrics.js";
 
 const ERRORS = ["rejected", "failed", "unknown"] as const;
+const FLAGS: readonly [name: string, help: string, read: (replica: RunningReplica) => boolean][] = [
+  ["metalraft_ready", "1 while the readiness probe succeeds.", ({ isReady }) => isReady],
+  [
+    "metalraft_members_differ",
+    "1 while this member knows of members that differ in their states or in the outcome of a command.",
+    ({ operations }) => operations.seesDifference,
+  ],
+  [
+    "metalraft_release_active",
+    "1 while the cluster runs this member's own bundle or version.",
+    ({ operations }) => operations.isReleaseActive,
+  ],
+];
 const CALL_GAUGES = [
   ["overdueTimers", "metalraft_timers_overdue", "On the leader: timers that should have run a second ago."],
   ["keyBytes", "metalraft_idempotency_key_bytes", "Memory of the idempotency keys, as keys.maxBytes counts it."],
@@ -28,6 +42,7 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
   const metrics = new Metrics({
     status: () => ({ ...node.status, applied: operations.appliedIndex }),
     health: () => node.health,
+    seesDifference: () => operations.seesDifference,
     report: () => node.report(),
     transport: () => (transport instanceof TcpTransport || transport instanceof UdpTransport ? transport.stats : {}),
     storage: () => (storage instanceof WalStorage ? storage.stats : { syncs: 0, bytes: 0 }),
@@ -35,6 +50,7 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
   });
   const observeCall = machineMetrics(replica, metrics);
   registerCallStats(replica, metrics);
+  registerCondition(replica, metrics);
   const observeSync = (ms: number) => metrics.observeSync(ms);
   operations.calls.listeners.add(observeCall);
   disk?.syncListeners.add(observeSync);
@@ -56,6 +72,54 @@ export function observeCertificates(ports: Record<string, CredentialSource | und
     collect() {
       for (const [port, credentials] of Object.entries(ports))
         if (credentials !== undefined) this.set({ port }, expiryOf(credentials.current.options) / 1000);
+    },
+  });
+}
+
+function registerCondition(replica: RunningReplica, { registry }: Metrics): void {
+  const { operations } = replica;
+  const registers = [registry];
+  for (const [name, help, read] of FLAGS) {
+    new Gauge({
+      name,
+      help,
+      registers,
+      collect() {
+        this.set(Number(read(replica)));
+      },
+    });
+  }
+  new Gauge({
+    name: "metalraft_standing",
+    help: "1 for the standing that the member has, 0 for the others.",
+    labelNames: ["standing"],
+    registers,
+    collect() {
+      const { name } = operations.standing;
+      for (const standing of STANDINGS) this.set({ standing }, Number(standing === name));
+    },
+  });
+  new Gauge({
+    name: "metalraft_handler_skipped",
+    help: "1 while METALRAFT_SKIP has turned the handler off.",
+    labelNames: ["kind", "name"],
+    registers,
+    collect() {
+      const { commands, due = {}, queries } = operations.machine;
+      this.reset();
+      for (const [kind, handlers] of Object.entries({ command: commands, query: queries, due }))
+        for (const name of Object.keys(handlers)) this.set({ kind, name }, 0);
+      for (const { kind, name } of operations.skipped) this.set({ kind, name }, 1);
+    },
+  });
+  new Counter({
+    name: "metalraft_notices_total",
+    help: "Notices that this member has emitted since its start.",
+    labelNames: ["kind"],
+    registers,
+    collect() {
+      this.reset();
+      for (const [kind, count] of operations.noticeCounts) this.inc({ kind }, count);
     },
   });
 }
