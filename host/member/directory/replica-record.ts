@@ -3,7 +3,7 @@
 import type { IdentityStore } from "../../node/monitors/identity-monitor.js";
 import { type OwnerNote, StorageError } from "../../traits/storage.js";
 import type { NodeId } from "../../traits/transport.js";
-import { type MemberFacts, MemberRecord, NO_FACTS } from "./record.js";
+import { type MemberFacts, MemberRecord, NO_FACTS, type SkippedCommands } from "./record.js";
 
 export const RECORD_FILE = "replica.json";
 
@@ -39,6 +39,8 @@ export interface Facts extends MemberFacts {
   readonly hasWrongState?: true | undefined;
   /** The outcomes up to here may come from a wrong `previous`, although the state is healed. */
   readonly wrongUpTo?: number;
+  /** The latest commands that were named as stalled, and have finished after all (replica/state/skip-rules.ts). */
+  readonly slowCommands?: SkippedCommands | undefined;
   /** The number of the last resync for which this member has tried to save its own state. */
   readonly backedUpFor?: number;
   /** An index at which this version of the machine was active. Earlier snapshots may need `previous`. */

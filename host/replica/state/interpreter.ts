@@ -323,6 +323,7 @@ export class Interpreter {
 
   /** Whether this member has finished a command, in any run. Its caller may have the result. */
   hasOutcome(entry: Pick<Entry, "seedLow">, index: number): boolean {
+    if (this.rules.wasSlow(index, entry.seedLow)) return true;
     return !this.journal.isBorrowed(index) && (this.journal.find(entry, index) ?? SKIPPED) !== SKIPPED;
   }
 
@@ -597,6 +598,11 @@ export class Interpreter {
     throw new StateNeededError(reason, "start this member again");
   }
 
+  #noteIfSlow({ seedLow }: Entry, index: number, ms: number): void {
+    const { stalls } = this.#options;
+    if (stalls !== undefined && ms >= stalls.limit && this.versions.hasBundles) this.rules.noteSlow(index, seedLow);
+  }
+
   #run(entry: Entry, index: number, keep: Keep, beforeCommit?: (execution: Execution) => void): MaybePromise<void> {
     if (this.skips.has(entry, index) || this.#isOff(entry)) return this.#skip(entry, index, keep, beforeCommit);
     const { machine } = this.versions;
@@ -617,14 +623,17 @@ export class Interpreter {
     const now = this.#time;
     const handlers = this.#calls?.handlers;
     let runs = 0;
+    let begun = 0;
+    let blockedMs = 0;
     const run = () => {
       // A store may run the command again, and the first run may have changed its input.
       const own = runs++ === 0 ? input : decodeData(entry.body);
-      const begun = handlers?.now() ?? 0;
+      begun = handlers?.now() ?? 0;
       try {
         return handler.call(machine.commands, state, own, contextOf(entry, index, now));
       } finally {
-        handlers?.took("command", name, handlers.now() - begun);
+        blockedMs = (handlers?.now() ?? 0) - begun;
+        handlers?.took("command", name, blockedMs);
       }
     };
     this.changedAt = index;
@@ -633,10 +642,13 @@ export class Interpreter {
     const watched = () => this.versions.run(command, run);
     if (durability === undefined) {
       this.#expectUnrequested(entry, index);
-      return this.#complete(entry, index, keep, executeInMemory(name, watched));
+      const execution = executeInMemory(name, watched);
+      this.#noteIfSlow(entry, index, blockedMs);
+      return this.#complete(entry, index, keep, execution);
     }
     return this.#runDurably(entry, index, keep, watched, durability, (execution) => {
       this.#expectUnrequested(entry, index);
+      this.#noteIfSlow(entry, index, (handlers?.now() ?? 0) - begun);
       beforeCommit?.(execution);
     });
   }

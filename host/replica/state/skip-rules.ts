@@ -15,6 +15,8 @@ import type { NodeId } from "../../traits/transport.js";
 
 export const SKIP_VARIABLE = "METALRAFT_SKIP";
 
+const MAX_SLOW_COMMANDS = 32;
+
 /** A rule that is in effect. */
 export interface SkipRule {
   readonly index: number;
@@ -25,6 +27,7 @@ export interface SkipRule {
 
 interface RuleFacts {
   readonly skipRules?: SkippedCommands | undefined;
+  readonly slowCommands?: SkippedCommands | undefined;
 }
 
 interface RuleRecord {
@@ -111,6 +114,16 @@ export class SkipRules {
   async grant(rules: readonly Pick<SkipRule, "index" | "seed">[]): Promise<void> {
     this.#keep({ ...this.#granted, ...seedsOf(rules) });
     await this.record.durable?.();
+  }
+
+  /** A command has finished after its remedy was printed. The journal of outcomes says so too, but may not survive a power failure. */
+  noteSlow(index: number, seed: number): void {
+    const latest = Object.entries({ ...this.record.facts.slowCommands, [index]: seed }).slice(-MAX_SLOW_COMMANDS);
+    this.record.update?.({ slowCommands: Object.fromEntries(latest) }).catch(() => undefined);
+  }
+
+  wasSlow(index: number, seed: number): boolean {
+    return this.record.facts.slowCommands?.[index] === seed;
   }
 
   turnOff(rule: SkipRule): void {

@@ -71,7 +71,8 @@ export class StallMonitor {
   #run: Run | undefined;
   /** One timer serves all handlers that begin before it fires. */
   #cancelTimer: (() => void) | undefined;
-  readonly #limit: number;
+  /** In ms. */
+  readonly limit: number;
   readonly #watchdog: Watchdog | undefined;
   /** By name, the handlers whose texts the watchdog has. */
   readonly #texts = new Map<string, { readonly handler: Handler; readonly text: number }[]>();
@@ -81,12 +82,12 @@ export class StallMonitor {
     private readonly listener: StallListener,
     { stallTimeout = STALL_MS, watchdog }: StallSettings = {},
   ) {
-    this.#limit = stallTimeout;
+    this.limit = stallTimeout;
     this.#watchdog = watchdog;
   }
 
   describe(handler: Handler): string {
-    return `${nameHandler(handler)} has not finished after ${this.#limit / 1000} s`;
+    return `${nameHandler(handler)} has not finished after ${this.limit / 1000} s`;
   }
 
   get stalled(): Handler | undefined {
@@ -112,7 +113,7 @@ export class StallMonitor {
   #await<Result>(handler: Handler, result: Result): Result {
     const run: Run = { handler, begun: this.runtime.now(), state: "running" };
     this.#run = run;
-    this.#cancelTimer ??= this.runtime.after(this.#limit, () => this.#check());
+    this.#cancelTimer ??= this.runtime.after(this.limit, () => this.#check());
     return new Promise((resolve, reject) => {
       Promise.resolve(result).then(
         (value) => this.#end(run) && resolve(value),
@@ -140,7 +141,7 @@ export class StallMonitor {
     }
     if (run.state === "abandoned") return false;
     const ms = this.runtime.now() - run.begun;
-    if (run.state === "stalled" || ms >= this.#limit) this.listener.finished?.(run.handler, ms);
+    if (run.state === "stalled" || ms >= this.limit) this.listener.finished?.(run.handler, ms);
     return true;
   }
 
@@ -148,7 +149,7 @@ export class StallMonitor {
     const run = this.#run;
     this.#cancelTimer = undefined;
     if (run?.state !== "running") return;
-    const rest = Math.ceil(run.begun + this.#limit - this.runtime.now());
+    const rest = Math.ceil(run.begun + this.limit - this.runtime.now());
     if (rest > 0) this.#cancelTimer = this.runtime.after(rest, () => this.#check());
     else {
       run.state = "stalled";
@@ -170,7 +171,7 @@ export class StallMonitor {
     for (const each of known) if (hasSameText(each.handler, handler)) return each.text;
     const advice = this.listener.advise?.(handler) ?? "If it does not finish, correct it, and kill this process";
     const text = watchdog.register(
-      `metalraft: ${nameHandler(handler, INDEX)} has blocked this process for ${this.#limit / 1000} s.\n${advice}\n`,
+      `metalraft: ${nameHandler(handler, INDEX)} has blocked this process for ${this.limit / 1000} s.\n${advice}\n`,
     );
     this.#texts.set(name, [{ handler, text }, ...known]);
     return text;
