@@ -71,8 +71,16 @@ async function report(stored: DirectoryReader, flags: DirectoryFlags): Promise<v
 /** It comes before the replay, which the same command may end. */
 function tellInterruption({ bases, directory, record }: DirectoryReader, until: number): void {
   const { index = 0, name } = new ProgressFile(directory, new NodeFileSystem()).found ?? {};
-  if (index <= (bases.at(-1) ?? 0) || index > until || record.skipped?.[index] !== undefined) return;
-  const hint = `--until ${index - 1} stops a replay before it, and "metalraft skip ${index}" lets it fail`;
+  if (
+    index <= (bases.at(-1) ?? 0) ||
+    index > until ||
+    (record.skipped?.[index] ?? record.skipRules?.[index]) !== undefined
+  )
+    return;
+  const remedy = record.bundles?.isAdopted
+    ? "the member's next start prints the remedy"
+    : `"metalraft skip ${index}" lets it fail`;
+  const hint = `--until ${index - 1} stops a replay before it, and ${remedy}`;
   tell(escapeControls(`the last run ended during command "${name}" at index ${index}: ${hint}`));
 }
 

@@ -1,6 +1,7 @@
 /** An inspection reports a handler that does not finish. It has no operator who could stop it, so it also has to give up. */
 
-import { type Handler, nameHandler, StallMonitor } from "../state/stall-monitor.js";
+import { openWatchdog } from "../faulty-code/watchdog.js";
+import { type Handler, nameHandler, STALL_MS, StallMonitor } from "../state/stall-monitor.js";
 
 /** The ms for which a stalled handler is awaited, if something may still wake it. A migration may take any time. */
 const MAX_STALL_MS = 50_000;
@@ -25,15 +26,19 @@ export async function limitStalls<Result>(
     if (handler !== undefined) fail(new Error(`${nameHandler(handler)} ${reason}: ${hintFor(handler)}`));
   };
   const onIdle = () => giveUp("never finishes, because nothing can settle its promise");
+  const watchdog = openWatchdog(STALL_MS);
   const stalls: StallMonitor = new StallMonitor(
     { after, now: () => performance.now() },
     {
+      advise: ({ kind }) =>
+        `If it does not finish, press Ctrl-C${kind === "command" ? ", and give --until with the index before it" : ""}`,
       stalled(handler) {
         tell(stalls.describe(handler));
         if (handler.kind !== "migrate") cancel = after(MAX_STALL_MS, () => giveUp("has not finished within a minute"));
       },
       finished: () => cancel(),
     },
+    { watchdog },
   );
   process.on("beforeExit", onIdle);
   try {
@@ -44,11 +49,14 @@ export async function limitStalls<Result>(
   } finally {
     process.off("beforeExit", onIdle);
     stalls.close();
+    watchdog?.close();
     cancel();
   }
 }
 
 function hintFor(handler: Handler): string {
   if (handler.kind !== "command") return "correct it";
-  return `--until ${handler.index - 1} shows the state before it, and "metalraft skip ${handler.index}" lets it fail`;
+  const until = `--until ${handler.index - 1} shows the state before it`;
+  // A member with a bundle prints its own remedy.
+  return handler.bundle === undefined ? `${until}, and "metalraft skip ${handler.index}" lets it fail` : until;
 }
