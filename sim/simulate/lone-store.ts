@@ -1,11 +1,16 @@
 /** A machine's store without a replica around it, for solo runs and for the model of a cluster run. */
 
+import { readdirSync } from "node:fs";
 import { TimeSlicer } from "../../host/base/time-slicer.js";
 import type { Machine, MaybePromise, StateStore } from "../../host/machine/machine.js";
-import type { SqliteDatabase } from "../../host/machine/sqlite/driver.js";
+import { type SqliteDatabase, selectNumber } from "../../host/machine/sqlite/driver.js";
+import { FILE } from "../../host/machine/sqlite/store.js";
 import { isSqliteError } from "../../host/machine/store-errors.js";
 import { MachineDirectory } from "../host-world/replicas/machine-directory.js";
 import { andThen, settle } from "./maybe-async.js";
+
+const ATTACHED_DATABASES = "SELECT count(*) FROM pragma_database_list WHERE seq > 1";
+const SQLITE_FILES = ["", "-wal", "-shm"].map((suffix) => FILE + suffix);
 
 export class LoneStore {
   directory = new MachineDirectory();
@@ -35,6 +40,21 @@ export class LoneStore {
     // No power fails here, so nothing needs to wait for the disk.
     if (this.isSqlite) (this.state as SqliteDatabase).exec("PRAGMA synchronous = OFF");
     return this.#store;
+  }
+
+  /** Whether the machine of this open store also works without a file. It may use the path itself, or derive other paths from it. */
+  async canBeTransient(machine: Machine): Promise<boolean> {
+    if (!this.isSqlite || selectNumber(this.state as SqliteDatabase, ATTACHED_DATABASES) > 0) return false;
+    if (readdirSync(this.directory.open()).some((name) => !SQLITE_FILES.includes(name))) return false;
+    const trial = new LoneStore(this.id, true);
+    try {
+      await trial.open(machine);
+      return true;
+    } catch {
+      return false;
+    } finally {
+      await trial.discard();
+    }
   }
 
   /**

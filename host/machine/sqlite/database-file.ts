@@ -15,6 +15,8 @@ import { vacuumIfDue } from "./vacuum.js";
 const MAX_CHECKED_AT_OPEN = 256 << 20;
 /** A power failure may undo the last transactions. The log still has their commands. On macOS, only a full sync orders a checkpoint. */
 const SETUP = `PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA fullfsync = ON; PRAGMA journal_size_limit = ${16 << 20}`;
+/** SQLite's name for a private database that stays in the page cache. Unlike ":memory:", the application cannot create a file with it. */
+const NO_FILE = "";
 
 export class DatabaseFile<Database extends SqliteDatabase> {
   readonly transactions: Transactions;
@@ -68,14 +70,20 @@ export class DatabaseFile<Database extends SqliteDatabase> {
     }
   }
 
-  /** A database for `simulate`. It has no file, and so no snapshots. */
+  /**
+   * A database for `simulate`. It has no file, and so no snapshots.
+   * @throws if `connect` needs a real path
+   */
   static inMemory<Database extends SqliteDatabase>(
     path: string,
     connect: (file: string) => Database,
   ): DatabaseFile<Database> {
-    const first = new Connection(connect(":memory:"));
+    const first = new Connection(connect(NO_FILE));
     try {
-      const writer = first.openSibling(() => connect(":memory:"));
+      if (selectValue(first.raw, "SELECT file FROM pragma_database_list WHERE seq = 0") !== NO_FILE)
+        throw new Error("the function of sqliteStore has opened a file of its own choice");
+      const writer = first.openSibling(() => connect(NO_FILE));
+      writer.raw.exec("PRAGMA journal_mode = MEMORY");
       addIndexTable(writer.db, false);
       return new DatabaseFile(path, writer, undefined, undefined, () => undefined);
     } finally {

@@ -1,6 +1,5 @@
 /** Draws solo runs within a budget, and decides which of them are worth a comparison of members. */
 
-import { type Queryable, selectNumber } from "../../../host/machine/sqlite/driver.js";
 import { Random } from "../../base/random.js";
 import { showOutcome } from "../checks/agreement.js";
 import { noteRead } from "../checks/unchecked-reads.js";
@@ -31,8 +30,6 @@ const FIRST_RUN_GRACE = 5;
 const WATCHED_ERRORS = 4;
 /** With more kinds, the messages probably differ only in their inputs. */
 const MAX_ERROR_KINDS = 16;
-
-const ATTACHED_DATABASES = "SELECT count(*) FROM pragma_database_list WHERE seq > 1";
 
 export class SoloSearch {
   /** Known after {@link prepare}. */
@@ -65,9 +62,8 @@ export class SoloSearch {
       try {
         await member.start();
         this.isSqlite = member.store.isSqlite;
-        // The application may derive the names of further files from that of the database.
-        isTransient = this.isSqlite && selectNumber(member.store.state as Queryable, ATTACHED_DATABASES) === 0;
         initialValues.add(await (isConnection(member.store.state) ? member.contents() : member.view()));
+        isTransient = code === machine && (await member.store.canBeTransient(code));
       } catch {
         // The first run meets the same error, and explains it.
       } finally {

@@ -2,6 +2,8 @@
 /** `simulate` with SQLite, with libraries in commands, and under the mock timers of node:test. The argument names the driver. */
 
 import assert from "node:assert/strict";
+import { appendFileSync, readdirSync } from "node:fs";
+import { resolve } from "node:path";
 import { mock } from "node:test";
 import { DateTime } from "luxon";
 import { defineDurableMachine, sqliteStore } from "metalraft";
@@ -108,6 +110,17 @@ await assert.rejects(simulate(tagged("room")), /"note" changes the result of que
 await simulate(tagged("rooms"), { runs: 1, members: 1, faults: "none" });
 const visiting = notes((db) => void db.exec("INSERT INTO visits DEFAULT VALUES"), { strict: { except: ["visits"] } });
 await simulate(visiting, { ...options, faults: "none" });
+// However the function uses its path, nothing is written to the project.
+const files = readdirSync(".");
+for (const pathOf of [
+  (file) => resolve(file),
+  (file) => appendFileSync(file, "") ?? file,
+  (file) => appendFileSync(`${file}.lock`, "") ?? file,
+]) {
+  const store = sqliteStore((file) => new Database(pathOf(file)));
+  await simulate(notes(count, store), { ...options, members: 1, faults: "none" });
+  assert.deepEqual(readdirSync("."), files);
+}
 const timed = await simulate(
   notes(() => void DateTime.now()),
   options,
