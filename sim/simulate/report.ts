@@ -84,7 +84,7 @@ export function explain(machine: string, run: FailedRun): string {
 function changeLines({ after, before, subject }: Description["change"]): string[] {
   if (before === undefined || after === undefined) return [];
   const lines: string[] = [];
-  for (const difference of differencesOf(before, after))
+  for (const difference of differencesOf(before, after, { isAligned: true }))
     if (lines.push(lines.length < MAX_CHANGES ? changeLine(difference) : "  …") > MAX_CHANGES) break;
   return ["", `${subject} changed${lines.length > 0 ? ":" : " no value."}`, ...lines];
 }

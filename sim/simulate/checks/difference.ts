@@ -15,10 +15,11 @@ export interface Difference {
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 const MAX_TEXT = 200;
 const ABSENT = Symbol("nothing");
+const ABSENT_TEXT = "nothing";
 
 /** A value on one line, cut if it is long. */
 export function show(value: unknown): string {
-  if (value === ABSENT) return "nothing";
+  if (value === ABSENT) return ABSENT_TEXT;
   const text = inspect(value, { depth: 4, breakLength: Number.POSITIVE_INFINITY, compact: true }).replaceAll(
     "[Object: null prototype] ",
     "",
@@ -34,24 +35,32 @@ interface Pair {
   readonly step?: () => string;
 }
 
-/** @param isOrdered whether the order of the entries of maps and sets counts */
-export function findDifference(one: unknown, other: unknown, isOrdered = false): Difference | undefined {
-  const [first] = differencesOf(one, other, isOrdered);
+interface Comparison {
+  /** Whether the order of the entries of maps and sets counts. */
+  readonly isOrdered?: boolean;
+  /** Whether the items of arrays are matched by their content, and not by their position. That is slow. */
+  readonly isAligned?: boolean;
+}
+
+export function findDifference(one: unknown, other: unknown, comparison: Comparison = {}): Difference | undefined {
+  const [first] = differencesOf(one, other, comparison);
   return first;
 }
 
 /** A difference by the definition of real members, which raise the alarm CORRUPT for it. */
 export function findStateDifference(one: unknown, other: unknown): Difference | undefined {
   if (areEqualStates(one, other)) return undefined;
-  return findDifference(one, other, true) ?? { path: "", one: show(one), other: show(other) };
+  return (
+    findDifference(one, other, { isOrdered: true, isAligned: true }) ?? { path: "", one: show(one), other: show(other) }
+  );
 }
 
 export function changeLine({ one, other, path }: Difference): string {
-  return `  state${path}: ${one} before, ${other} after`;
+  return `  state${path}: ${other === ABSENT_TEXT ? `${one} was deleted` : `${one} before, ${other} after`}`;
 }
 
 /** Without recursion, because a state may be deep or circular. */
-export function* differencesOf(one: unknown, other: unknown, isOrdered = false): Generator<Difference> {
+export function* differencesOf(one: unknown, other: unknown, comparison: Comparison): Generator<Difference> {
   const compared = new Map<object, Set<unknown>>();
   const stack: Pair[] = [{ one, other }];
   for (let pair = stack.pop(); pair !== undefined; pair = stack.pop()) {
@@ -59,7 +68,7 @@ export function* differencesOf(one: unknown, other: unknown, isOrdered = false):
     const partners = isObject(pair.one) ? (compared.get(pair.one) ?? new Set()) : undefined;
     if (partners?.has(pair.other) === true) continue;
     if (partners !== undefined) compared.set(pair.one as object, partners.add(pair.other));
-    const children = childrenOf(pair, isOrdered);
+    const children = childrenOf(pair, comparison);
     if (children === undefined) yield { path: pathOf(pair), one: show(pair.one), other: show(pair.other) };
     else for (const child of children.reverse()) stack.push(child);
   }
@@ -75,13 +84,14 @@ export function propertyStep(key: string): string {
 }
 
 /** The pairs of parts that may differ; undefined if the values differ as a whole. */
-function childrenOf(parent: Pair, isOrdered: boolean): Pair[] | undefined {
+function childrenOf(parent: Pair, { isAligned, isOrdered }: Comparison): Pair[] | undefined {
   const { one, other } = parent;
   if (!isObject(one) || !isObject(other)) return undefined;
   const kind = dataKindOf(one);
   if (kind !== dataKindOf(other)) return undefined;
   if (kind === "Date") return Object.is(Number(one), Number(other)) ? [] : undefined;
   if (kind === "Uint8Array" && Buffer.compare(one as Uint8Array, other as Uint8Array) === 0) return [];
+  if (kind === "Array" && isAligned) return alignedPairs(parent, one as unknown[], other as unknown[]);
   if (kind === "Array" || kind === "Uint8Array") return itemPairs(parent, one as unknown[], other as unknown[], "");
   if (kind === "Set" || kind === "Map") {
     const [mine, theirs] = [one as Collection, other as Collection];
@@ -104,6 +114,29 @@ function itemPairs(parent: Pair, one: ArrayLike<unknown>, other: ArrayLike<unkno
   for (let at = 0; at < Math.max(one.length, other.length); at++) {
     const [mine, theirs] = [itemIn(one, at), itemIn(other, at)];
     if (!Object.is(mine, theirs)) pairs.push({ one: mine, other: theirs, parent, step: () => `${prefix}[${at}]` });
+  }
+  return pairs;
+}
+
+/** Pairs each item with its own later form, so that a deleted row does not look like a change of all rows after it. */
+function alignedPairs(parent: Pair, one: unknown[], other: unknown[]): Pair[] {
+  const firstField = (item: unknown) => (isObject(item) ? Object.values(item)[0] : item);
+  const keysBy = (part: (item: unknown) => unknown) =>
+    [one, other].map((items) => items.map((item) => show(part(item)))) as [string[], string[]];
+  const areUnique = (lists: string[][]) => lists.every((keys) => new Set(keys).size === keys.length);
+  const ids = keysBy(firstField);
+  const [mine, theirs] = areUnique(ids) ? ids : keysBy((item) => item);
+  if (one.length === other.length && !areUnique([mine, theirs])) return itemPairs(parent, one, other, "");
+  const pairs: Pair[] = [];
+  for (let from = 0, to = 0; from < one.length || to < other.length; ) {
+    const stays = theirs.includes(mine[from] as string, to);
+    const wasThere = mine.includes(theirs[to] as string, from);
+    // Positive if the first array's item was deleted, and negative if the second array's item was added.
+    let surplus = stays === wasThere ? one.length - from - (other.length - to) : stays ? -1 : 1;
+    if (mine[from] === theirs[to]) surplus = 0;
+    const at = surplus < 0 ? to : from;
+    const [before, after] = [surplus < 0 ? ABSENT : one[from++], surplus > 0 ? ABSENT : other[to++]];
+    pairs.push({ one: before, other: after, parent, step: () => `[${at}]` });
   }
   return pairs;
 }

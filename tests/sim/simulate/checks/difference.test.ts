@@ -1,7 +1,7 @@
 /** The comparison of states by value. */
 
 import { expect, test } from "vitest";
-import { findDifference } from "../../../../sim/simulate/checks/difference.js";
+import { changeLine, differencesOf, findDifference } from "../../../../sim/simulate/checks/difference.js";
 
 test.each([
   [
@@ -36,6 +36,34 @@ test.each([
   [[[]], [{}], "[0] [] {}"],
 ])("the first difference has a path: %#", (one, other, expected) => {
   expect(Object.values(findDifference(one, other) ?? {}).join(" ")).toBe(expected);
+});
+
+const rows = (...texts: string[]) => texts.map(([id, n]) => ({ id, n: Number(n) }));
+
+test.each([
+  [rows("a1", "b1", "c1"), rows("b1", "c1"), ["[0]: { id: 'a', n: 1 } was deleted"]],
+  [
+    rows("a1", "b1", "c1"),
+    rows("b2"),
+    ["[0]: { id: 'a', n: 1 } was deleted", "[1].n: 1 before, 2 after", "[2]: { id: 'c', n: 1 } was deleted"],
+  ],
+  [
+    rows("a1", "b1"),
+    rows("b1", "c1"),
+    ["[0]: { id: 'a', n: 1 } was deleted", "[1]: nothing before, { id: 'c', n: 1 } after"],
+  ],
+  [rows("a1", "a2", "a3"), rows("a1", "a3"), ["[1]: { id: 'a', n: 2 } was deleted"]],
+  [rows("b1"), rows("a1", "b1"), ["[0]: nothing before, { id: 'a', n: 1 } after"]],
+  [rows("a1"), rows("b1"), ["[0].id: 'a' before, 'b' after"]],
+  [[0, 0, 0], [0, 1, 0], ["[1]: 0 before, 1 after"]],
+  [
+    [1, 2],
+    [2, 1],
+    ["[0]: 1 before, 2 after", "[1]: 2 before, 1 after"],
+  ],
+])("a report names only the rows that have changed: %#", (before, after, lines) => {
+  const changes = [...differencesOf(before, after, { isAligned: true })];
+  expect(changes.map(changeLine)).toEqual(lines.map((line) => `  state${line}`));
 });
 
 test("a state may be circular, and deeper than the stack", () => {
