@@ -91,6 +91,8 @@ export interface ExampleCall {
   readonly seed?: number;
   /** "timer": it runs only if it is due. "query": for a query with the name of a command. */
   readonly kind?: "timer" | "query";
+  /** A schema is meant to refuse the call, so that causes no warning. */
+  readonly invalid?: boolean;
 }
 
 /** A cluster run, as a failure prints it. With only a seed, the run is drawn from the options. */

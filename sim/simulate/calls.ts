@@ -35,6 +35,8 @@ export interface Call extends Arguments {
   readonly recipe?: Recipe | undefined;
   /** The machine's `due` has asked for it. */
   readonly isTimer?: boolean;
+  /** An example expects a schema to refuse it. */
+  readonly invalid?: boolean | undefined;
 }
 
 /** Stands for the name of a call where callers are meant. */

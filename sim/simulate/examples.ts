@@ -2,18 +2,21 @@
 
 import { inspect } from "node:util";
 import { expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
+import { reasonOf } from "../../host/base/fs-errors.js";
+import { validateCaller, validateInput } from "../../host/machine/inputs.js";
 import { expectKnownFields, type Machine } from "../../host/machine/machine.js";
 import { dataKindOf } from "../../host/machine/plain-data.js";
 import type { Example, ExampleCall } from "./api.js";
-import { copyValue } from "./calls.js";
+import { copyValue, subjectOf } from "./calls.js";
+import { noteWarning } from "./checks/coverage.js";
 import { isObject, propertyStep } from "./checks/difference.js";
 import { planOfExample } from "./cluster/example.js";
 import type { Plan } from "./cluster/plan.js";
-import { EPOCH } from "./environment/environment.js";
+import { CallEnvironment, EPOCH, within } from "./environment/environment.js";
 import type { Simulation } from "./options.js";
 import { SETUP_INDEX, type SoloStep } from "./solo/steps.js";
 
-const FIELDS = ["name", "input", "caller", "now", "index", "seed", "kind"];
+const FIELDS = ["name", "input", "caller", "now", "index", "seed", "kind", "invalid"];
 const HINT = "give an entry that a failure has printed";
 
 /** @throws {TypeError | RangeError} that names the entry */
@@ -54,8 +57,29 @@ function readExample(what: string, example: Example, simulation: Simulation): So
     expectWhole(`${where}.seed`, seed, 0, 2 ** 32 - 1);
     [now, index] = [time, call.index ?? index + 1];
     const [input, caller] = [call.input, call.caller].map((value) => copyValue(value, where));
-    return { kind, id, name, input, caller, seed, now, index, isTimer: call.kind === "timer" };
+    return { kind, id, name, input, caller, seed, now, index, isTimer: call.kind === "timer", invalid: call.invalid };
   });
+}
+
+/** Runs skip a call that a schema refuses. An example then no longer tests what it was saved for, so its first such call gets a warning. */
+export async function noteInvalidCall(simulation: Simulation, what: string, example: SoloStep[] | Plan): Promise<void> {
+  const { coverage, machine, previous = machine } = simulation;
+  const isSolo = Array.isArray(example);
+  const upgradeAt = isSolo ? example.findIndex(({ kind }) => kind === "upgrade") : -1;
+  for (const [at, step] of (isSolo ? example : example.steps).entries()) {
+    if (!("name" in step) || step.isTimer === true || step.invalid === true) continue;
+    const code = at < upgradeAt ? previous : machine;
+    const now = "now" in step ? step.now : EPOCH + step.at;
+    const environment = new CallEnvironment(simulation, { member: 1, caller: "a schema", now, seed: step.seed });
+    try {
+      await within(environment, () => validateCaller(code, step.caller));
+      await within(environment, () => validateInput(code, step.name, step.input));
+    } catch (error) {
+      const text = `${what}${isSolo ? "" : ".steps"}[${at}] does not run ${subjectOf(step)}: ${reasonOf(error)}`;
+      const hint = "Update the example. If the schema is meant to refuse this call, add invalid: true to the call.";
+      return noteWarning(coverage, "invalid-example", what, `${text}\n  ${hint}`);
+    }
+  }
 }
 
 /** @param usesSeed whether a step has drawn random numbers */

@@ -8,6 +8,7 @@ import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js
 import type { Example, GivenOptions, MachineStep, SimulateOptions, StepContext } from "./api.js";
 import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
+import { noteDroppedFields } from "./checks/dropped-fields.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
 import { InitialValues } from "./inputs/initial-values.js";
@@ -112,6 +113,9 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
       .filter((kind) => Object.hasOwn(handlersOf(machine, kind), name))
       .map((kind) => ({ kind, name })),
   );
+  // A program without invariants may test only what a leader does outside the state.
+  const coverage = openGoals(Object.keys(options.sometimes ?? {}), sources, machine, !!program && !options.invariants);
+  if (previous !== undefined) noteDroppedFields(coverage, machine, previous);
   return {
     machine,
     previous,
@@ -127,8 +131,7 @@ export function checkSimulation(machine: Machine, options: GivenOptions): Simula
     examples,
     outside,
     program,
-    // A program without invariants may test only what a leader does outside the state.
-    coverage: openGoals(Object.keys(options.sometimes ?? {}), sources, machine, !!program && !options.invariants),
+    coverage,
     view,
     members,
     faults: parseFaults(faults),

@@ -6,7 +6,7 @@ import { runPlan } from "./cluster/run.js";
 import { explainCluster, reportCluster } from "./cluster/shrink.js";
 import { realTime, yieldToEventLoop } from "./environment/real-time.js";
 import { intercepted } from "./environment/sources.js";
-import { readExamples } from "./examples.js";
+import { noteInvalidCall, readExamples } from "./examples.js";
 import { type Failure, failureOf } from "./failure.js";
 import type { Simulation } from "./options.js";
 import type { FailedRun } from "./report.js";
@@ -65,7 +65,8 @@ export class Search {
   async runExamples(seed: number): Promise<Failure | undefined> {
     const { simulation } = this;
     for (const [at, example] of readExamples(simulation).entries()) {
-      const run = await this.#inTurn(() => {
+      const run = await this.#inTurn(async () => {
+        if (typeof example !== "number") await noteInvalidCall(simulation, `examples[${at}]`, example);
         if (Array.isArray(example)) return this.#solo.runExample(example, seed);
         return this.#runCluster(typeof example === "number" ? drawPlan(simulation, example) : example, emptySummary());
       });

@@ -1,5 +1,13 @@
 import type { Outcome } from "../../host/replica/state/outcome.js";
 import { type Call, isRefusal } from "./calls.js";
+import { countReason, reasonOfRefusal } from "./reasons.js";
+
+interface CommandOutcomes {
+  succeeded: number;
+  refused: number;
+  /** The refusals, counted by reason, such as "throws Error: room … is full". Absent if there were none. */
+  reasons?: Record<string, number> | undefined;
+}
 
 /** The totals of a simulation. The fields up to `digest` describe its cluster runs. */
 export interface SimulationSummary {
@@ -19,7 +27,7 @@ export interface SimulationSummary {
   /** The time limit has ended the solo runs, so a faster computer would have tried more calls. */
   isSoloCutShort: boolean;
   /** By command, in solo and cluster runs. A command refuses by throwing, or by returning a result such as `false` or `{ ok: false }`. */
-  readonly outcomes: Record<string, { succeeded: number; refused: number }>;
+  readonly outcomes: Record<string, CommandOutcomes>;
   /** Such as a call that never succeeded, or a read of a clock that showed no effect. */
   warnings: string[];
 }
@@ -46,7 +54,12 @@ export function emptySummary(commands: object = {}): SimulationSummary {
 
 export function countOutcome({ outcomes }: SimulationSummary, call: Call, outcome: Outcome): void {
   const counts = outcomes[call.name];
-  if (counts !== undefined) counts[isRefusal(call, outcome) ? "refused" : "succeeded"]++;
+  if (counts === undefined) return;
+  const isRefused = isRefusal(call, outcome);
+  counts[isRefused ? "refused" : "succeeded"]++;
+  if (!isRefused) return;
+  counts.reasons ??= {};
+  countReason(counts.reasons, reasonOfRefusal(call, outcome));
 }
 
 export function addSummary(sum: SimulationSummary, more: SimulationSummary): SimulationSummary {
@@ -54,8 +67,14 @@ export function addSummary(sum: SimulationSummary, more: SimulationSummary): Sim
   for (const [name, count] of Object.entries(more.counts))
     if (count > 0) sum.counts[name] = (sum.counts[name] ?? 0) + count;
   for (const [name, counts] of Object.entries(more.outcomes)) {
-    const { refused = 0, succeeded = 0 } = sum.outcomes[name] ?? {};
-    sum.outcomes[name] = { succeeded: succeeded + counts.succeeded, refused: refused + counts.refused };
+    const total = sum.outcomes[name] ?? { succeeded: 0, refused: 0 };
+    sum.outcomes[name] = total;
+    total.succeeded += counts.succeeded;
+    total.refused += counts.refused;
+    for (const [reason, count] of Object.entries(counts.reasons ?? {})) {
+      total.reasons ??= {};
+      countReason(total.reasons, reason, count);
+    }
   }
   sum.isSoloCutShort ||= more.isSoloCutShort;
   sum.digest = more.digest;

@@ -7,7 +7,7 @@ import type { InputSchema } from "../../../host/machine/schema.js";
 import { type Past, type Random, simulate } from "../../../sim/index.js";
 import { warningsOf as listWarnings } from "../../../sim/simulate/checks/warnings.js";
 import { checkSimulation } from "../../../sim/simulate/options.js";
-import { emptySummary } from "../../../sim/simulate/summary.js";
+import { addSummary, emptySummary } from "../../../sim/simulate/summary.js";
 import { IN_MEMORY } from "../../bench/simulate/bugs/in-memory.js";
 import { longTest } from "../../support/extent.js";
 import { BRIEF, failureOf, none, warningsOf } from "./support.js";
@@ -26,8 +26,80 @@ describe("warnings", () => {
       taking(v.null(), () => result),
       BRIEF,
     );
-    expect(outcomes).toEqual({ take: { succeeded: 0, refused: soloCommands + commands } });
+    expect(outcomes).toMatchObject({ take: { succeeded: 0, refused: soloCommands + commands } });
     expect(warnings).toEqual([expect.stringMatching(/^"take" never succeeded.* returns .*generate: \{ take/s)]);
+  });
+
+  it("refusals are counted by reason, without the values that they quote", async () => {
+    const rooms = taking(v.object({ room: v.string(), size: v.number() }), ({ room, size }) => {
+      if (size < 3) throw new RangeError(`${room} is not a room for ${size + 0.5} guests`);
+      return size < 6 ? { ok: false, error: { code: "FULL" } } : size < 9;
+    });
+    const take = (random: Random) => ({ room: `${random.pick(["attic", "no", "the hall"])}`, size: random.below(10) });
+    const { outcomes } = await simulate(rooms, { ...BRIEF, generate: { take } });
+    const { reasons = {}, refused } = outcomes["take"] ?? {};
+    expect(Object.keys(reasons).sort()).toEqual([
+      "returns false",
+      "returns { error: { code: FULL } }",
+      "throws RangeError: … is not a room for … guests",
+    ]);
+    expect(Object.values(reasons).reduce((sum, count) => sum + count)).toBe(refused);
+    const twice = [1, 2].reduce((sum) => addSummary(sum, { ...emptySummary(), outcomes }), emptySummary());
+    expect(twice.outcomes["take"]?.reasons?.["returns false"]).toBe(2 * Number(reasons["returns false"]));
+  });
+
+  it("name the first call of each example that a schema refuses, unless that is meant", async () => {
+    const machine = { ...taking(v.number()), caller: v.string() };
+    const [good, bad] = [
+      { name: "take", input: 1 },
+      { name: "take", input: "1" },
+    ];
+    const cluster = {
+      members: 1,
+      duration: 600,
+      faults: "none",
+      chaos: 0,
+      snapshotEntries: 0,
+      keepEntries: 0,
+      maxMessage: 4096,
+      padding: 0,
+    };
+    const examples = [
+      [good, bad, bad],
+      [{ ...bad, invalid: true }, good],
+      [{ ...good, caller: 7 }],
+      { seed: 1, cluster, steps: [{ ...bad, kind: "command", at: 500, member: 0, id: 1 }] },
+    ];
+    expect(await warningsOf(simulate(machine, { ...BRIEF, examples }))).toEqual([
+      expect.stringMatching(/^examples\[0\]\[1\] does not run command "take": the input of "take" is not valid/),
+      expect.stringMatching(/^examples\[2\]\[0\] .*the caller is not valid/),
+      expect.stringMatching(/^examples\[3\]\.steps\[0\] /),
+    ]);
+  });
+
+  it("name the fields that the deployed schemas drop", () => {
+    const withFields = (more: v.ObjectEntries) => {
+      const item = v.object({ name: v.string(), ...more });
+      const tree: v.GenericSchema = v.object({ ...more, children: v.array(v.lazy(() => tree)) });
+      const open = v.objectWithRest(more, v.string());
+      const input = v.object({
+        ...more,
+        open,
+        list: v.nullable(v.array(item)),
+        byKey: v.record(v.string(), item),
+        tree,
+      });
+      return { ...taking(input), caller: item };
+    };
+    const warningsFor = (machine: Machine, upgradeFrom: Machine) =>
+      [...checkSimulation(machine, { upgradeFrom }).coverage.warnings.values()].map(({ text }) => text.split("\n")[0]);
+    const [deployed, next] = [withFields({}), withFields({ shop: v.optional(v.string()) })];
+    expect(warningsFor(next, deployed)).toEqual([
+      expect.stringContaining('"take" drops input.shop, input.list[].shop, input.byKey[*].shop, input.tree.shop, '),
+      "the deployed schema of the caller drops caller.shop.",
+    ]);
+    expect(warningsFor(deployed, next)).toEqual([]);
+    expect(warningsFor(next, next)).toEqual([]);
   });
 
   it("name a command that hardly ever succeeds, unless it can succeed only once", async () => {
