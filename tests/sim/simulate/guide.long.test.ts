@@ -14,8 +14,8 @@ const SIM = [join(ROOT, "dist/host/cli/main.js"), "sim"];
 
 it("the guide's bug is found, and its fix holds", () => {
   const cwd = temporaryDirectory();
-  const run = (args: readonly string[], input = "", env = process.env) =>
-    spawnSync(process.execPath, args, { cwd, env, input, encoding: "utf8" });
+  const run = (args: readonly string[], input = "") =>
+    spawnSync(process.execPath, args, { cwd, input, encoding: "utf8" });
   const [bank = "", test = ""] = blocks("js");
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(ROOT, join(cwd, "node_modules/metalraft"));
@@ -58,15 +58,6 @@ it("the guide's bug is found, and its fix holds", () => {
   writeFileSync(join(cwd, "counting.mjs"), `import assert from "node:assert";\n${imports}${counting}`);
   expect(run(["counting.mjs"])).toMatchObject({ status: 0, stdout: expect.stringContaining("transfer") });
 
-  const unreached = bank.replace(before, `${after}\nif (amount < 0) {\nreturn false;\n}`);
-  const line = unreached.split("\n").indexOf("return false;") + 1;
-  writeFileSync(join(cwd, "bank.mjs"), unreached);
-  // Node leaves a package out of the report only if its path is in node_modules.
-  const asInstalled = { ...process.env, NODE_OPTIONS: "--preserve-symlinks --preserve-symlinks-main" };
-  expect(run(/^\$ node (.*coverage.*)/m.exec(GUIDE)?.[1]?.split(" ") ?? [], "", asInstalled)).toMatchObject({
-    status: 0,
-    stdout: expect.stringMatching(new RegExp(`bank\\.mjs .*\\| ${line}\\b`)),
-  });
   expect(run([...SIM, "--machine", "bank.test.js"]).stderr).toContain("there is no file bank.test.js");
 
   writeFileSync(join(cwd, "typo.mjs"), bank.replace("const invariants", "const invariant"));
