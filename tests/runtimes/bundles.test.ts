@@ -10,7 +10,8 @@ import { Auction, EXAMPLE } from "./auction.js";
 import { run } from "./programs.js";
 
 const block = (phrase: string) => snippet("changing-machines", phrase);
-const argumentsOf = (phrase: string) => block(phrase).trim().split(" ").slice(2);
+const argumentsOf = (phrase: string) =>
+  (block(phrase).match(/(?:"[^"]*"|\S)+/g) ?? []).slice(2).map((word) => word.replaceAll('"', ""));
 
 /** Every process opens lots all the time. Their titles show the code that has run. */
 const LOAD = `void (async () => { for (;; await new Promise((done) => setTimeout(done, 50))) await replica.commands.open("load").catch(() => {}); })();
@@ -115,6 +116,8 @@ it("releases need only a rolling restart, and all members keep the same rows", a
     /members = .*/,
     `members = ${/members = (.*)/.exec(readFileSync(join(directory, "main.mjs"), "utf8"))?.[1]}`,
   );
+  writeFileSync(join(directory, "node_modules/labels/log.js"), 'require("node:os");');
+  auction.edit("main.ts", /^/, 'import "labels/log.js";');
   await run(directory, join(ROOT, "node_modules/.bin/esbuild"), argumentsOf("npx esbuild"));
   writeFileSync(join(directory, "main.mjs"), 'import "./dist/server.mjs";');
   await auction.roll("SIGKILL", 3, 2, 1);
