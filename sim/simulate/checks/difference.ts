@@ -48,11 +48,14 @@ export function findDifference(one: unknown, other: unknown, comparison: Compari
 }
 
 /** A difference by the definition of real members, which raise the alarm CORRUPT for it. */
-export function findStateDifference(one: unknown, other: unknown): Difference | undefined {
+export function findStateDifference(one: unknown, other: unknown, isAligned = false): Difference | undefined {
   if (areEqualStates(one, other)) return undefined;
-  return (
-    findDifference(one, other, { isOrdered: true, isAligned: true }) ?? { path: "", one: show(one), other: show(other) }
-  );
+  return findDifference(one, other, { isOrdered: true, isAligned }) ?? { path: "", one: show(one), other: show(other) };
+}
+
+/** The first change of one state. */
+export function findChange(before: unknown, after: unknown): Difference | undefined {
+  return findStateDifference(before, after, true);
 }
 
 export function changeLine({ one, other, path }: Difference): string {

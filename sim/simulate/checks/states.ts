@@ -8,7 +8,7 @@ import { type Call, subjectOf } from "../calls.js";
 import type { Simulation } from "../options.js";
 import { showOutcome } from "./agreement.js";
 import { type Coverage, noteWarning } from "./coverage.js";
-import { changeLine, findStateDifference } from "./difference.js";
+import { changeLine, findChange } from "./difference.js";
 import type { Finding } from "./finding.js";
 import { withVariables } from "./wasm-state.js";
 
@@ -23,7 +23,7 @@ export function checkPlainData(state: unknown, where: string): Finding | undefin
 }
 
 export function checkUnchanged(query: Call, before: unknown, after: unknown): Finding | undefined {
-  const difference = findStateDifference(before, after);
+  const difference = findChange(before, after);
   if (difference === undefined) return undefined;
   return {
     rule: "queries change nothing",
@@ -39,7 +39,7 @@ export function noteChangeBeforeThrow(
   before: unknown,
   after: unknown,
 ): void {
-  const difference = "error" in outcome && before !== undefined ? findStateDifference(before, after) : undefined;
+  const difference = "error" in outcome && before !== undefined ? findChange(before, after) : undefined;
   if (difference === undefined) return;
   const text = `${subjectOf(call)} changes the state, and then ${showOutcome(outcome)}. The change stays.\n${changeLine(difference)}`;
   const hint = "Check before you change anything. If the change is meant, return a result in place of the error.";
