@@ -71,10 +71,12 @@ export class Administration {
   /** It can be repeated: if the members are already as requested, nothing changes. */
   change(asked: Asked, edit: Edit, force = false): Promise<ChangedBody> {
     const { expectCapable, node } = this.options;
-    const change = (submit: Submit) => async (): Promise<ChangedBody> => {
-      const { index, joint, members, pending } = node.configuration();
+    const change = (submit: Submit, ofLeader?: MembersBody) => async (): Promise<ChangedBody> => {
+      const { joint, members, pending, ...own } = node.configuration();
+      // A member that has loaded a snapshot knows its configuration by the index of that snapshot, so only the leader's index counts.
+      const { index } = ofLeader ?? own;
       // An uncommitted change may still be undone. So nothing can be said of it, and no other change may follow it.
-      if (joint || pending) throw new ChangePendingError();
+      if (joint || pending || ofLeader?.joint || ofLeader?.committed === false) throw new ChangePendingError();
       await this.#authorize(asked);
       const edited = edit(members);
       if (edited !== undefined) {
@@ -95,10 +97,14 @@ export class Administration {
       );
     return this.#lead(asked, "once", act, async (leader, timeout) => {
       const deadline = this.options.now() + timeout;
+      const ofLeader = await leader.members(timeout);
       // From then on, this node's configuration is as new as the leader's committed one.
       await node.read("index");
       return refusing(
-        change((target, base) => leader.reconfigure(target, { base, force, timeout: deadline - this.options.now() })),
+        change(
+          (target, base) => leader.reconfigure(target, { base, force, timeout: deadline - this.options.now() }),
+          ofLeader,
+        ),
       );
     });
   }

@@ -12,9 +12,12 @@ import { runCli, temporaryDirectory } from "../../../support/processes/harness.j
 import { freePorts } from "../../../support/processes/ports.js";
 import { journal } from "../../replica/machines.js";
 
+const directories = new WeakMap<object, string | undefined>();
+
 async function start(options: ReplicaOptions = {}) {
   const replica = await startReplica(journal, { onNotice: () => undefined, ...options });
   onTestFinished(() => replica.stop());
+  directories.set(replica, options.data);
   return replica;
 }
 
@@ -49,9 +52,14 @@ async function startThree() {
 
 describe("serveReplica", () => {
   it("lets the commands administer the cluster through one follower", async () => {
-    const [leader, follower, other] = await startThree();
+    const [leader, stopped, other] = await startThree();
+    await stopped.commands.add("one");
+    // After a restart, it knows its configuration by the index of its snapshot.
+    await stopped.stop();
+    const members = Object.fromEntries(leader.members.map(({ address, id }) => [id, address]));
+    const follower = await start({ id: stopped.id, members, data: directories.get(stopped) });
+    await until(() => follower.isReady);
     const { cli, json } = await serve(follower);
-    await leader.commands.add("one");
     const status = await json("status");
     expect(status).toMatchObject({ leader: leader.id, members: [1, 2, 3].map((id) => ({ status: { id } })) });
     expect((await json("members")).members).toMatchObject(Array(3).fill({ match: expect.any(Number) }));
