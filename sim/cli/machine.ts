@@ -36,7 +36,17 @@ export const machineReportSchema = v.object({
   soloRuns: v.optional(v.number(), 0),
   soloCommands: v.optional(v.number(), 0),
   isSoloCutShort: v.optional(v.boolean(), false),
-  outcomes: v.optional(v.record(v.string(), v.object({ succeeded: v.number(), refused: v.number() })), {}),
+  outcomes: v.optional(
+    v.record(
+      v.string(),
+      v.object({
+        succeeded: v.number(),
+        refused: v.number(),
+        reasons: v.optional(v.record(v.string(), v.number())),
+      }),
+    ),
+    {},
+  ),
   warnings: v.optional(v.array(v.string()), []),
   /** `repeat` is the command line that repeats the failure. */
   failures: v.array(v.object({ seed: v.number(), rule: v.string(), explanation: v.string(), repeat: v.string() })),

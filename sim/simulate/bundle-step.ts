@@ -1,7 +1,10 @@
 /** `upgradeFrom` with the directory of a deployed bundle. An upgraded member keeps that bundle's code, exactly as a program keeps its `previous`. */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { reasonOf } from "../../host/base/fs-errors.js";
+import { MANIFEST } from "../../host/machine/bundle/format.js";
 import { loadBundle } from "../../host/machine/bundle/load.js";
 import { expectMachine, type Machine } from "../../host/machine/machine.js";
 
@@ -20,10 +23,9 @@ export async function resolveBundleStep<Options extends { readonly upgradeFrom?:
   const directory = given instanceof URL ? fileURLToPath(given) : given;
   const { bundle: _, ...previous } = await loadBundle(directory, { application: directory, name }).catch(
     (cause: unknown) => {
-      throw new RangeError(
-        `upgradeFrom is no usable bundle: ${reasonOf(cause)}. Give a directory that metalraft bundle has built`,
-        { cause },
-      );
+      const isBundle = existsSync(join(directory, MANIFEST));
+      const hint = isBundle ? "" : ". Give a directory that metalraft bundle has built";
+      throw new RangeError(`upgradeFrom is no usable bundle: ${reasonOf(cause)}${hint}`, { cause });
     },
   );
   // Other code under the same version takes the state as it is.

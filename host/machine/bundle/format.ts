@@ -46,6 +46,9 @@ export class BundleError extends Error {
   override readonly name = "BundleError";
 }
 
+/** A bundle was built correctly, and something has happened to this copy. The message has the remedy. */
+export class BundleCopyError extends BundleError {}
+
 export function bundleOf(files: Bundle["files"]): Bundle {
   return { digest: manifestOf(files).digest, files };
 }
@@ -62,8 +65,9 @@ export async function readBundle(directory: string): Promise<Bundle> {
   const read = (name: string) =>
     readFile(join(directory, name)).catch((cause: unknown) => {
       const problem = codeOf(cause) === "ENOENT" ? "is missing" : `cannot be read (${reasonOf(cause)})`;
-      const hint = codeOf(cause) === "EACCES" ? ": let this user read the bundle, for example with chmod -R a+rX" : "";
-      throw new BundleError(`${join(directory, name)} ${problem}${hint}`, { cause });
+      const message = `${join(directory, name)} ${problem}`;
+      if (codeOf(cause) !== "EACCES") throw new BundleError(message, { cause });
+      throw new BundleCopyError(`${message}: let this user read the bundle, for example with chmod -R a+rX`, { cause });
     });
   const damaged = (name: string) => new BundleError(`${join(directory, name)} is damaged, or was edited`);
   const manifest = parseManifest(await read(MANIFEST));
@@ -77,7 +81,9 @@ export async function readBundle(directory: string): Promise<Bundle> {
       if (sha256(Buffer.from(bytes.toString("latin1").replaceAll("\r\n", "\n"), "latin1")) !== hash)
         throw damaged(name);
       const hint = 'commit a .gitattributes with the line "* -text" in that directory, and clone the repository again';
-      throw new BundleError(`the line ends of ${join(directory, name)} were changed to CRLF. If Git did that, ${hint}`);
+      throw new BundleCopyError(
+        `the line ends of ${join(directory, name)} were changed to CRLF. If Git did that, ${hint}`,
+      );
     }
     files.set(name, bytes);
   }

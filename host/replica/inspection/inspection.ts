@@ -14,6 +14,7 @@ import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { fullNameOf } from "../parts.js";
+import { StateNeededError } from "../state/interpreter.js";
 import { OutcomeFile } from "../state/outcome-file.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { Replay, type ReplayOptions } from "./replay.js";
@@ -107,7 +108,9 @@ export async function rehearse(
   for (const [at, start] of older.entries()) {
     const end = older[at + 1] ?? base;
     await Replay.run(replaying, start, end, async () => markSkipped(start, end)).catch((error: unknown) => {
-      found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reasonOf(error)}`);
+      // The member does not need these entries, so a hint on how to start it would mislead.
+      const reason = error instanceof StateNeededError ? error.reason : reasonOf(error);
+      found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reason}`);
     });
   }
   let span: VersionSpan | undefined;

@@ -4,11 +4,18 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
-import { BundleError, isDigest, readBundle, removeBundle, writeBundle } from "../../machine/bundle/format.js";
-import { type LoadOptions, loadBundle } from "../../machine/bundle/load.js";
+import {
+  BundleCopyError,
+  BundleError,
+  isDigest,
+  readBundle,
+  removeBundle,
+  writeBundle,
+} from "../../machine/bundle/format.js";
+import { BundleLoadError, type LoadOptions, loadBundle } from "../../machine/bundle/load.js";
 import type { Machine } from "../../machine/machine.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
-import type { KeptBundles, OpenBundles } from "../state/bundles.js";
+import { BundleCodeError, type KeptBundles, type OpenBundles } from "../state/bundles.js";
 
 const BUILD_HINT = "Build it again with metalraft bundle, and deploy the whole directory";
 const MAX_NAMED = 5;
@@ -20,7 +27,8 @@ const MAX_NAMED = 5;
  */
 export async function prepareBundle(directory: string, program: Machine): Promise<OpenBundles> {
   const bundle = await readBundle(directory).catch((cause: unknown) => {
-    throw new BundleError(`the bundle in ${directory} cannot be used: ${reasonOf(cause)}. ${BUILD_HINT}`, { cause });
+    const hint = cause instanceof BundleCopyError ? "" : `. ${BUILD_HINT}`;
+    throw new BundleError(`the bundle in ${directory} cannot be used: ${reasonOf(cause)}${hint}`, { cause });
   });
   const options = { application: directory, name: program.name };
   return async (data) => {
@@ -32,7 +40,9 @@ export async function prepareBundle(directory: string, program: Machine): Promis
       const machine = await loadBundle(kept, options);
       const difference = findDifference(program, machine);
       if (difference !== undefined)
-        throw new BundleError(`the bundle in ${directory} is not of this program: ${difference}. ${BUILD_HINT}`);
+        throw new BundleError(
+          `the bundle in ${directory} is not of this program: ${difference}. Build it again with metalraft bundle, from the same sources as the server, and deploy both`,
+        );
       return { machine, bundles: keptBundlesIn(data, options) };
     } catch (error) {
       if (data !== undefined && !isIntact) removeBundle(kept);
@@ -46,7 +56,9 @@ export function keptBundlesIn(data: string | undefined, options: LoadOptions): K
   return {
     digests: data !== undefined && existsSync(root) ? readdirSync(root).filter(isDigest) : [],
     async load(digest) {
-      const machine = await loadBundle(join(root, digest), options);
+      const machine = await loadBundle(join(root, digest), { ...options, isEarlier: true }).catch((cause: unknown) => {
+        throw cause instanceof BundleLoadError ? new BundleCodeError(cause.message, { cause }) : cause;
+      });
       if (machine.bundle !== digest) throw new BundleError(`${join(root, digest)} holds bundle ${machine.bundle}`);
       return machine;
     },

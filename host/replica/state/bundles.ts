@@ -14,6 +14,9 @@ export interface KeptBundles {
   remove(digest: string): void;
 }
 
+/** The files of a kept bundle are intact, but its code does not load. Its message has the remedy, and another copy would not help. */
+export class BundleCodeError extends Error {}
+
 /** Stores the bundle of a start, and lists the kept ones. Call it once the data directory is locked. */
 export type OpenBundles = (data: string | undefined) => Promise<{ machine: Machine; bundles: KeptBundles }>;
 

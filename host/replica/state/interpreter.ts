@@ -496,9 +496,12 @@ export class Interpreter {
   }
 
   #expectBundle(release?: MachineVersion): void {
-    const missing = this.versions.describeMissingBundle(release);
-    if (missing !== undefined)
-      throw new StateNeededError(`the log needs ${missing}`, "start this member once with that code");
+    const { description, isIntact } = this.versions.findMissingBundle(release) ?? {};
+    if (description === undefined) return;
+    throw new StateNeededError(
+      `the log needs ${description}`,
+      isIntact ? "then start this member again" : "start this member once with that code",
+    );
   }
 
   #activationError({ version }: Activation, index: number, cause: unknown): ActivationError {

@@ -7,7 +7,7 @@
 import { reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
-import { type BundleCode, bundleNeededError, NO_CODE } from "./bundles.js";
+import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
 import { ClusterVersion } from "./cluster-version.js";
 import type { Handler, StallMonitor } from "./stall-monitor.js";
 
@@ -95,6 +95,12 @@ function chainOf(machine: Machine | undefined): Machine[] {
   return machine === undefined ? [] : [machine, ...chainOf(machine.previous)];
 }
 
+export interface MissingBundle {
+  readonly description: string;
+  /** Its files are there, and its code does not load. The description then ends with the remedy. */
+  readonly isIntact?: true;
+}
+
 export interface VersionsOptions {
   readonly machine: Machine;
   readonly store: StateStore;
@@ -162,7 +168,9 @@ export class Versions {
 
   /** Whether this member has the code of several versions or bundles. */
   get hasEarlierCode(): boolean {
-    return this.#own.previous !== undefined || this.#bundles?.digests.some((digest) => digest !== this.#own.bundle) === true;
+    return (
+      this.#own.previous !== undefined || this.#bundles?.digests.some((digest) => digest !== this.#own.bundle) === true
+    );
   }
 
   get version(): number {
@@ -184,14 +192,18 @@ export class Versions {
     if (this.lacksCode && this.#machines.length > 0) throw this.#lacksPrevious(this.#version);
   }
 
-  /** @returns which bundle this member lacks for a release, and why; undefined if it lacks none */
-  describeMissingBundle(release: MachineVersion = this.active): string | undefined {
+  /** @returns undefined if this member has the code of a release */
+  findMissingBundle(release: MachineVersion = this.active): MissingBundle | undefined {
     const bundle = this.#bundleOf(release);
     if (this.#chainOf(bundle).length > 0) return undefined;
     const digest = bundle ?? this.#bundles?.standIn ?? NO_CODE;
-    if (digest === NO_CODE) return "the program from before its first bundle, which this member lacks";
+    if (digest === NO_CODE) return { description: "the program from before its first bundle, which this member lacks" };
     const fault = this.#faults.get(digest);
-    return `bundle ${digest}, ${fault === undefined ? "which this member lacks" : `whose copy on this member is unusable (${reasonOf(fault)})`}`;
+    if (fault instanceof BundleCodeError)
+      return { description: `bundle ${digest}, but ${fault.message}`, isIntact: true };
+    const problem =
+      fault === undefined ? "which this member lacks" : `whose copy on this member is unusable (${reasonOf(fault)})`;
+    return { description: `bundle ${digest}, ${problem}` };
   }
 
   /**
@@ -206,7 +218,8 @@ export class Versions {
     if (isSettled || bundles?.digests.includes(digest) !== true) return undefined;
     const use = (machine: Machine) => {
       this.#loaded.set(digest, machine);
-      if (this.#machines.length === 0) this.#use(this.#version, [...this.#commands], this.#machine.version, this.#bundle);
+      if (this.#machines.length === 0)
+        this.#use(this.#version, [...this.#commands], this.#machine.version, this.#bundle);
     };
     return bundles.load(digest).then(use, (error: unknown) => {
       this.#faults.set(digest, error);
@@ -379,9 +392,7 @@ export class Versions {
   /** The one place that decides which code runs for a bundle. */
   #chainOf(bundle: string | undefined): Machine[] {
     const digest = bundle ?? this.#bundles?.standIn;
-    return chainOf(
-      digest === undefined || digest === this.#own.bundle ? this.#own : this.#loaded.get(digest),
-    );
+    return chainOf(digest === undefined || digest === this.#own.bundle ? this.#own : this.#loaded.get(digest));
   }
 
   #use(version: number, commands: readonly string[], needed: number, bundle: string | undefined): Machine {

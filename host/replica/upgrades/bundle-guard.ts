@@ -145,11 +145,14 @@ export class BundleGuard {
   #expectCode(): void {
     const { id, interpreter, machine, peers } = this.context;
     const { versions } = interpreter;
-    const missing = versions.describeMissingBundle();
+    const missing = versions.findMissingBundle();
     const mayWait = versions.bundle === NO_CODE || peers().length === 0;
     if (missing === undefined || (mayWait && this.refusal === undefined)) return;
     const hint = versions.bundle === undefined ? "without the option bundle" : "with the active bundle";
-    const message = `the cluster runs ${missing}. Start member ${id} once ${hint}, and only then with bundle ${machine.bundle}`;
+    const remedy = missing.isIntact
+      ? ""
+      : `. Start member ${id} once ${hint}, and only then with bundle ${machine.bundle}`;
+    const message = `the cluster runs ${missing.description}${remedy}`;
     this.options.onFailure(new Error((mayWait ? this.refusal : undefined) ?? message));
   }
 

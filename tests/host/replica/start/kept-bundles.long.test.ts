@@ -1,7 +1,7 @@
 /** A replica that is alone, with real bundles and a real directory. */
 
 import { appendFileSync, readdirSync, rmSync } from "node:fs";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type Machine, type Replica, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { listSource, Project } from "../../machine/bundle/project.js";
 
@@ -47,6 +47,20 @@ it("replays each command with its own bundle, never runs a damaged one, and dele
   expect(await app.add(a, {}, true)).toBe("a,a,b,a,a");
   for (let starts = 0; starts < 3; starts++) await app.add(c, {}, true);
   expect(readdirSync(app.path("data/bundles"))).toEqual([c.digest]);
+});
+
+it("advises keeping a variable that the active bundle needs", async () => {
+  const app = new Application();
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("OLD_SECRET", "x");
+  const check = 'if (!process.env.OLD_SECRET) throw new Error("OLD_SECRET is required");';
+  const a = await app.write({ "src/machine.ts": check + listSource('"a"') }).build("dist/a");
+  const b = await app.release("b");
+  await app.add(a);
+  vi.stubEnv("OLD_SECRET", "");
+  await expect(app.start(b)).rejects.toThrow(/OLD_SECRET is required.*keep it for one more release: then start/);
+  vi.stubEnv("OLD_SECRET", "x");
+  expect(await app.add(b)).toBe("a,b");
 });
 
 it("refuses a bundle that is damaged, incomplete or stale, and writes nothing", async () => {
