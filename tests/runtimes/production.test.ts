@@ -45,7 +45,7 @@ it("one process grows to three, which nginx reaches throughout quick rolling res
     const variables = settingsOf(await reader.localized(`${Environment}\nADMIN=${admin}\n${file}`));
     const stop = await startService(reader.directory, ExecStart.split(/ (?=\S+$)/), variables);
     await reader.type(
-      block("systemctl restart")
+      block("/readyz")
         .replace(/^systemctl.*/, "")
         .replace("127.0.0.1:8201", admin),
     );

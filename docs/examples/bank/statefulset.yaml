@@ -37,6 +37,9 @@ spec:
             - { name: DATA, value: /data/bank }
             # Pods that have lost a volume: {"bank-2": {"id": 4, "replaces": 3, "join": "bank-0.bank:7001"}}
             - { name: JOINED, value: "{}" }
+            # For the metalraft command inside a pod.
+            - { name: METALRAFT_NODE, value: "127.0.0.1:8201" }
+            - { name: METALRAFT_TOKEN, valueFrom: { secretKeyRef: { name: bank, key: admin-token } } }
           ports:
             - { name: raft, containerPort: 7001 }
             - { name: http, containerPort: 8201 }

@@ -12,8 +12,10 @@ import { say, tell } from "../process/output.js";
 import { commandLine, listCommands } from "./commands.js";
 
 const EXAMPLES = `
-For a command of a replica that hangs, or ends the process at every start. The notices handler-stalled and command-interrupted give its
-index. Stop all members, run this on each, and start them again. The command then has no effect, and fails with a CommandSkippedError.
+For one call of a command that hangs, or ends the process at every start. The member's log gives its index. Stop all members, run this on
+each, and start them with corrected code. The call then has no effect, and fails with a CommandSkippedError.
+
+If the machine has a bundle, use the variable METALRAFT_SKIP that the log prints instead. It also covers later calls, queries and timers.
 
 Example:
   metalraft skip 42 --data data/1`;

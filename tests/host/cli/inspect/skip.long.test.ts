@@ -94,13 +94,13 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     expect([inspected.code, inspected.stdout]).toEqual([0, expect.stringContaining("throws 'CommandSkippedError")]);
   });
 
-  it("gets a replica past a command that hangs, as the guide shows it", async () => {
+  it("gets a replica past a command that hangs, as the reference shows it", async () => {
     const { cwd, start, type } = project("durable");
     const [, index] = lineIn(start("a", "hang"));
     // Only in a process of its own can the event loop run empty.
     const inspected = await runProcess(["inspect", "data/1", "--machine", "machine.mjs"], { cwd });
     expect([inspected.code, inspected.stderr]).toEqual([1, expect.stringContaining(`index ${index} never finishes`)]);
-    const line = snippet("operating-replicas", "metalraft skip").trim().replace("42", `${index}`);
+    const line = snippet("reference/faulty-code", "metalraft skip").trim().replace("42", `${index}`);
     expect((await type(line)).code).toBe(0);
     expect(start("a")).toBe("1 count 1\n");
   });
