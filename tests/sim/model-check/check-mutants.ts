@@ -8,8 +8,8 @@ import { type CoreModule, compileCore } from "../../../host/core/module.js";
 import { CORE_MUTANTS } from "../../../sim/mutants/core.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
-/** Those of asconfig.json, without optimization: a mutant is compiled for one search. */
-const FLAGS = ["--runtime", "stub", "--use", "abort=", "--initialMemory", "1", "--noColors"];
+/** A mutant is compiled for one search. Without a target, asc takes asconfig.json's `release`, whose optimizer takes ten seconds. */
+const FLAGS = ["--target", "none"];
 
 /** A rule that is removed. */
 export interface Mutant {
