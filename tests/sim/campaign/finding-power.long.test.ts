@@ -7,7 +7,7 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import type { CoreModule } from "../../../host/core/module.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { INCLUDES_LONG_TIER } from "../../support/extent.js";
+import { exhaustiveTest } from "../../support/extent.js";
 import { compileNamed } from "../model-check/check-mutants.js";
 import { findInMix } from "./mix-runs.js";
 
@@ -27,8 +27,7 @@ const FOUND = [
   ["lease-from-the-time-of-receiving", "late answers", "linearizable reads"],
 ] as const;
 
-// Each core has to be compiled: a quick run takes two.
-describe.each(INCLUDES_LONG_TIER ? FOUND : FOUND.slice(0, 2))("%s", (name, mix, rule) => {
+describe.each(FOUND)("%s", (name, mix, rule) => {
   const seeds = MORE_SEEDS[mix] ?? MAX_SEEDS;
   let module: CoreModule;
   beforeAll(async () => {
@@ -39,7 +38,8 @@ describe.each(INCLUDES_LONG_TIER ? FOUND : FOUND.slice(0, 2))("%s", (name, mix, 
     expect(findInMix(mix, seeds, new V8Core(module))).toMatchObject({ rule });
   });
 
-  it("and nothing is found in the core as it is", () => {
+  // In CI, the campaign runs the core as it is in these mixes.
+  exhaustiveTest("and nothing is found in the core as it is", () => {
     expect(findInMix(mix, seeds, new V8Core())).toBeNull();
   });
 });

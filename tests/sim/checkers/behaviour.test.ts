@@ -21,7 +21,7 @@ import {
 } from "../../../sim/checkers/behaviour.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { INCLUDES_LONG_TIER } from "../../support/extent.js";
+import { INCLUDES_LONG_TIER, exhaustiveTest } from "../../support/extent.js";
 import { findInMix } from "../campaign/mix-runs.js";
 import { FalsifiedCore, type Falsify, kindAt } from "../core-world/falsified-core.js";
 import { compileNamed } from "../model-check/check-mutants.js";
@@ -225,8 +225,12 @@ if (INCLUDES_LONG_TIER)
       module = await compileNamed(name);
     }, COMPILING);
 
-    it("the mutant is caught, and the core as it is is not", () => {
+    it("the mutant is caught", () => {
       expect(findInMix(mix, MAX_SEEDS, new V8Core(module))?.violation).toMatch(violation);
+    });
+
+    // In CI, the campaign runs the core as it is in these mixes.
+    exhaustiveTest("the core as it is is not", () => {
       expect(findInMix(mix, MAX_SEEDS, new V8Core())).toBeNull();
     });
   });

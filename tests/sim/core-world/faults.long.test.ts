@@ -28,7 +28,7 @@ import type { World } from "../../../sim/core-world/world.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, type Step } from "../../../sim/trace/index.js";
-import { longTest } from "../../support/extent.js";
+import { INCLUDES_ALL_TIER, longTest } from "../../support/extent.js";
 
 /** A world of a run, which nothing happens in by itself. */
 function open(options: Partial<SettingsOptions> = {}) {
@@ -58,7 +58,7 @@ describe("each of the rarer faults", () => {
   longTest.each(RARER_FAULTS)("%s is injected, breaks nothing, is replayed from a trace, and heals", (fault) => {
     const faults = [...USUAL_FAULTS, fault];
     let injected = 0;
-    for (let seed = 1; seed <= 2; seed++) {
+    for (let seed = 1; seed <= 2 && (INCLUDES_ALL_TIER || injected === 0); seed++) {
       const { result, trace } = recordRun({ seed, nodes: 3 + seed, steps: 3000, faults, liveness: true });
       expect([seed, result.violation, result.explanation]).toEqual([seed, null, null]);
       expect(result.recovery).not.toBeNull();

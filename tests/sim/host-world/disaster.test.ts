@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { parseHostFaults, recordHostRun, replayHostTrace, runHostWorld } from "../../../sim/host-world/index.js";
 import type { HostSettings } from "../../../sim/host-world/settings.js";
-import { longTest } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 import { brokenBy, MAX_SEEDS, withoutSync } from "./sabotage.js";
 
 const DISASTERS: Partial<HostSettings> = {
@@ -28,7 +28,7 @@ async function missedOf(awaited: readonly string[], settings: Partial<HostSettin
 }
 
 describe("after a disaster", () => {
-  longTest.each([2, 3, 4, 5])("of %i nodes another cluster goes on, and keeps every rule", async (nodes) => {
+  longTest.each(byExtent({ quick: [2, 3], all: [2, 3, 4, 5] }))("of %i nodes another cluster goes on, and keeps every rule", async (nodes) => {
     const awaited = ["clusters recovered", "recoveries interrupted", "messages of another cluster"];
     expect(await missedOf(awaited, { nodes })).toEqual([]);
   });

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 import { recordHostRun, replayHostTrace } from "../../../sim/host-world/replay.js";
 import { formatHostTrace, parseHostTrace } from "../../../sim/host-world/trace.js";
-import { longTest } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 
 const PROBES = [
   "rot on all hosts of groups",
@@ -37,14 +37,15 @@ longTest("hosts and groups are repaired, at a start and while they run", async (
 });
 
 test("hosts heal after a majority was killed and has lost the ends of its logs", async () => {
+  const wanted = byExtent({ quick: 2, all: 8 });
   let count = 0;
-  for (let seed = 1; seed <= MAX_SEEDS && count < 8; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS && count < wanted; seed++) {
     const faults = parseHostFaults("scattered-rot:20");
     const { detail, probes, rule } = await runHostWorld({ ...WORLD, thinking: 60, faults, seed });
     expect([rule, detail], `seed ${seed}`).toEqual([null, null]);
     count += probes["log ends lost on a majority of killed hosts"] ?? 0;
   }
-  expect(count).toBeGreaterThanOrEqual(8);
+  expect(count).toBeGreaterThanOrEqual(wanted);
 });
 
 longTest("hosts move, and recovered groups keep their old members out", async () => {

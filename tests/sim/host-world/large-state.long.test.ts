@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
+import { byExtent } from "../../support/extent.js";
 
 /** @returns how often a machine gave up its state */
 async function run(seed: number): Promise<number> {
@@ -21,7 +22,7 @@ async function run(seed: number): Promise<number> {
   return vacated;
 }
 
-test.each([1, 11, 21, 31])("reads and snapshots are right, from seed %i on", async (first) => {
+test.each(byExtent({ quick: [1], all: [1, 11, 21, 31] }))("reads and snapshots are right, from seed %i on", async (first) => {
   let vacated = 0;
   // In a few runs, no follower needs a snapshot.
   for (let seed = first; seed < first + 10 && vacated === 0; seed++) vacated = await run(seed);

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import { parseHostFaults, runHostWorld } from "../../../sim/host-world/index.js";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
 import { SlowMachine } from "./slow-machine.js";
+import { byExtent } from "../../support/extent.js";
 
-test.each([1, 2, 3, 4])("reads, snapshots and further commands wait for them, seed %i", async (seed) => {
+test.each(byExtent({ quick: [1], all: [1, 2, 3, 4] }))("reads, snapshots and further commands wait for them, seed %i", async (seed) => {
   let machines = 0;
   const sabotage = {
     machine: (machine: HostMachine) => {

@@ -26,6 +26,7 @@ import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js
 import { parseTrace, TraceError } from "../../../sim/trace/index.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { withFiles, withoutSync } from "./sabotage.js";
+import { byExtent } from "../../support/extent.js";
 
 const core = undefined;
 
@@ -38,7 +39,7 @@ async function failing(settings: Partial<HostSettings>): Promise<HostTrace> {
 }
 
 describe("a trace", () => {
-  it.each([2, 3])("of all faults is the run that it was recorded from: seed %i", async (seed) => {
+  it.each(byExtent({ quick: [2], all: [2, 3] }))("of all faults is the run that it was recorded from: seed %i", async (seed) => {
     const settings = { seed, steps: 2500, chaos: 60 };
     const { digest, faults, rule } = await runHostWorld(settings);
     const { result, trace } = await recordHostRun(settings);
