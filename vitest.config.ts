@@ -36,6 +36,8 @@ const APART = [
 
 /** Files that wait for the processes that they start. */
 const WAITING = /[\\/]tests[\\/](e2e|firmware|smoke)[\\/]/;
+/** Files that may compute for minutes. Started last, one of them would leave the other cores idle. */
+const COMPUTING = /[\\/]sim[\\/](host-world|simulate)[\\/]|\.long\.test\.ts$/;
 
 const isQuick = CURRENT_TIER === "quick";
 const apart = APART.filter((file) => !isQuick || QUICK_FILES.includes(file));
@@ -60,12 +62,12 @@ const common = {
   server: { deps: { external: [/\/(dist|build)\//] } },
 };
 
-/** First the files with a process of their own. The others follow in a row, so that they keep theirs: first those that wait. */
+/** First the files with a process of their own. The others follow in a row, so that they keep theirs: first those that wait, then the long ones. */
 class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
     const place = ({ moduleId, project }: TestSpecification) =>
-      project.config.isolate ? 0 : WAITING.test(moduleId) ? 1 : 2;
+      project.config.isolate ? 0 : WAITING.test(moduleId) ? 1 : COMPUTING.test(moduleId) ? 2 : 3;
     return sorted.sort((one, other) => place(one) - place(other));
   }
 }

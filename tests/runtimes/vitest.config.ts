@@ -2,4 +2,4 @@
 
 import { serialConfig } from "../support/serial-config.js";
 
-export default serialConfig(new URL(".", import.meta.url), 900_000);
+export default serialConfig(new URL(".", import.meta.url), 900_000, 2);

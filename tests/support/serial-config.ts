@@ -1,4 +1,4 @@
-/** The configuration of vitest for a directory whose tests start other programs. Its files run one after the other. */
+/** The configuration of vitest for a directory whose tests start other programs. By default, its files run one after the other. */
 
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
@@ -7,8 +7,9 @@ import { builtModules } from "../../host/tools/testing/built-modules.mjs";
 /**
  * @param directory has the tests
  * @param timeout for one test or hook, in ms: a bound on hanging
+ * @param maxWorkers how many files run at once
  */
-export function serialConfig(directory: URL, timeout: number) {
+export function serialConfig(directory: URL, timeout: number, maxWorkers = 1) {
   return defineConfig({
     plugins: builtModules(),
     test: {
@@ -16,7 +17,7 @@ export function serialConfig(directory: URL, timeout: number) {
       root: fileURLToPath(directory),
       include: ["**/*.test.ts"],
       pool: "forks",
-      fileParallelism: false,
+      maxWorkers,
       testTimeout: timeout,
       hookTimeout: timeout,
     },

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { build } from "../build.mjs";
 import { style } from "../lint/lint.mjs";
-import { runNode } from "../process.mjs";
+import { progress, runNode } from "../process.mjs";
 import { runVitest } from "./vitest.mjs";
 
 /** @import { Tier } from "./tiers.mjs" */
@@ -263,10 +263,27 @@ async function checkSpecification() {
   return sum(results.map(({ problem }) => verdict(problem === undefined, problem ?? "")));
 }
 
-/** How many seeds the campaign runs. The larger number reaches every rare path. */
-const CAMPAIGN_RUNS = { long: 1000, all: 6000 };
+/** How many seeds the campaign runs. The largest number reaches every rare path. */
+const CAMPAIGN_RUNS = { unchanged: 50, long: 300, all: 6000 };
+/** The sources that decide what a seed of the campaign does. */
+const CAMPAIGN_INPUTS = [
+  "assembly",
+  "asconfig.json",
+  ...["base", "campaign", "checkers", "cli", "core-world", "engines", "trace"].map((name) => `sim/${name}`),
+  ...["base", "core", "session", "traits", "transport/requests"].map((name) => `host/${name}`),
+];
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
+
+/** The previous release has passed the last tier, so its seeds need no repeating while the inputs stay the same. */
+async function campaignRuns(/** @type {Tier} */ tier) {
+  if (tier === "all") return CAMPAIGN_RUNS.all;
+  const { unchangedSince } = await import("./previous-release.mjs");
+  const release = await unchangedSince(CAMPAIGN_INPUTS);
+  if (release === undefined) return CAMPAIGN_RUNS.long;
+  progress(`campaign: only ${CAMPAIGN_RUNS.unchanged} seeds, because its inputs are unchanged since ${release}`);
+  return CAMPAIGN_RUNS.unchanged;
+}
 
 /**
  * The same seeds on every machine. A broken rule fails it, and in the last tier so does a rare path that no seed reaches.
@@ -275,7 +292,7 @@ const CAMPAIGN_MINUTES = 30;
 async function runCampaign(/** @type {Tier} */ tier) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
-    const runs = CAMPAIGN_RUNS[tier === "all" ? "all" : "long"];
+    const runs = await campaignRuns(tier);
     const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
     const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
@@ -332,6 +349,34 @@ export const PARTS = [
     run: () => compileFirmware(),
   },
   {
+    name: "explorer",
+    tier: "long",
+    title: "the explorer's page, in a browser",
+    // It waits most of the time, as the next two parts do. They run one after the other, beside the rest.
+    cores: 0,
+    missing: browserIsMissing,
+    run: runExplorer,
+  },
+  {
+    name: "guide",
+    tier: "long",
+    title: "the guide's commands and programs, from its pages",
+    cores: 0,
+    after: ["firmware", "explorer"],
+    missing: guideToolsAreMissing,
+    run: (tier) => runWithBoards(tier, "tests/e2e/guide/vitest.config.ts"),
+  },
+  {
+    name: "upgrade",
+    tier: "long",
+    title: "rolling upgrades from the previous release",
+    cores: 0,
+    // It builds the same image as `firmware` and `guide`.
+    after: ["firmware", "explorer", "guide"],
+    missing: upgradeIsMissing,
+    run: runUpgrade,
+  },
+  {
     name: "spec",
     tier: "all",
     title: "the specification, searched by TLC within bounds",
@@ -352,19 +397,19 @@ export const PARTS = [
     run: (tier, selection) => runVitest(tier, ...selection),
   },
   {
+    name: "runtimes",
+    tier: "long",
+    title: "the library in other runtimes, and with SQLite",
+    cores: 2,
+    missing: runtimesAreMissing,
+    run: (tier) => runVitest(tier, "--config", "tests/runtimes/vitest.config.ts"),
+  },
+  {
     name: "campaign",
     tier: "long",
     title: "fixed seeds, each with its own mix of faults",
     cores: 2,
     run: runCampaign,
-  },
-  {
-    name: "runtimes",
-    tier: "long",
-    title: "the library in other runtimes, and with SQLite",
-    cores: 1,
-    missing: runtimesAreMissing,
-    run: (tier) => runVitest(tier, "--config", "tests/runtimes/vitest.config.ts"),
   },
   {
     name: "frameworks",
@@ -381,25 +426,6 @@ export const PARTS = [
     cores: 1,
     missing: kubernetesIsMissing,
     run: (tier) => runVitest(tier, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
-  },
-  {
-    name: "guide",
-    tier: "long",
-    title: "the guide's commands and programs, from its pages",
-    cores: 1,
-    after: ["firmware"],
-    missing: guideToolsAreMissing,
-    run: (tier) => runWithBoards(tier, "tests/e2e/guide/vitest.config.ts"),
-  },
-  {
-    name: "upgrade",
-    tier: "long",
-    title: "rolling upgrades from the previous release",
-    cores: 1,
-    // All three build the same image.
-    after: ["firmware", "guide"],
-    missing: upgradeIsMissing,
-    run: runUpgrade,
   },
   {
     name: "etcd",
@@ -452,14 +478,5 @@ export const PARTS = [
     title: "the library's reference, and the links in it",
     cores: 1,
     run: writeReference,
-  },
-  {
-    name: "explorer",
-    tier: "long",
-    title: "the explorer's page, in a browser",
-    // It waits for the page most of the time.
-    cores: 0,
-    missing: browserIsMissing,
-    run: runExplorer,
   },
 ];

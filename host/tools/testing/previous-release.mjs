@@ -1,4 +1,4 @@
-/** Builds earlier releases from this repository's history, for the tests of rolling upgrades. */
+/** Builds earlier releases from this repository's history, for the tests of rolling upgrades, and compares the checkout with them. */
 
 import { existsSync, mkdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -27,13 +27,29 @@ export async function missing() {
   return status === 0 || OTHER !== undefined ? undefined : "git fetch --unshallow";
 }
 
+/**
+ * @param {readonly string[]} paths
+ * @returns {Promise<string | undefined>} The previous release's name, if git shows that these paths are the same as there.
+ */
+export async function unchangedSince(paths) {
+  const { commit = "", name } = RELEASES[0] ?? {};
+  const isSilent = (/** @type {string[]} */ ...args) =>
+    run("git", [...args, "--", ...paths], { capture: true }).then(
+      ({ output, status }) => status === 0 && output === "",
+      () => false,
+    );
+  const isSame = (await isSilent("diff", "--name-only", commit)) && (await isSilent("status", "--porcelain"));
+  return isSame ? name : undefined;
+}
+
 export async function buildEarlierReleases(/** @type {string} */ tier) {
   for (const { commit, directory, name } of earlierReleases(tier)) {
     if (commit === undefined || existsSync(join(directory, BOARD))) continue;
     progress(`building release ${name}`);
     const archive = `${directory}.tar`;
     mkdirSync(directory, { recursive: true });
-    await step(ROOT, "git", "archive", "--output", archive, commit, ".", ":!biome.json");
+    // Its tests would take half of the compiler's time.
+    await step(ROOT, "git", "archive", "--output", archive, commit, ".", ":!biome.json", ":!tests");
     await step(directory, "tar", "-xf", archive);
     unlinkSync(archive);
     await step(directory, process.execPath, "host/tools/run.mjs", "build");
@@ -47,6 +63,7 @@ export async function buildEarlierReleases(/** @type {string} */ tier) {
  * @param {string[]} args
  */
 async function step(cwd, program, ...args) {
-  const { status, output } = await run(program, args, { capture: true, cwd });
+  // Without the optimizer, the firmware compiles in a third of the time.
+  const { status, output } = await run(program, args, { capture: true, cwd, env: { CMAKE_BUILD_TYPE: "None" } });
   if (status !== 0) throw new Error(`${program} ${args.join(" ")} failed in ${cwd}:\n${output}`);
 }
