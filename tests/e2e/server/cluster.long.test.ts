@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../sim/checkers/linearizability/linearizability.js";
-import { INCLUDES_LONG_TIER } from "../../support/extent.js";
+import { byExtent } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { eventually } from "../../support/processes/harness.js";
 import { readAll, Workload } from "../../support/processes/workload.js";
 
 const CLIENTS = 16;
-const KEYS_PER_CLIENT = INCLUDES_LONG_TIER ? 625 : 125;
+const KEYS_PER_CLIENT = byExtent({ quick: 125, all: 625 });
 const KEYS = CLIENTS * KEYS_PER_CLIENT;
 const KILLS = 3;
 /** A bound on hanging, in ms. */

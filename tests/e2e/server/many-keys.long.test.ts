@@ -2,14 +2,15 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { byExtent } from "../../support/extent.js";
 import { ServeCluster } from "../../support/processes/cluster.js";
 
 const KEYS = 20_000;
 /** As many as a request may have. */
 const PUTS = 120;
 const CLIENTS = 6;
-const REQUESTS = 120;
-const KILLS = 4;
+const REQUESTS = byExtent({ quick: 40, all: 120 });
+const KILLS = byExtent({ quick: 2, all: 4 });
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 180_000;
 

@@ -12,7 +12,7 @@ import type { LogRepair } from "../../../host/traits/repair.js";
 import { DamageError, READ_LATER, type Storage } from "../../../host/traits/storage.js";
 import { concat, Reports } from "../../../sim/conformance/log-model.js";
 import { Clock } from "../../support/clocks.js";
-import { longTest } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
 import { flipBit } from "./group-hosts.js";
 
@@ -213,8 +213,9 @@ describe("at a start", () => {
   longTest("a flipped bit costs at most one entry, and no vote", async () => {
     const { disk, wal } = await written();
     await wal.close();
+    const step = byExtent({ quick: 53, all: 13 });
     let hits = 0;
-    for (let at = 0; at < (disk.contents().get(SEGMENT)?.length ?? 0); at += 13) {
+    for (let at = 0; at < (disk.contents().get(SEGMENT)?.length ?? 0); at += step) {
       const opened = await openWal(
         changed(disk, (_, segment) => segment.writeUInt8(segment.readUInt8(at) ^ (1 << (at % 8)), at)),
       );
@@ -230,7 +231,7 @@ describe("at a start", () => {
       expect(lost.flat().length).toBeLessThanOrEqual(1);
       hits += lost.flat().length;
     }
-    expect(hits).toBeGreaterThan(30);
+    expect(hits).toBeGreaterThan(400 / step);
   });
 
   test.each([0, 0xa5])("a sector filled with %i costs no vote, and no entry outside it", async (filler) => {
@@ -723,7 +724,7 @@ describe("a log of format 1", () => {
   longTest("with a flipped bit loses the entries of one record, and no vote or end of a log", async () => {
     const { length } = segment();
     // The last record is a mark.
-    for (let at = 64; at < length - 32; at += 7) {
+    for (let at = 64; at < length - 32; at += byExtent({ quick: 23, all: 7 })) {
       const bytes = Buffer.from(segment());
       bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
       const wal = await openWal(FaultyDisk.of(new Map([[SEGMENT, Uint8Array.from(bytes)]]), SECTOR));

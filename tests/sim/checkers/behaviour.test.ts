@@ -21,7 +21,7 @@ import {
 } from "../../../sim/checkers/behaviour.js";
 import type { CoreUnderTest, NodeUnderTest } from "../../../sim/engines/core-under-test.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
-import { INCLUDES_LONG_TIER, exhaustiveTest } from "../../support/extent.js";
+import { exhaustiveTest, INCLUDES_LONG_TIER } from "../../support/extent.js";
 import { findInMix } from "../campaign/mix-runs.js";
 import { FalsifiedCore, type Falsify, kindAt } from "../core-world/falsified-core.js";
 import { compileNamed } from "../model-check/check-mutants.js";

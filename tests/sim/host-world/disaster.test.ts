@@ -28,10 +28,13 @@ async function missedOf(awaited: readonly string[], settings: Partial<HostSettin
 }
 
 describe("after a disaster", () => {
-  longTest.each(byExtent({ quick: [2, 3], all: [2, 3, 4, 5] }))("of %i nodes another cluster goes on, and keeps every rule", async (nodes) => {
-    const awaited = ["clusters recovered", "recoveries interrupted", "messages of another cluster"];
-    expect(await missedOf(awaited, { nodes })).toEqual([]);
-  });
+  longTest.each(byExtent({ quick: [2, 3], all: [2, 3, 4, 5] }))(
+    "of %i nodes another cluster goes on, and keeps every rule",
+    async (nodes) => {
+      const awaited = ["clusters recovered", "recoveries interrupted", "messages of another cluster"];
+      expect(await missedOf(awaited, { nodes })).toEqual([]);
+    },
+  );
 
   longTest("some of what was acknowledged may be gone, and some of what was not may have come to stay", async () => {
     const awaited = ["recoveries that lost writes", "recoveries that committed more", "recoveries of several members"];

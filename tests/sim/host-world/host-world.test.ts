@@ -16,8 +16,8 @@ import { NodeWorld } from "../../../sim/host-world/nodes/node-world.js";
 import { createWorld } from "../../../sim/host-world/run.js";
 import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js";
 import { hostSettings } from "../../../sim/host-world/settings.js";
-import { withFiles, withMachine } from "./sabotage.js";
 import { byExtent } from "../../support/extent.js";
+import { withFiles, withMachine } from "./sabotage.js";
 
 const STEPS = 3000;
 /** Seeds that are tried for what not every run comes upon. */
@@ -54,11 +54,14 @@ describe("a run", () => {
     expect(Object.values(result.faults).every((count) => count === 0)).toBe(true);
   });
 
-  it.each(byExtent({ quick: [3], all: [3, 4] }))("with all faults keeps every rule, and recovers: seed %i", async (seed) => {
-    const result = await run({ seed, nodes: 1 + (seed % 5), steps: 10_000 });
-    expect([result.rule, result.detail]).toEqual([null, null]);
-    expect(result.recovery).not.toBeNull();
-  });
+  it.each(byExtent({ quick: [3], all: [3, 4] }))(
+    "with all faults keeps every rule, and recovers: seed %i",
+    async (seed) => {
+      const result = await run({ seed, nodes: 1 + (seed % 5), steps: 10_000 });
+      expect([result.rule, result.detail]).toEqual([null, null]);
+      expect(result.recovery).not.toBeNull();
+    },
+  );
 });
 
 /** What each fault of a disk needs, to be met in a short run. */

@@ -22,9 +22,12 @@ async function run(seed: number): Promise<number> {
   return vacated;
 }
 
-test.each(byExtent({ quick: [1], all: [1, 11, 21, 31] }))("reads and snapshots are right, from seed %i on", async (first) => {
-  let vacated = 0;
-  // In a few runs, no follower needs a snapshot.
-  for (let seed = first; seed < first + 10 && vacated === 0; seed++) vacated = await run(seed);
-  expect(vacated).toBeGreaterThan(0);
-});
+test.each(byExtent({ quick: [1], all: [1, 11, 21, 31] }))(
+  "reads and snapshots are right, from seed %i on",
+  async (first) => {
+    let vacated = 0;
+    // In a few runs, no follower needs a snapshot.
+    for (let seed = first; seed < first + 10 && vacated === 0; seed++) vacated = await run(seed);
+    expect(vacated).toBeGreaterThan(0);
+  },
+);

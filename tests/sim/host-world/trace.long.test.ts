@@ -24,9 +24,9 @@ import { Rng } from "../../../sim/host-world/kernel/rng.js";
 import { Script } from "../../../sim/host-world/kernel/script.js";
 import type { HostSettings, Sabotage } from "../../../sim/host-world/settings.js";
 import { parseTrace, TraceError } from "../../../sim/trace/index.js";
+import { byExtent } from "../../support/extent.js";
 import { temporaryDirectory } from "../../support/processes/harness.js";
 import { withFiles, withoutSync } from "./sabotage.js";
-import { byExtent } from "../../support/extent.js";
 
 const core = undefined;
 
@@ -39,18 +39,21 @@ async function failing(settings: Partial<HostSettings>): Promise<HostTrace> {
 }
 
 describe("a trace", () => {
-  it.each(byExtent({ quick: [2], all: [2, 3] }))("of all faults is the run that it was recorded from: seed %i", async (seed) => {
-    const settings = { seed, steps: 2500, chaos: 60 };
-    const { digest, faults, rule } = await runHostWorld(settings);
-    const { result, trace } = await recordHostRun(settings);
-    expect([result.digest, result.rule]).toEqual([digest, rule]);
-    expect(trace.injections.length).toBeGreaterThan(30);
-    const read = parseHostTrace(formatHostTrace(trace), "a trace");
-    expect(read).toEqual(trace);
-    const again = await replayHostTrace(read);
-    expect(again.result).toMatchObject({ digest, faults, rule });
-    expect(again.trace).toEqual(trace);
-  });
+  it.each(byExtent({ quick: [2], all: [2, 3] }))(
+    "of all faults is the run that it was recorded from: seed %i",
+    async (seed) => {
+      const settings = { seed, steps: 2500, chaos: 60 };
+      const { digest, faults, rule } = await runHostWorld(settings);
+      const { result, trace } = await recordHostRun(settings);
+      expect([result.digest, result.rule]).toEqual([digest, rule]);
+      expect(trace.injections.length).toBeGreaterThan(30);
+      const read = parseHostTrace(formatHostTrace(trace), "a trace");
+      expect(read).toEqual(trace);
+      const again = await replayHostTrace(read);
+      expect(again.result).toMatchObject({ digest, faults, rule });
+      expect(again.trace).toEqual(trace);
+    },
+  );
 
   it("injects what it has and nothing else", async () => {
     const { trace } = await recordHostRun({ seed: 5, steps: 2000, chaos: 60 });

@@ -10,7 +10,7 @@ import { type CheckOptions, DEFAULT_OPTIONS } from "../../../sim/model-check/opt
 import { SearchWorker } from "../../../sim/model-check/search.js";
 import { reserveTables } from "../../../sim/model-check/tables/tables.js";
 import { WorldTable } from "../../../sim/model-check/tables/world-table.js";
-import { INCLUDES_LONG_TIER } from "../../support/extent.js";
+import { INCLUDES_ALL_TIER } from "../../support/extent.js";
 
 /** A bound on hanging, in ms. */
 const TIMEOUT = 240_000;
@@ -48,7 +48,7 @@ const LARGER: readonly Partial<CheckOptions>[] = [
 ];
 
 describe("nothing is lost by what is left out", () => {
-  it.each(INCLUDES_LONG_TIER ? [...SMALL, ...LARGER] : SMALL)(
+  it.each(INCLUDES_ALL_TIER ? [...SMALL, ...LARGER] : SMALL)(
     "%j",
     (options) => {
       const all = checkedIn(options, false);

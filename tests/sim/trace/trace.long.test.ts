@@ -6,7 +6,7 @@ import { runSimulation } from "../../../sim/core-world/run.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
 import { formatTrace, parseTrace, recordRun, replayTrace, shrinkTrace, TraceError } from "../../../sim/trace/index.js";
 import { rerecord } from "../../../sim/trace/record.js";
-import { byExtent, INCLUDES_LONG_TIER } from "../../support/extent.js";
+import { byExtent, INCLUDES_ALL_TIER } from "../../support/extent.js";
 import { FalsifiedCore, type Falsify, withoutBarrier } from "../core-world/falsified-core.js";
 
 /** Longest trace that a person reads with pleasure. */
@@ -104,7 +104,8 @@ function shrinkReadable(core: FalsifiedCore, rule: string) {
 }
 
 describe("shrinking", () => {
-  it.each(FALSIFIED.filter(([name]) => INCLUDES_LONG_TIER || !name.includes("truncation")))(
+  // For the truncation, the search for a short run takes over a minute.
+  it.each(FALSIFIED.filter(([name]) => INCLUDES_ALL_TIER || !name.includes("truncation")))(
     "%s leaves what a person can read",
     (_, rule, falsify) => {
       const core = new FalsifiedCore(falsify);

@@ -26,10 +26,11 @@ import {
 import { isRpc } from "../../../../host/transport/udp/rpc-format.js";
 import { Random } from "../../../../sim/base/random.js";
 import { VirtualClock } from "../../../support/clocks.js";
+import { byExtent } from "../../../support/extent.js";
 import { InProcessCluster } from "../../../support/in-process-cluster.js";
 import { QUICK, Recorder, text } from "../../../support/memory-cluster.js";
 
-const SEEDS = Number(process.env["METALRAFT_SEEDS"] ?? 8);
+const SEEDS = Number(process.env["METALRAFT_SEEDS"] ?? byExtent({ quick: 2, all: 8 }));
 const CLUSTER = 7n;
 /** In ms. */
 const STEP = 2;

@@ -2,11 +2,12 @@
 
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
+import { byExtent } from "../../../support/extent.js";
 import { useExplorer } from "./browser.js";
 
 const explorer = useExplorer();
-const ACTIONS = 100_000;
-const MOVES = 120;
+const ACTIONS = byExtent({ quick: 10_000, all: 100_000 });
+const MOVES = byExtent({ quick: 20, all: 120 });
 
 /** Frames a second that the page draws while something is done. */
 async function framesDuring(page: Page, act: () => Promise<void>): Promise<number> {
@@ -23,7 +24,7 @@ async function framesDuring(page: Page, act: () => Promise<void>): Promise<numbe
   return Math.round(((times.length - 1) * 1000) / Math.max(1, (times.at(-1) ?? 0) - (times[0] ?? 0)));
 }
 
-test("a run of 100,000 actions is dragged from its end to its beginning", { timeout: 180_000 }, async () => {
+test("a long run is dragged from its end to its beginning", { timeout: 180_000 }, async () => {
   const page = await explorer().open(`#seed=1&nodes=5&steps=${ACTIONS}`);
   const slider = page.getByRole("slider", { name: "Moment of the run" });
   await slider.waitFor({ timeout: 170_000 });
