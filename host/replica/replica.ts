@@ -48,7 +48,7 @@ import { type AppliedCommand, Interpreter, StateNeededError } from "./state/inte
 import { QueuedMachine } from "./state/queued-machine.js";
 import { SkipRules } from "./state/skip-rules.js";
 import { Skips } from "./state/skips.js";
-import { StallMonitor } from "./state/stall-monitor.js";
+import { type StallListener, StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { noteBundle } from "./upgrades/bundle-guard.js";
 
@@ -130,15 +130,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const { fail, signal } = this.#shutdown;
     const notice: ProgramContext["notice"] = (each) => this.#events.notice(each);
 
-    const stalls = new StallMonitor(
-      runtime,
-      {
-        advise: (handler) => this.#guards.stuck.advise(handler),
-        stalled: (handler) => this.#guards.stuck.stalled(handler),
-        finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
-      },
-      parts,
-    );
+    const stalls = this.#createStallMonitor();
     const interpreter = this.#createInterpreter(machine, loaded, stalls);
     const queue = this.#createQueue(interpreter, store, slicer);
     const joins = parts.join !== undefined;
@@ -316,6 +308,15 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#parts.outcomes?.start();
     for (const part of [this.#forwarding, this.#membership, this.#leadership, this.operations.admin, this.#guards])
       part.open();
+  }
+
+  #createStallMonitor(): StallMonitor {
+    const listener: StallListener = {
+      advise: (handler) => this.#guards.stuck.advise(handler),
+      stalled: (handler) => this.#guards.stuck.stalled(handler),
+      finished: (handler, ms) => this.#guards.stuck.finished(handler, ms),
+    };
+    return new StallMonitor(this.#parts.runtime, listener, this.#parts);
   }
 
   #createInterpreter(machine: Machine, loaded: Loaded, stalls: StallMonitor): Interpreter {
