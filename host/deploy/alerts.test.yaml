@@ -174,3 +174,63 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m, reason: no leader }
             exp_annotations: { summary: "m refuses 1 requests a second: no leader." }
+  - name: a deployment with a short stall and a quick correction is left alone
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_ready{job="m", instance="a"}', values: "1x2 0x3 1x70" }
+      - { series: 'metalraft_standing{job="m", instance="a", standing="stalled"}', values: "0x5 1 0x70" }
+      - { series: 'metalraft_standing{job="m", instance="a", standing="sound"}', values: "1x5 0 1x70" }
+      - { series: 'metalraft_members_differ{job="m", instance="a"}', values: "0x70" }
+      - { series: 'metalraft_release_active{job="m", instance="a"}', values: "0x20 1x50" }
+      - { series: 'metalraft_handler_skipped{job="m", instance="a", kind="command", name="pay"}', values: "1x40 0x30" }
+    alert_rule_test:
+      - { eval_time: 6m, alertname: MetalraftMemberNotReady, exp_alerts: [] }
+      - { eval_time: 6m, alertname: MetalraftHandlerStalled, exp_alerts: [] }
+      - { eval_time: 6m, alertname: MetalraftMembersDiffer, exp_alerts: [] }
+      - { eval_time: 20m, alertname: MetalraftReleaseNotActive, exp_alerts: [] }
+      - { eval_time: 40m, alertname: MetalraftHandlerSkipped, exp_alerts: [] }
+      - { eval_time: 65m, alertname: MetalraftHandlerSkipped, exp_alerts: [] }
+  - name: a handler stalls on one replica, and members differ
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_ready{job="m", instance="a"}', values: "1x10" }
+      - { series: 'metalraft_ready{job="m", instance="b"}', values: "0x10" }
+      - { series: 'metalraft_standing{job="m", instance="b", standing="stalled"}', values: "1x10" }
+      - { series: 'metalraft_members_differ{job="m", instance="a"}', values: "1x10" }
+      - { series: 'metalraft_members_differ{job="m", instance="b"}', values: "0x10" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: MetalraftMemberNotReady
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, instance: b }
+            exp_annotations: { summary: "The member at b is not ready. Its /readyz says why." }
+      - eval_time: 2m
+        alertname: MetalraftHandlerStalled
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m, instance: b, standing: stalled }
+            exp_annotations: { summary: "A handler does not finish on b. See the notice handler-stalled." }
+      - eval_time: 1m
+        alertname: MetalraftMembersDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m }
+            exp_annotations:
+              summary: The members of m have computed different results. See the notices programs-differ and corrupt.
+  - name: a correction reaches only one replica, so a handler stays turned off
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_release_active{job="m", instance="a"}', values: "0x70" }
+      - { series: 'metalraft_release_active{job="m", instance="b"}', values: "1x70" }
+      - { series: 'metalraft_handler_skipped{job="m", instance="a", kind="command", name="pay"}', values: "1x70" }
+      - { series: 'metalraft_handler_skipped{job="m", instance="b", kind="command", name="pay"}', values: "1x70" }
+      - { series: 'metalraft_handler_skipped{job="m", instance="b", kind="query", name="search"}', values: "0x70" }
+    alert_rule_test:
+      - eval_time: 31m
+        alertname: MetalraftReleaseNotActive
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m }
+            exp_annotations: { summary: "A release of m is deployed, but not active. metalraft status says why." }
+      - eval_time: 61m
+        alertname: MetalraftHandlerSkipped
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, kind: command, name: pay }
+            exp_annotations: { summary: "METALRAFT_SKIP still turns off the command handler pay of m." }

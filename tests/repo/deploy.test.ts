@@ -18,7 +18,7 @@ function isKnown(metric: string, source: string): boolean {
 }
 
 test("alerts and panels ask for metrics that a node has", () => {
-  const source = read("host/server/observe/metrics.ts");
+  const source = read("host/server/observe/metrics.ts") + read("host/server/replica/metrics.ts");
   const asked = new Set(`${ALERTS}${DASHBOARD}`.match(/metalraft_[a-z_]+/g));
   expect(asked.size).toBeGreaterThan(15);
   expect([...asked].filter((metric) => !isKnown(metric, source))).toEqual([]);
@@ -26,7 +26,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
-  expect(names).toHaveLength(15);
+  expect(names).toHaveLength(20);
   const manual = read("docs/reference/monitoring.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);

@@ -63,6 +63,37 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The states of the members of {{ $labels.job }} differ. See the event corrupt.
+      # Only replicas have the metrics of the next five alerts.
+      - alert: MetalraftMembersDiffer
+        expr: max by (namespace, job) (metalraft_members_differ) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: The members of {{ $labels.job }} have computed different results. See the notices programs-differ and corrupt.
+      - alert: MetalraftMemberNotReady
+        expr: metalraft_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The member at {{ $labels.instance }} is not ready. Its /readyz says why.
+      - alert: MetalraftHandlerStalled
+        expr: metalraft_standing{standing="stalled"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A handler does not finish on {{ $labels.instance }}. See the notice handler-stalled.
+      # A rolling restart takes a while, and the first members wait for the last.
+      - alert: MetalraftReleaseNotActive
+        expr: min by (namespace, job) (metalraft_release_active) == 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: A release of {{ $labels.job }} is deployed, but not active. metalraft status says why.
+      - alert: MetalraftHandlerSkipped
+        expr: max by (namespace, job, kind, name) (metalraft_handler_skipped) == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: METALRAFT_SKIP still turns off the {{ $labels.kind }} handler {{ $labels.name }} of {{ $labels.job }}.
       - alert: MetalraftSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(metalraft_wal_sync_duration_seconds_bucket[5m])))
