@@ -86,8 +86,10 @@ export interface SnapshotThresholds {
 
 /** Adapts the comparison of states to a kind of machine. */
 export interface ComparisonPolicy {
-  /** Whether a state of this size is compared only after a snapshot, and when a member starts. */
+  /** Whether a state of this size is compared after each snapshot and when a member starts, instead of periodically. */
   followsSnapshots(bytes: number): boolean;
+  /** After this many ms without a snapshot, such a state is compared anyway. Default: never. */
+  maxInterval?(bytes: number): number;
   /** The likely cause of a difference, with a hint. */
   explain(): string;
   /** If a majority of these members agrees, their state is the right one, whatever the others have. */

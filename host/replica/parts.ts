@@ -73,8 +73,9 @@ export interface ReplicaSettings {
   /** When snapshots are taken. */
   readonly snapshot?: SnapshotThresholds | undefined;
   /**
-   * When the members compare their states, besides at a member's start. Default: "snapshot" for a state in memory of more than 1 MiB, because
-   * commands wait meanwhile, and otherwise "periodic". The same on all members.
+   * When the members compare their states, besides at a member's start. The default is "periodic", except for a state in memory of more than
+   * 1 MiB, for which commands wait meanwhile. That is compared after each snapshot, and otherwise every 30 s up to 10 MB, and less often
+   * beyond: every 50 minutes at 100 MB. The same on all members.
    */
   readonly compare?: (typeof COMPARE_MODES)[number] | undefined;
   /**

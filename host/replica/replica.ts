@@ -40,7 +40,7 @@ import { restoreIfNew } from "./operations/restore.js";
 import { DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { Shutdown } from "./shutdown.js";
 import { LoneStart } from "./start/lone-start.js";
-import { followsSnapshots, nodeOptionsOf } from "./start/node-options.js";
+import { comparisonPace, nodeOptionsOf } from "./start/node-options.js";
 import { StartPhases } from "./start/phases.js";
 import { StartSteps } from "./start/start-steps.js";
 import type { BundleCode } from "./state/bundles.js";
@@ -416,7 +416,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onConfiguration: () => this.#events.emit("members", this.members),
       comparedState: queue.isComparable && compare !== "never" ? () => queue.comparedState() : undefined,
       comparison: {
-        followsSnapshots: (bytes) => followsSnapshots(store, bytes, compare),
+        ...comparisonPace(store, compare),
         explain: () => this.#guards.edits.explain(),
         trusted: () => this.#guards.resync.trusted ?? this.#guards.previous.deployedMembers(),
         method: () => this.#context.interpreter.versions.comparisonMethod,

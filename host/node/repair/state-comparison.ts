@@ -189,9 +189,10 @@ export class StateComparison {
     const { context, policy } = this.#options;
     const elapsed = context.now() - this.#lastRound;
     if (this.#isRoundWanted) return elapsed >= this.#pace() / HASTE;
-    if (this.result === NO_CORRUPTION && policy?.followsSnapshots(this.#size()) === true)
-      return context.core.snapshotIndex > this.#lastIndex;
-    return elapsed >= Math.max(INTERVAL_MS, this.#pace());
+    const interval = Math.max(INTERVAL_MS, this.#pace());
+    if (this.result !== NO_CORRUPTION || policy?.followsSnapshots(this.#size()) !== true) return elapsed >= interval;
+    const maxInterval = policy.maxInterval?.(this.#size()) ?? Number.POSITIVE_INFINITY;
+    return context.core.snapshotIndex > this.#lastIndex || elapsed >= Math.max(interval, maxInterval);
   }
 
   /** Asks the leader for the result, after the start and when a round is overdue. */

@@ -2,13 +2,20 @@
 
 import type { Machine, StateStore } from "../../machine/machine.js";
 import { bootstrapMembers } from "../../member/lifecycle.js";
+import type { ComparisonPolicy } from "../../node/options.js";
 import type { RaftNodeOptions } from "../../node/raft-node.js";
 import type { NodeId } from "../../traits/transport.js";
 import { appliedFromLog } from "../cluster/store-position.js";
 import { addressBytesFor, clusterOf, type ReplicaParts, type ReplicaSettings } from "../parts.js";
 
-/** A larger state in memory is by default compared only after a snapshot. */
+/** A larger state in memory is by default compared after each snapshot, and otherwise at an interval that depends on its size. */
 const MAX_PERIODIC_BYTES = 1 << 20;
+/**
+ * The interval for a state of this size. Commands wait while a state in memory is hashed, so the interval grows with the square of the size:
+ * the longer one wait is, the smaller is the share of commands that meet one.
+ */
+const REFERENCE_BYTES = 10_000_000;
+const REFERENCE_INTERVAL_MS = 30_000;
 
 /** @param initial the members that the directory names as the initial ones */
 export function nodeOptionsOf(
@@ -33,9 +40,16 @@ export function nodeOptionsOf(
   };
 }
 
-/** See `ComparisonPolicy.followsSnapshots`. */
-export function followsSnapshots(store: StateStore, bytes: number, compare: ReplicaSettings["compare"]): boolean {
-  const { durability, hashedBytes = 0 } = store;
-  if (compare !== undefined) return compare === "snapshot";
-  return durability === undefined && Math.max(bytes, hashedBytes) > MAX_PERIODIC_BYTES;
+/** When the members compare their states. */
+export function comparisonPace(
+  store: StateStore,
+  compare: ReplicaSettings["compare"],
+): Pick<ComparisonPolicy, "followsSnapshots" | "maxInterval"> {
+  if (compare !== undefined) return { followsSnapshots: () => compare === "snapshot" };
+  // The newest snapshot may be much smaller than the state.
+  const sizeOf = (bytes: number) => Math.max(bytes, store.hashedBytes ?? 0);
+  return {
+    followsSnapshots: (bytes) => store.durability === undefined && sizeOf(bytes) > MAX_PERIODIC_BYTES,
+    maxInterval: (bytes) => REFERENCE_INTERVAL_MS * (sizeOf(bytes) / REFERENCE_BYTES) ** 2,
+  };
 }

@@ -55,7 +55,8 @@ it("clocks that were ahead at different times are no majority", async () => {
 
 it.each([
   { compare: undefined, bytes: 1, found: [true, true] },
-  { compare: undefined, bytes: 2 << 20, found: [false, true] },
+  { compare: undefined, bytes: 2 << 20, found: [true, true] },
+  { compare: "snapshot", bytes: 2 << 20, found: [false, true] },
   { compare: "periodic", bytes: 2 << 20, found: [true, true] },
   { compare: "never", bytes: 1, found: [false, false] },
 ] as const)(
@@ -81,6 +82,41 @@ it.each([
     expect([byTime, cluster.member(3).node.isCorrupt]).toEqual(found);
   },
 );
+
+it("a state in memory of 20 MB is compared every two minutes, and after a snapshot", async () => {
+  const machineOf = (id: number) => {
+    const machine = defineMachine({
+      name: "owner",
+      initial: () => ({ owner: 0 }),
+      commands: {
+        claim(state, owner: number) {
+          if (id === 3) state.owner = owner;
+        },
+      },
+    });
+    // The pace depends only on the size that the store reports.
+    const openStore: typeof machine.openStore = async (environment) =>
+      Object.defineProperty(await machine.openStore(environment), "hashedBytes", { get: () => 20e6, set() {} });
+    return { ...machine, openStore };
+  };
+  const cluster = new VirtualCluster(3);
+  const parts = { capacity: { electionTimeout: 2000, heartbeat: 500 } };
+  const [first, ...others] = await cluster.settle(
+    Promise.all([cluster.open(machineOf(1), 1, parts), ...[2, 3].map((id) => cluster.open(machineOf(id), id, parts))]),
+  );
+  const differsAfter = (ms: number) => cluster.sleep(ms).then(() => cluster.member(3).node.isCorrupt);
+  await cluster.sleep(10_000);
+  await cluster.settle(first.commands.claim(3));
+  expect([await differsAfter(100_000), await differsAfter(25_000)]).toEqual([false, true]);
+
+  // While the alarm lasts, the rounds follow each other as for any other state.
+  await cluster.settle(first.commands.claim(0));
+  expect(await differsAfter(35_000)).toBe(false);
+
+  await cluster.settle(first.commands.claim(3));
+  await cluster.settle(Promise.all([first, ...others].map(({ node }) => node.snapshot())));
+  expect(await differsAfter(3000)).toBe(true);
+});
 
 it.each([
   ["in memory", journal],
