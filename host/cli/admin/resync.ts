@@ -7,6 +7,7 @@ import { AdminClient, failureOf, MIN_WRITE_MS, parseBody } from "../../client/ad
 import { describePlatforms } from "../../replica/cluster/platforms.js";
 import { nameMembers } from "../../replica/context.js";
 import { obstacleOf, Retrier } from "../../server/desired-state/reconcile.js";
+import { askLine } from "../flags/ask-line.js";
 import { nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
@@ -15,7 +16,8 @@ const EXAMPLES = `
 Example:
   metalraft resync --from 1 --node 127.0.0.1:8201
 
-Choose the member whose state is right, even if the majority disagrees. Each replaced SQLite database is kept as state.db.replaced.
+Choose the member whose state is right. If the majority disagrees with it, the command warns, and asks on a terminal.
+Each member first saves the state that it loses as before-resync-N.backup in its data directory.
 Once the resync has begun, it continues without this command, and a member that is down takes its copy when it starts.
 Exit status 0: all members are ready, and none is known to differ.`;
 
@@ -24,6 +26,8 @@ const MAX_SILENCE_MS = 5000;
 
 const statusSchema = v.looseObject({
   members: v.array(v.looseObject({ id: v.number() })),
+  /** Whether its state differs from a majority's. */
+  corrupt: v.optional(v.boolean()),
   /** Only replicas have one. */
   program: v.optional(
     v.looseObject({
@@ -36,12 +40,19 @@ const statusSchema = v.looseObject({
 });
 type Program = v.InferOutput<typeof statusSchema>["program"];
 
+interface ResyncFlags extends AdminFlags {
+  readonly from: number;
+  readonly yes?: boolean;
+}
+
 export function resyncCommand(): Command {
-  const command = new Command("resync").requiredOption("--from <id>", "the member whose state is right", nodeId);
+  const command = new Command("resync")
+    .requiredOption("--from <id>", "the member whose state is right", nodeId)
+    .option("--yes", "do not ask, even if that member is the one that differs");
   return addAdminFlags(command).addHelpText("after", EXAMPLES).action(runResync);
 }
 
-async function runResync(flags: AdminFlags & { readonly from: number }): Promise<void> {
+async function runResync(flags: ResyncFlags): Promise<void> {
   const { from } = flags;
   const client = new AdminClient(nodesOf(flags));
   const reply = await client.send({ method: "GET", path: STATUS_PATH }, flags.timeout * 1000);
@@ -50,6 +61,7 @@ async function runResync(flags: AdminFlags & { readonly from: number }): Promise
   if (program === undefined) throw new UsageError("resync is only for replicas: replace this node instead");
   if (program.resync === undefined)
     throw new UsageError("this member runs an earlier release of metalraft: upgrade it");
+  await confirmSource(client, flags);
   const attempts = new Retrier(flags.timeout, { report: tell });
   const { differing, number } = await begin(client, from, attempts);
   if (differing.length > 0) attempts.begins(`copying the state of member ${from} to ${nameMembers(differing)}`);
@@ -67,6 +79,20 @@ async function runResync(flags: AdminFlags & { readonly from: number }): Promise
   else if (down.length === 0) say(`all members now have the state of member ${from}`);
   else say(`no response from ${nameMembers(down)}: the resync ends by itself when all members run`);
   if (down.length > 0) process.exitCode = 1;
+}
+
+/** The notices name the member that is wrong, so its id is easily typed here by mistake. Scripts only get the warning. */
+async function confirmSource(client: AdminClient, { from, json, timeout, yes }: ResyncFlags): Promise<void> {
+  const reply = await client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + from }, timeout * 1000);
+  // The resync itself refuses a source that does not respond.
+  if (reply.kind !== "done" || parseBody(statusSchema, reply.body).corrupt !== true) return;
+  tell(
+    `warning: member ${from} is the one that differs from the majority. The others will take its state, and lose their own. ` +
+      `To mend member ${from} instead, give another member as --from`,
+  );
+  if (yes === true || json === true || !process.stdin.isTTY || !process.stdout.isTTY) return;
+  const answer = await askLine(`Replace the majority's state with that of member ${from}? [y/N] `, "add --yes");
+  if (!/^y(es)?$/i.test(answer.trim())) throw new UsageError("nothing was done");
 }
 
 async function begin(client: AdminClient, from: number, attempts: Retrier) {

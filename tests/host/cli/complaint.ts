@@ -17,7 +17,8 @@ export async function responseOf(args: readonly string[]): Promise<string> {
   return (await writtenBy(args, 0)).stdout;
 }
 
-async function writtenBy(args: readonly string[], expected: number) {
+/** Both outputs of a command that ends with the expected exit status. */
+export async function writtenBy(args: readonly string[], expected: number) {
   const { exitCode } = process;
   process.exitCode = undefined;
   const written = { stderr: "", stdout: "" };

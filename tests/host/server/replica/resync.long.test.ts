@@ -1,31 +1,52 @@
 /** `metalraft resync`, from the command line to the members. */
 
-import { expect, it, onTestFinished } from "vitest";
-import { defineMachine, startReplica } from "../../../../host/index.js";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { askLine } from "../../../../host/cli/flags/ask-line.js";
+import { defineMachine, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { serveReplica } from "../../../../host/server/index.js";
 import { ignorePauses, until } from "../../../support/clocks.js";
-import { runCli } from "../../../support/processes/harness.js";
+import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePorts } from "../../../support/processes/ports.js";
+import { complaintOf, responseOf, writtenBy } from "../../cli/complaint.js";
+
+vi.mock("../../../../host/cli/flags/ask-line.js");
 
 const TOKEN = "a token for administrators";
 
-it("resync needs an administrator, mends the running members, and names the one that is down", async () => {
+/** @param claimOf the owner that the command `claim` stores on a member */
+async function startThree(claimOf: (id: number) => number, optionsOf: (id: number) => ReplicaOptions = () => ({})) {
   ignorePauses();
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
   const start = async (id: number) => {
     const machine = defineMachine({
       name: "owner",
       initial: () => ({ owner: 0 }),
-      commands: { claim: (state) => (state.owner = id) },
+      commands: { claim: (state) => (state.owner = claimOf(id)) },
       queries: { owner: ({ owner }) => owner },
     });
-    const replica = await startReplica(machine, { id, members, onNotice: () => undefined });
+    const replica = await startReplica(machine, { id, members, onNotice: () => undefined, ...optionsOf(id) });
     onTestFinished(() => replica.stop());
     return replica;
   };
   const replicas = await Promise.all([start(1), start(2), start(3)]);
-  const [first, , third] = replicas;
   await until(() => replicas.every(({ isReady }) => isReady));
+  return replicas;
+}
+
+async function onTerminal<Result>(run: () => Promise<Result>): Promise<Result> {
+  const [stdin, stdout] = [process.stdin.isTTY, process.stdout.isTTY];
+  process.stdin.isTTY = true;
+  process.stdout.isTTY = true;
+  return run().finally(() => {
+    process.stdin.isTTY = stdin;
+    process.stdout.isTTY = stdout;
+  });
+}
+
+it("resync needs an administrator, mends the running members, and names the one that is down", async () => {
+  const replicas = await startThree((id) => id);
+  const [first, , third] = replicas;
   await first.commands.claim();
   const served = await serveReplica(first, { listen: "127.0.0.1:0", adminToken: TOKEN });
   onTestFinished(() => served.stop());
@@ -45,4 +66,37 @@ it("resync needs an administrator, mends the running members, and names the one 
   await first.commands.claim();
   expect(await resync("--from", "1")).toMatchObject({ code: 1, stdout: expect.stringContaining("from member 3") });
   expect(await replicas[1].queries.owner()).toBe(1);
+});
+
+it("resync warns of a source that is the one that differs, asks only on a terminal, and can be undone", async () => {
+  const directory = temporaryDirectory();
+  const claimOf = (id: number) => (id === 3 ? 13 : 7);
+  const replicas = await startThree(claimOf, (id) => ({ data: join(directory, `data-${id}`) }));
+  const [first, second, third] = replicas;
+  const served = await serveReplica(first, { listen: "127.0.0.1:0" });
+  onTestFinished(() => served.stop());
+  const resync = (from: number) => ["resync", "--from", `${from}`, "--node", `127.0.0.1:${served.port}`];
+  const metrics = async () => (await fetch(`${served.url}/metrics`)).text();
+  const alarms = async () => (await metrics()).match(/(?<=^metalraft_(corrupt|members_differ) )\d/gm);
+  const compare = async () => {
+    await replicas.find(({ isLeader }) => isLeader)?.node.compareStates();
+    return third.node.isCorrupt;
+  };
+  await first.commands.claim();
+  await expect.poll(alarms).toEqual(["1", "1"]);
+  await expect.poll(compare).toBe(true);
+
+  vi.mocked(askLine).mockResolvedValue("");
+  expect(await onTerminal(() => complaintOf(resync(3)))).toMatch(/member 3 is the one that differs.*nothing was done/s);
+  expect(await second.queries.owner()).toBe(7);
+  expect((await writtenBy(resync(3), 0)).stderr).toContain("warning: member 3 is the one that differs");
+  expect(await second.queries.owner()).toBe(13);
+  expect(await alarms()).toEqual(["0", "0"]);
+  expect(await onTerminal(() => responseOf(resync(1)))).toBe("all members already have the state of member 1\n");
+  expect(askLine).toHaveBeenCalledOnce();
+
+  await Promise.all(replicas.map((replica) => replica.stop()));
+  const restore = join(directory, "data-1", "before-resync-1.backup");
+  const restored = await startThree(claimOf, (id) => ({ data: join(directory, `restored-${id}`), restore }));
+  expect(await Promise.all(restored.map(({ queries }) => queries.owner()))).toEqual([7, 7, 7]);
 });
