@@ -85,6 +85,25 @@ test("changing-machines.md: a new version, and the simulation of its release", a
   await expect(reader.run(commands, bank.replace("version: 2,", ""), simulation)).rejects.toThrow('invariant "fees"');
 });
 
+test("changing-machines.md: a release that extends an input, and the warning of its simulation", async () => {
+  const reader = new Reader({ valibot: join(ROOT, "node_modules/valibot") });
+  const [, inputs = "", , , call = ""] = snippet("changing-machines", "Release 1").split("\n");
+  const bankWith = (schemas: string) => `import * as v from "valibot";
+    import { defineMachine } from "metalraft";
+    const commands = { transfer: (state, { note }) => (state.note = note ?? "none") };
+    export const bank = defineMachine({ name: "bank", initial: () => ({ note: "" }), commands, ${schemas} });`;
+  reader.write("machine.mjs", bankWith(inputs.replace(/, note: .*\)\)/, "")));
+  await reader.type("npx metalraft bundle machine.mjs --out deployed/machine");
+  const simulation = snippet("changing-machines", "upgradeFrom").replace("{ upgradeFrom", "{ runs: 1, upgradeFrom");
+  const program = `import { simulate } from "metalraft/sim";
+    const result = ${simulation}
+    const replica = await startReplica(bank);
+    const note = ${call}
+    console.log(note, JSON.stringify(result.warnings));
+    await replica.stop();`;
+  expect(await reader.run(START, bankWith(inputs), program)).toMatch(/^rent .*drops input\.note/m);
+});
+
 test("previous.md: edited code goes on from the state after a signal", async () => {
   const program = (step: number, signal: string) => `
     import { defineMachine, startReplica } from "metalraft";
