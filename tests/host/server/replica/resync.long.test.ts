@@ -1,16 +1,14 @@
 /** `metalraft resync`, from the command line to the members. */
 
 import { join } from "node:path";
+import { PassThrough } from "node:stream";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { askLine } from "../../../../host/cli/flags/ask-line.js";
 import { defineMachine, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { serveReplica } from "../../../../host/server/index.js";
 import { ignorePauses, until } from "../../../support/clocks.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePorts } from "../../../support/processes/ports.js";
 import { complaintOf, responseOf, writtenBy } from "../../cli/complaint.js";
-
-vi.mock("../../../../host/cli/flags/ask-line.js");
 
 const TOKEN = "a token for administrators";
 
@@ -34,13 +32,15 @@ async function startThree(claimOf: (id: number) => number, optionsOf: (id: numbe
   return replicas;
 }
 
-async function onTerminal<Result>(run: () => Promise<Result>): Promise<Result> {
-  const [stdin, stdout] = [process.stdin.isTTY, process.stdout.isTTY];
-  process.stdin.isTTY = true;
+/** Runs a command as if on a terminal, whose user presses only Enter. */
+async function onTerminal(run: () => Promise<string>): Promise<string> {
+  const keyboard = Object.assign(new PassThrough().end("\n"), { isTTY: true });
+  const stdin = vi.spyOn(process, "stdin", "get").mockReturnValue(keyboard as never);
+  const { isTTY } = process.stdout;
   process.stdout.isTTY = true;
   return run().finally(() => {
-    process.stdin.isTTY = stdin;
-    process.stdout.isTTY = stdout;
+    stdin.mockRestore();
+    process.stdout.isTTY = isTTY;
   });
 }
 
@@ -86,14 +86,12 @@ it("resync warns of a source that is the one that differs, asks only on a termin
   await expect.poll(alarms).toEqual(["1", "1"]);
   await expect.poll(compare).toBe(true);
 
-  vi.mocked(askLine).mockResolvedValue("");
-  expect(await onTerminal(() => complaintOf(resync(3)))).toMatch(/member 3 is the one that differs.*nothing was done/s);
+  expect(await onTerminal(() => complaintOf(resync(3)))).toMatch(/the one that differs.*\[y\/N\].*nothing was done/s);
   expect(await second.queries.owner()).toBe(7);
   expect((await writtenBy(resync(3), 0)).stderr).toContain("warning: member 3 is the one that differs");
   expect(await second.queries.owner()).toBe(13);
   expect(await alarms()).toEqual(["0", "0"]);
   expect(await onTerminal(() => responseOf(resync(1)))).toBe("all members already have the state of member 1\n");
-  expect(askLine).toHaveBeenCalledOnce();
 
   await Promise.all(replicas.map((replica) => replica.stop()));
   const restore = join(directory, "data-1", "before-resync-1.backup");
