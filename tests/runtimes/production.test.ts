@@ -6,15 +6,12 @@ import { connect } from "node:http2";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { block, settingsOf } from "../e2e/guide/hosts.js";
 import { Reader } from "../e2e/guide/reader.js";
-import { snippet } from "../e2e/guide/snippets.js";
 import { serve } from "../host/server/replica/served.js";
 import { compiled } from "../support/processes/example.js";
 import { startService } from "./service.js";
 
-const block = (phrase: string) => snippet("operating-replicas", phrase);
-const settingsOf = (ini: string): Record<string, string> =>
-  Object.fromEntries([...ini.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
 const UNIT = block("[Service]").replace("/usr/bin/node", process.execPath);
 const PAYMENT = JSON.stringify({ from: "treasury", to: "ada", amount: 1 });
 
