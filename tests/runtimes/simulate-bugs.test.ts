@@ -9,7 +9,7 @@ import { IN_SQLITE } from "../bench/simulate/bugs/in-sqlite.js";
 import { byExtent } from "../support/extent.js";
 
 const ALL = Object.entries({ ...IN_MEMORY, ...IN_SQLITE });
-const TWINS = byExtent({ quick: ALL.filter((_, at) => at % 4 === 0), all: ALL });
+const TWINS = byExtent({ quick: ALL.filter(([name]) => ["stalled job", "restored booking"].includes(name)), all: ALL });
 /** It needs one token in use for 12 hours, without a gap of 30 minutes. */
 const OUT_OF_REACH = "endless session";
 

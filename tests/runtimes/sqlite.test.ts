@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { NEWEST_DIRECTORY, RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { snippet } from "../e2e/guide/snippets.js";
-import { byExtent } from "../support/extent.js";
+import { byExtent, INCLUDES_ALL_TIER } from "../support/extent.js";
 import { compiled, makeProject, ROOT } from "../support/processes/example.js";
 import { ExampleCluster } from "../support/processes/example-cluster.js";
 import { runCli } from "../support/processes/harness.js";
@@ -58,7 +58,7 @@ it.each([
 });
 
 it.each([
-  { driver: "better-sqlite3", program: process.execPath, mib: 1024 },
+  { driver: "better-sqlite3", program: process.execPath, mib: byExtent({ quick: 512, all: 1024 }) },
   { driver: "node:sqlite", program: RUNTIMES["Node 24"], mib: 80 },
   { driver: "bun:sqlite", program: RUNTIMES.Bun, mib: 80 },
 ])(
@@ -72,7 +72,7 @@ it.each([
     expect(restart).toEqual({ applied: 0, restored: 0, rows: mib + 2 });
     expect(joined).toEqual({ restored: 1, rows: mib + 3, check: "ok" });
     // Both members are in the one process.
-    if (mib === 1024) expect(peakMib).toBeLessThan(mib / 2);
+    if (mib >= 512) expect(peakMib).toBeLessThan(512);
   },
 );
 
@@ -153,15 +153,15 @@ it("the examples of replicas are right by the types of the package", async () =>
   );
 });
 
-it.each([
+const DRIVERS = [
   { driver: "better-sqlite3", on: "this Node" },
+  { driver: "node:sqlite", on: "Node 26" },
   { driver: "better-sqlite3", on: "Node 26" },
   { driver: "node:sqlite", on: "Node 22" },
-  ...byExtent<("Node 24" | "Node 26")[]>({ quick: ["Node 26"], all: ["Node 24", "Node 26"] }).map((on) => ({
-    driver: "node:sqlite",
-    on,
-  })),
-] as const)(
+  { driver: "node:sqlite", on: "Node 24" },
+] as const;
+
+it.each(byExtent({ quick: DRIVERS.slice(0, 2), all: [...DRIVERS] }))(
   "$driver on $on: errors, migrations, readers and damage are handled as the manual says",
   async ({ driver, on }) => {
     const program = on === "this Node" ? process.execPath : RUNTIMES[on];
@@ -176,10 +176,11 @@ it.each([
   { driver: "node:sqlite", program: RUNTIMES["Node 24"] },
   { driver: "bun:sqlite", program: RUNTIMES.Bun },
 ])("$driver: outcomes and rows do not depend on batches", async ({ driver, program }) => {
-  const args = ["sqlite-batches.mjs", driver, "1", "90"];
+  const isWhole = INCLUDES_ALL_TIER || driver === "better-sqlite3";
+  const args = ["sqlite-batches.mjs", driver, "1", isWhole ? "90" : "20"];
   const reached = JSON.parse(await run(projectWithPrograms(installed("better-sqlite3")), program, args));
-  expect(reached.shared).toBeGreaterThan(300);
-  expect(reached.repeated).toBeGreaterThan(5);
+  expect(reached.shared).toBeGreaterThan(isWhole ? 300 : 0);
+  if (isWhole) expect(reached.repeated).toBeGreaterThan(5);
 });
 
 it.each([

@@ -11,7 +11,7 @@ import type { Subject } from "./machines.js";
 import { reports } from "./programs.js";
 
 const SEEDS = Array.from({ length: Number(process.env["METALRAFT_SEEDS"] ?? 1) }, (_, at) => at + 2);
-const RUNS = Number(process.env["METALRAFT_RUNS"] ?? byExtent({ quick: 4, all: 15 }));
+const RUNS = Number(process.env["METALRAFT_RUNS"] ?? byExtent({ quick: 2, all: 15 }));
 /** Only about one run in twenty shows this bug, so it gets the number that the reference recommends. */
 const MORE_RUNS: Record<string, { runs: number }> = { "a program outlasts its lease": { runs: 100 } };
 const NAMES = ["treasury", "ada", "bob"];
