@@ -70,7 +70,7 @@ describe("documents", () => {
     expect(pages.filter((page) => !index.includes(`(${page.slice("docs/".length)})`))).toEqual([]);
   });
 
-  it.each(["transport/notice", "node/options", "member/notices", "replica/events"])(
+  it.each(["transport/notice", "node/options", "member/notices", "replica/notices"])(
     "the troubleshooting guide has every notice of host/%s.ts",
     (file) => {
       const [union = ""] = /(NoticeKind =|readonly kind:).*?";$/ms.exec(readFileSync(`host/${file}.ts`, "utf8")) ?? [];
