@@ -57,6 +57,7 @@ function project(kind: "memory" | "durable") {
   return {
     cwd,
     start: (...lines: string[]) => spawnSync(process.execPath, ["main.mjs", ...lines], options).stdout,
+    startWith: (env: NodeJS.ProcessEnv) => spawnSync(process.execPath, ["main.mjs"], { ...options, env }).stdout,
     type: (line: string) => runCli(line.split(" ").slice(1), { cwd }),
     record: () => JSON.parse(readFileSync(join(cwd, "data/1/replica.json"), "utf8")),
   };
@@ -70,13 +71,9 @@ function lineIn(output: string): [string, number] {
 }
 
 describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
-  it.each([
-    ["memory", "kill"],
-    ["memory", "reject"],
-    ["durable", "kill"],
-  ] as const)("gets a replica (%s) past a command that ends its process (%s)", async (kind, fault) => {
+  it.each(["memory", "durable"] as const)("gets a replica (%s) past a command that ends its process", async (kind) => {
     const { record, start, type } = project(kind);
-    start("a", fault, "b");
+    start("a", "kill", "b");
     expect(start()).not.toContain("count");
     const [line, index] = lineIn(start());
     expect((await type("metalraft inspect data/1")).stderr).toContain(`"add" at index ${index}`);
@@ -85,10 +82,10 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     expect(record().format).toBe(1);
 
     const skipped = await type(line);
-    expect(skipped.stdout).toContain(`add('${fault}')`);
+    expect(skipped.stdout).toContain("add('kill')");
     expect(skipped.stderr).toContain(`skipped too: ${index + 1}`);
     expect(record().format).toBe(2);
-    for (const _ of ["first run", "replay"]) expect(start("a", fault, "b")).toBe("1 COMMAND_SKIPPED 2 count 2\n");
+    for (const _ of ["first run", "replay"]) expect(start("a", "kill", "b")).toBe("1 COMMAND_SKIPPED 2 count 2\n");
     expect((await type(line)).stdout).toContain("already");
     const inspected = await type("metalraft inspect data/1 --machine machine.mjs");
     expect([inspected.code, inspected.stdout]).toEqual([0, expect.stringContaining("throws 'CommandSkippedError")]);
@@ -105,11 +102,14 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     expect(start("a")).toBe("1 count 1\n");
   });
 
-  it("finds a rejection that many commands have followed", () => {
-    const { start } = project("memory");
+  it("is not advised for a command that has finished, and whose rejection many commands have followed", () => {
+    const { start, startWith } = project("memory");
     start("reject", ...Array.from({ length: 600 }, () => "b"));
-    const outputs = [start(), start(), start()];
-    expect(lineIn(outputs.join(""))).toEqual(lineIn(start()));
+    const output = [start(), start(), start()].join("");
+    expect(output).toMatch(/command "add" at index \d+.*It has finished before/);
+    expect(output).not.toContain("metalraft skip");
+    const [, NODE_OPTIONS = ""] = /NODE_OPTIONS=(\S+)/.exec(output) ?? [];
+    expect(startWith({ NODE_OPTIONS })).toMatch(/count \d+/);
   });
 
   it("refuses a command that was applied, unless it is forced on a machine in memory", async () => {
