@@ -43,7 +43,7 @@
 
 typedef enum binding_kind { UNBOUND, OUTPUT, INPUT } binding_kind;
 
-typedef enum contact { UNREAD, OPEN, CLOSED } contact;
+typedef enum contact { CONTACT_UNREAD, CONTACT_OPEN, CONTACT_CLOSED } contact;
 
 typedef struct binding {
   binding_kind kind;
@@ -94,14 +94,14 @@ static void sample(slot *input) {
   const bool is_closed = (gpio_get_level(input->binding.pin) == 0) == input->binding.is_active_low;
   input->closed_ticks = is_closed ? input->closed_ticks + (input->closed_ticks < DEBOUNCE_TICKS) : 0;
   input->open_ticks += is_closed ? -(input->open_ticks > 0) : input->open_ticks < DEBOUNCE_TICKS;
-  const contact state = input->closed_ticks == DEBOUNCE_TICKS ? CLOSED : input->open_ticks == DEBOUNCE_TICKS ? OPEN : input->contact;
-  if (state == input->contact) return;
-  if (input->contact == OPEN && input->presses++ == 0) input->pressed_at = now();
+  const contact state = is_closed ? CONTACT_CLOSED : CONTACT_OPEN;
+  if (state == input->contact || (is_closed ? input->closed_ticks : input->open_ticks) < DEBOUNCE_TICKS) return;
+  if (input->contact == CONTACT_OPEN && input->presses++ == 0) input->pressed_at = now();
   input->contact = state;
   input->is_level_sent = false;
 }
 
-static bool is_high(const slot *input) { return (input->contact == OPEN) == input->binding.is_active_low; }
+static bool is_high(const slot *input) { return (input->contact == CONTACT_OPEN) == input->binding.is_active_low; }
 
 static void tick(void *unused) {
   static uint64_t last_tick;
@@ -181,7 +181,7 @@ static void send_input(slot *shared, bool is_confirmed) {
   shared->is_level_sent = true;
   pthread_mutex_unlock(&lock);
   bool sends_level = false;
-  if (taken.binding.kind != INPUT || taken.contact == UNREAD) return;
+  if (taken.binding.kind != INPUT || taken.contact == CONTACT_UNREAD) return;
   /* A member that starts again, or a call that returns with a deployment, gets the level anew. */
   bool is_sent = check_call(&taken.binding, &sends_level) == NULL && sends_level && taken.is_level_sent;
   if (sends_level && !is_sent && is_confirmed) is_sent = send_command(&taken.binding, is_high(&taken) ? " true" : " false");
@@ -303,9 +303,9 @@ static const char *describe(const slot *each) {
   bool is_true = false, sends_level = false;
   const char *problem = each->binding.kind == OUTPUT ? ask(&each->binding, &is_true) : check_call(&each->binding, &sends_level);
   if (problem != NULL) return problem;
-  if (each->binding.kind == INPUT && each->contact == UNREAD) return "no steady level yet";
+  if (each->binding.kind == INPUT && each->contact == CONTACT_UNREAD) return "no steady level yet";
   if (sends_level) return is_high(each) ? "true" : "false";
-  if (each->binding.kind == INPUT) return each->contact == CLOSED ? "pressed" : "released";
+  if (each->binding.kind == INPUT) return each->contact == CONTACT_CLOSED ? "pressed" : "released";
   if (each->on_until != 0) return "on";
   return is_true && !metalraft_replica_is_time_settled() ? "off until the cluster knows the date, or has run for ten seconds" : "off";
 }
