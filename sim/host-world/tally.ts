@@ -101,6 +101,9 @@ const REPLICA_PROBES: readonly string[] = [
   "notice: clock-ahead",
   "commands skipped on some members",
   "notice: command-interrupted",
+  "standing: stalled",
+  "requests for a state refused",
+  "handlers turned off: append",
 ];
 
 /** Sums over runs. */

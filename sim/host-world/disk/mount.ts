@@ -188,6 +188,7 @@ class SimFile implements WalFile {
   /** A read that fails again would be a bad sector. That is rot, which must leave a copy; so a random error comes once. */
   private hasFailedRead = false;
   private inFlight = 0;
+  readonly writeNow?: (bytes: Uint8Array, at: number) => void;
 
   constructor(
     private readonly mount: Mount,
@@ -197,6 +198,7 @@ class SimFile implements WalFile {
   ) {
     volume.openFiles++;
     mount.handles.add(this);
+    if (volume.writesAtOnce) this.writeNow = (bytes, at) => this.writeAtOnce(bytes, at);
   }
 
   size(): number {
@@ -271,6 +273,17 @@ class SimFile implements WalFile {
     this.mount.handles.delete(this);
     if (this.mount.alive) this.volume.openFiles--;
     this.mount.call("close");
+  }
+
+  private writeAtOnce(bytes: Uint8Array, at: number): void {
+    const { inode, volume } = this;
+    this.call("write");
+    const growth = Math.max(0, at + bytes.length - inode.cached.length);
+    if (growth > volume.room) throw this.mount.full();
+    volume.room -= growth;
+    const write: Write = { at, bytes: bytes.slice(), stray: undefined };
+    inode.start(write);
+    inode.finish(write, bytes.length);
   }
 
   /** Writes, perhaps only partly. */

@@ -49,6 +49,8 @@ export class Volume {
   room = Number.POSITIVE_INFINITY;
   /** How many more calls of the present process get a file descriptor. */
   descriptors = Number.POSITIVE_INFINITY;
+  /** Whether its files have `writeNow`, as real ones do. Without that, a kill loses the latest outcomes of a replica. */
+  writesAtOnce = false;
   /** Open files. */
   openFiles = 0;
   /** Counts calls of all processes. */

@@ -93,6 +93,8 @@ export interface ChaosOperator {
   deploy?(): void;
   split?(): void;
   skip?(): void;
+  stall?(): void;
+  deployBadRelease?(): void;
 }
 
 export interface ChaosWorld {
@@ -257,6 +259,12 @@ export class Chaos {
         return;
       case "skip":
         operator.skip?.();
+        return;
+      case "stall":
+        operator.stall?.();
+        return;
+      case "bad-release":
+        operator.deployBadRelease?.();
         return;
       case "move":
         operator.move?.();

@@ -71,8 +71,10 @@ export const SERVER_FAULTS = [
  * `deploy`: the program of replicas is edited, upgraded or rolled back. `emfile`: a running process has no free file descriptor for a while.
  * `skip`: a command ends the process of every replica, and the operator skips it.
  * `split`: some replicas compute other values, and a resync mends them.
+ * `stall`: the handlers of one durable replica take seconds. `bad-release`: a bundle has a faulty handler, and the operator turns it off.
  */
-export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, "deploy", "emfile", "skip", "split"] as const;
+const OTHER_FAULTS = ["deploy", "emfile", "skip", "split", "stall", "bad-release"] as const;
+export const ALL_FAULTS = [...HOST_FAULTS, ...SERVER_FAULTS, ...OTHER_FAULTS] as const;
 export type HostFault = (typeof ALL_FAULTS)[number];
 
 /** Faults that chaos injects from time to time; the others affect calls, messages and power failures. */
@@ -101,6 +103,8 @@ export const CHAOS = [
   "edited-list",
   "skip",
   "split",
+  "stall",
+  "bad-release",
 ] as const satisfies readonly HostFault[];
 export type ChaosFault = (typeof CHAOS)[number];
 

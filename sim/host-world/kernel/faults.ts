@@ -51,6 +51,8 @@ export const RATES: Readonly<Record<HostFault, number>> = {
   "edited-list": 20,
   split: 20,
   skip: 20,
+  stall: 20,
+  "bad-release": 20,
 };
 
 export * from "./fault-kinds.js";

@@ -37,6 +37,17 @@ export class BundleDeployments {
       next = { ...this.#draw(), version: next.version };
       await this.#roll(next, world.members);
     }
+    await this.#awaitActivation(next);
+  }
+
+  /** Deploys a bundle on all members, without a detour. */
+  async activate(code: LedgerCode): Promise<void> {
+    await this.#roll(code, this.world.members);
+    await this.#awaitActivation(code);
+  }
+
+  async #awaitActivation(next: LedgerCode): Promise<void> {
+    const { world } = this;
     const isActive = () => world.members.every(({ up }) => up?.operations.activeBundle === digestOf(next));
     while (!isActive()) await world.sleep(POLL_MS);
     world.code = next;

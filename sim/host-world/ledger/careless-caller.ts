@@ -2,6 +2,7 @@
 
 import { RaftError } from "../../../host/node/errors.js";
 import type { Rng } from "../kernel/rng.js";
+import { PROCESS_ENDED } from "./faulty-handlers.js";
 import type { LedgerContext } from "./host.js";
 import { REFUSE } from "./machine.js";
 
@@ -37,7 +38,8 @@ export class CarelessCaller {
       const call = async () => replica[isQuery ? "queries" : "commands"][REFUSE]?.(INPUTS[at], options);
       const outcome = await world.within(CALL_MS, call);
       if (outcome.kind !== "error" || outcome.error instanceof RaftError) continue;
-      const { by } = outcome.error as { readonly by?: unknown };
+      const { by, name } = outcome.error as { readonly by?: unknown; readonly name?: unknown };
+      if (name === PROCESS_ENDED) continue;
       if (by !== (caller ?? null))
         world.violate("callers", `the caller ${caller} got an error that is meant for ${by}`);
       world.probe("errors of careless callers");

@@ -14,6 +14,7 @@ import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
 import type { MemberProcess, Program, ReplicaContext } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
+import { type Defect, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
 import type { History } from "./history.js";
 import {
   type Drift,
@@ -28,6 +29,8 @@ import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
+/** The time that a process takes to start. */
+const RESTART_MS = 200;
 
 export interface LedgerContext extends ReplicaContext, DialContext {
   readonly settings: ReplicaContext["settings"] & LedgerSettings;
@@ -38,6 +41,10 @@ export interface LedgerContext extends ReplicaContext, DialContext {
   history: History;
   /** The program that was last deployed on all members. */
   code: LedgerCode;
+  readonly defects: Set<Defect>;
+  /** The watchdogs' texts and the notices of all members. */
+  readonly printed: string[];
+  readonly milliseconds: number;
 }
 
 export class LedgerHost extends ReplicaHost {
@@ -63,6 +70,12 @@ export class LedgerHost extends ReplicaHost {
   readonly drifts: Drift[] = [];
   /** See {@link Ledger.drift}. */
   drift = 0;
+  /** Those of METALRAFT_SKIP, for its next start. */
+  skipValues: readonly string[] = [];
+  /** Those of its latest process; undefined in a world without faulty handlers. */
+  handlers: FaultyHandlers | undefined;
+  /** No process starts before this time, in ms. */
+  #downUntil = 0;
   /** The edit changes this command. It is one whose record has survived, so a replay must notice. */
   #editedIndex = 0;
   #file: LedgerFile = { index: 0, items: [] };
@@ -74,8 +87,29 @@ export class LedgerHost extends ReplicaHost {
     return this.formerHistory ?? this.world.history;
   }
 
+  /** The end of its process's latest pause, in ms. */
+  get resumesAt(): number {
+    return Math.ceil((this.incarnation?.pausedUntil ?? 0) / MICROSECONDS);
+  }
+
+  /** Sets a timer in its process. */
+  after(ms: number, task: () => void): void {
+    this.incarnation?.after(ms, task);
+  }
+
+  /** Kills the process, and starts none for this many ms, or until the next call. */
+  stayDown(ms: number): void {
+    const { world } = this;
+    this.#downUntil = world.milliseconds + ms;
+    this.end("kill");
+    if (Number.isFinite(ms)) void world.sleep(ms + RESTART_MS).then(() => this.boot());
+  }
+
   program({ isAlive }: MemberProcess): Program {
     const { history, id, world } = this;
+    const { faults } = world.settings;
+    if (faults.has("stall") || faults.has("bad-release")) this.handlers = new FaultyHandlers(world, this, isAlive);
+    this.volume.writesAtOnce = faults.has("bad-release");
     const own = this.code ?? world.code;
     const digest = digestOf(own);
     if (digest !== undefined) this.#kept.set(digest, own);
@@ -121,7 +155,8 @@ export class LedgerHost extends ReplicaHost {
     };
     const machine = world.settings.replicas.isDurable ? durableLedger(code, this.#file, isAlive) : plainLedger(code);
     const bundle = digestOf(code);
-    return bundle === undefined ? machine : { ...machine, bundle };
+    const bundled = bundle === undefined ? machine : { ...machine, bundle };
+    return this.handlers?.infect(bundled) ?? bundled;
   }
 
   /** Kills the process, and removes all files. */
@@ -131,6 +166,10 @@ export class LedgerHost extends ReplicaHost {
     for (const name of [...this.volume.names.keys()]) this.volume.changeName({ remove: name });
     this.volume.settle();
     this.#file = { index: 0, items: [] };
+  }
+
+  protected override launch(): void {
+    if (this.world.milliseconds >= this.#downUntil) super.launch();
   }
 
   protected override async prepare(process: Incarnation): Promise<void> {
@@ -143,7 +182,7 @@ export class LedgerHost extends ReplicaHost {
     { directory: _, join: __, ...parts }: ReplicaParts,
     incarnation: Incarnation,
   ): ReplicaParts {
-    const { address, backup, id, listed, world } = this;
+    const { address, backup, handlers, id, listed, world } = this;
     const journal = parts.outcomes?.journal;
     const index = Math.min(this.edit?.upTo ?? 0, journal?.last ?? 0);
     this.#editedIndex = journal?.slots(index, index).some(Boolean) ? index : 0;
@@ -151,14 +190,16 @@ export class LedgerHost extends ReplicaHost {
       const others = world.members.filter((host) => host !== this);
       return memberOf(others.find(({ up }) => up !== undefined) ?? others[0] ?? this);
     };
-    // The state of a peer would hide that.
     parts.events?.on("notice", ({ kind, message }) => {
+      if (handlers !== undefined && incarnation.alive) world.printed.push(message);
+      // The state of a peer would hide that.
       const isDeleted = [...this.#kept].some(([digest, code]) => code === undefined && message.includes(digest));
       if (kind === "state-needed" && isDeleted && incarnation.alive) world.violate("kept bundles", message);
     });
     return {
       ...parts,
       bundles: this.#bundles,
+      ...(handlers && { watchdog: handlers, stallTimeout: STALL_MS, skipValues: handlers.skipValues }),
       ...(listed === undefined && { join: { address, contact } }),
       restore: backup && (() => backup),
       core: world.core,

@@ -7,13 +7,16 @@ import type { Rng } from "../kernel/rng.js";
 import type { Script } from "../kernel/script.js";
 import type { WorldTotals } from "../kernel/world.js";
 import type { MemberProcess, Program } from "../replicas/context.js";
+import { NoRealWork } from "../replicas/real-work.js";
 import { ReplicaWorld } from "../replicas/replica-world.js";
 import { CarelessCaller } from "./careless-caller.js";
+import { type Defect, PROCESS_ENDED } from "./faulty-handlers.js";
 import { History } from "./history.js";
 import { type LedgerContext, LedgerHost, memberOf } from "./host.js";
 import { LedgerOperator } from "./operator.js";
 import { RemoteClient } from "./remote-client.js";
 import type { LedgerSettings } from "./settings.js";
+import { Standings } from "./standings.js";
 import type { DiallingTransport } from "./transport.js";
 
 /** ms after which a client turns to its next call. */
@@ -23,9 +26,13 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   declare readonly settings: LedgerContext["settings"];
   declare readonly hosts: LedgerHost[];
   override readonly operator: LedgerOperator = new LedgerOperator(this);
+  override readonly realWork = new NoRealWork();
+  readonly defects = new Set<Defect>();
+  readonly printed: string[] = [];
   readonly listeners = new Map<string, DiallingTransport>();
   history = new History((rule, detail) => this.violate(rule, detail));
   code: LedgerContext["code"] = { version: 1 };
+  readonly #standings = new Standings(this);
   #operations = 0;
   #answered = 0;
   #term = 0;
@@ -81,6 +88,7 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
     const term = this.leader()?.node.term ?? 0;
     if (term > this.#term) this.elections++;
     this.#term = Math.max(this.#term, term);
+    this.#standings.check();
   }
 
   protected override createHost(id: number): LedgerHost {
@@ -89,7 +97,8 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   #programOf(process: MemberProcess): Program {
     const host = this.hosts[process.id - 1] as LedgerHost;
-    const program = host.program(process);
+    const started = (replica: RunningReplica) => this.#standings.watchEntries(host, replica, process.isAlive);
+    const program = { ...host.program(process), started };
     if (!this.settings.faults.has("skip")) return program;
     const crash = () => process.isAlive() && host.end("kill");
     return { ...program, machine: this.operator.fatalCommands.infect(program.machine, crash) };
@@ -112,14 +121,24 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
   ): Promise<boolean> {
     if (up === undefined) return false;
     const outcome = await this.within(CALL_MS, () => call(up, history));
-    if (outcome.kind === "error" && !(outcome.error instanceof RaftError)) throw outcome.error;
+    if (outcome.kind === "error" && !this.#isExpected(outcome.error as Error)) throw outcome.error;
     if (outcome.kind === "ok") this.#answered++;
     return outcome.kind === "ok";
   }
 
+  #isExpected(error: Error): boolean {
+    const isOfDefect = [PROCESS_ENDED, "CommandSkippedError", "QuerySkippedError"].includes(error.name);
+    return error instanceof RaftError || (isOfDefect && this.settings.faults.has("bad-release"));
+  }
+
   readonly #append = async ({ commands, id }: RunningReplica, history: History) => {
     const [item, least] = [++this.#operations, history.length + 1];
-    history.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
+    try {
+      history.saw(id, (await ((item % 2 === 0 && commands["added"]) || commands["append"])?.(item)) as number, least);
+    } catch (error) {
+      if ((error as Error).name === "CommandSkippedError") history.denied.add(item);
+      throw error;
+    }
     history.promised.add(item);
   };
 

@@ -53,6 +53,8 @@ export interface LedgerCode {
   readonly hasAdded?: boolean;
   /** Set for a bundle. Each length that it returns has this many leading zeros. */
   readonly style?: number;
+  /** Set for a bundle with a faulty handler, which it tells from all others (bad-releases.ts). */
+  readonly defect?: number;
   readonly hasTimer?: boolean;
   readonly drifts?: readonly Drift[];
   /** It declares `caller`, and has {@link REFUSE}. */
@@ -62,7 +64,9 @@ export interface LedgerCode {
 }
 
 /** The digest of a release; undefined if it is no bundle. */
-export function digestOf({ hasAdded, isMigrationBroken, style, version }: LedgerCode): string | undefined {
+export function digestOf({ defect, hasAdded, isMigrationBroken, style, version }: LedgerCode): string | undefined {
+  // METALRAFT_SKIP expects the form of a real digest.
+  if (defect !== undefined) return defect.toString(16).padStart(16, "0");
   return style === undefined ? undefined : `v${version}s${style}${hasAdded ? "a" : ""}${isMigrationBroken ? "b" : ""}.`;
 }
 
@@ -87,7 +91,10 @@ function definitionOf(code: LedgerCode, define: (code: LedgerCode) => Machine) {
     const drift = code.drifts?.find(({ first, last }) => first <= index && index <= last);
     if (drift !== undefined) ledger.drift = (ledger.drift ?? 0) + index;
     const isWrong = drift?.changesOutcomes || index >= (code.wrongFrom ?? Number.POSITIVE_INFINITY);
-    return isWrong ? `${length}` : code.style ? `${"0".repeat(code.style)}${length}` : length;
+    if (!code.style) return isWrong ? `${length}` : length;
+    // A wrong result has another type and the same text, so only the members see the difference.
+    const text = `${"0".repeat(code.style)}${length}`;
+    return isWrong ? [text] : text;
   };
   const mark = (ledger: Ledger, _: unknown, context: CommandContext) =>
     append(ledger, -1 - ledger.items.length, context);

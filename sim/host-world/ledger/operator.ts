@@ -6,6 +6,7 @@ import { MixUps, OTHER_ID, OTHER_MACHINE } from "../disk/mix-ups.js";
 import { Mount } from "../disk/mount.js";
 import { Rng } from "../kernel/rng.js";
 import { ReplicaOperator } from "../replicas/operator.js";
+import { BadRelease } from "./bad-releases.js";
 import { BundleDeployments } from "./bundle-deployments.js";
 import { Deployments } from "./deployments.js";
 import { Disasters, takeBackup } from "./disasters.js";
@@ -13,6 +14,7 @@ import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 import { plainLedger } from "./machine.js";
 import { FatalCommands } from "./skips.js";
 import { Split } from "./splits.js";
+import { slowDown } from "./standings.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -108,6 +110,16 @@ export class LedgerOperator extends ReplicaOperator {
         ? new Deployments(world, random).runAny(this.#pick(random))
         : new BundleDeployments(world, random).runAny(),
     );
+  }
+
+  deployBadRelease(): void {
+    if (this.world.code.style !== undefined)
+      this.#run("a bad release", (random) => new BadRelease(this.world, random).run());
+  }
+
+  /** The handlers of a machine in memory cannot wait. */
+  stall(): void {
+    if (this.world.settings.replicas.isDurable) this.#run("a slow member", (random) => slowDown(this.world, random));
   }
 
   skip(): void {

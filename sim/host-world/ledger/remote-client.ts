@@ -14,6 +14,7 @@ const URLS = ["http://member-a", "http://member-b", "http://member-c", "http://m
 const TIMEOUTS = [100, 1000, 10_000, 10_000];
 /** The id in reports, and on the network. */
 const OUTSIDE = 0;
+const RELOAD_MS = 500;
 
 type LedgerClient = Client<{
   commands: { append(state: never, item: number): number };
@@ -49,8 +50,9 @@ export class RemoteClient {
         return hosts[URLS.indexOf(`http://${name}`) % hosts.length];
       });
       const client: LedgerClient = connectOn(this.#process, URLS, { fetch });
-      world.spawn(this.#watch(client, history));
-      while (isServing() && world.history === history) {
+      const isOpen = () => isServing() && world.history === history;
+      world.spawn(this.#keepWatching(client, history, isOpen));
+      while (isOpen()) {
         world.spawn(this.#append(client, history));
         await world.sleep(1 + random.below(8 * world.settings.thinking));
       }
@@ -76,12 +78,30 @@ export class RemoteClient {
       if (Number(repeated) !== Number(length))
         world.violate("keys", `the key ${options.key} gave ${length}, and then ${repeated}`);
     } catch (error) {
+      // A key that has a result keeps it, even while its command is off.
+      if (this.#isSkipped(error, "COMMAND_SKIPPED") && !history.promised.has(item)) return;
       if (!(error instanceof RaftError)) throw error;
       if (error instanceof KeyLimitError) {
         world.probe("keys refused at their limit");
         if (history.promised.has(item)) world.violate("keys", `the key ${options.key} was taken, and then refused`);
       }
       if (error.definite && !history.promised.has(item)) history.denied.add(item);
+    }
+  }
+
+  #isSkipped(error: unknown, code: string): boolean {
+    return this.world.settings.faults.has("bad-release") && (error as { code?: unknown }).code === code;
+  }
+
+  /** Like a page that is reloaded while its query is off. */
+  async #keepWatching(client: LedgerClient, history: History, isOpen: () => boolean): Promise<void> {
+    for (; isOpen(); await this.world.sleep(RELOAD_MS)) {
+      try {
+        return await this.#watch(client, history);
+      } catch (error) {
+        if (!this.#isSkipped(error, "QUERY_SKIPPED")) throw error;
+        this.world.probe("live queries turned off");
+      }
     }
   }
 

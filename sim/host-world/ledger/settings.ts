@@ -65,5 +65,7 @@ export function drawReplicaSwarm(seed: number): Omit<LedgerSettings, "capacity">
   if (random.oneIn(4)) faults.set("split", 10);
   const bundles = pick([undefined, undefined, undefined, undefined, "founded", "adopted"] as const);
   if (bundles !== undefined) faults.set("deploy", pick([10, 30]));
+  if (settings.replicas.isDurable && random.oneIn(3)) faults.set("stall", 3);
+  if (bundles !== undefined && random.oneIn(2)) faults.set("bad-release", 30);
   return { ...settings, replicas: { ...settings.replicas, hasCarelessCaller, ...(bundles && { bundles }) } };
 }

@@ -155,7 +155,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
 
   async #start(process: Process, isRestart: boolean): Promise<void> {
     const { id, isUpgraded, world } = this;
-    const { capacity, members, snapshotEntries } = world.settings;
+    const { capacity, faults, members, snapshotEntries } = world.settings;
     const { incarnation } = process;
     const { machine, observer, started } = world.programOf({
       id,
@@ -186,7 +186,7 @@ export class ReplicaHost extends Supervisor<ReplicaContext> implements MemberHos
       ...data,
       ...(id > members && { join: { address: addressOf(id), contact } }),
       // Traced replays spend a run's steps on writes to the disk.
-      progress: world.settings.faults.has("skip") ? data.progress : undefined,
+      progress: faults.has("skip") || faults.has("bad-release") ? data.progress : undefined,
       directory: async () => this.directory.open(),
       id,
       members: Array.from({ length: members }, (_, at) => memberOf(at + 1)),

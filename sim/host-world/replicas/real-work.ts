@@ -48,6 +48,13 @@ export class RealWork {
   }
 }
 
+/** For a machine that does no real work. Its handlers may then wait in virtual time. */
+export class NoRealWork extends RealWork {
+  override track<Result>(result: Result): Result {
+    return result;
+  }
+}
+
 function deadline(ms: number): { readonly promise: Promise<undefined>; readonly cancel: () => void } {
   let timer: NodeJS.Timeout | undefined;
   const promise = new Promise<undefined>((resolve) => {

@@ -75,6 +75,31 @@ describe("a world of replicas", () => {
     expect([...missed]).toEqual([]);
   });
 
+  it.each([
+    ["stall:10", ["standing: stalled", "standing: behind", "requests for a state refused"]],
+    [
+      "bad-release:30,kill,snapshot",
+      [
+        "handlers turned off: append",
+        "handlers turned off: items",
+        "remedies for a handler that loops",
+        "remedies for a handler that is slow",
+        "remedies with a member down",
+        "remedies on one member",
+      ],
+    ],
+  ])("gets past the handlers of the fault %s", async (fault, probes) => {
+    const missed = new Set(probes);
+    for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
+      const replicas = { isDurable: seed % 3 > 0, isApplication: seed % 2 === 0, bundles: "founded" } as const;
+      const faults = parseHostFaults(fault);
+      const result = await runHostWorld({ seed, nodes: 3, clients: 1, thinking: 300, steps: 1500, faults, replicas });
+      expect(result.detail, `seed ${seed}`).toBeNull();
+      for (const probe of Object.keys(result.probes)) missed.delete(probe);
+    }
+    expect([...missed]).toEqual([]);
+  });
+
   it("has a client that loses responses, and fills the memory for keys", async () => {
     const missed = new Set(["batches without a response", "keys refused at their limit", "results of live queries"]);
     for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
