@@ -6,7 +6,9 @@ import { NODE_MUTANTS } from "./hosts/node.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
+import { SKIP_VARIABLE_MUTANTS } from "./hosts/skip-variable.js";
 import { SKIP_MUTANTS } from "./hosts/skips.js";
+import { STANDING_MUTANTS } from "./hosts/standings.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
 import { WASM_MACHINE_MUTANTS } from "./hosts/wasm-machine.js";
@@ -23,4 +25,6 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...WASM_MACHINE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...SKIP_MUTANTS,
+  ...STANDING_MUTANTS,
+  ...SKIP_VARIABLE_MUTANTS,
 ];

@@ -1,8 +1,11 @@
 /** What a member may do in each standing, on the virtual clock. The world of replicas checks the same table under faults. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
+import { decodeData, encodeData } from "../../../host/machine/codec.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
+import { type Reasons, type StandingName, standingOf } from "../../../host/replica/standing.js";
 import { STALL_MS } from "../../../host/replica/state/stall-monitor.js";
+import { RequestKind } from "../../../host/transport/requests/peer-requests.js";
 import { never, shop } from "./faulty-code/shop.js";
 import { ledgers } from "./machines.js";
 import { VirtualCluster } from "./virtual-cluster.js";
@@ -10,6 +13,54 @@ import { VirtualCluster } from "./virtual-cluster.js";
 const operationsOf = (replica: unknown) => (replica as RunningReplica).operations;
 const standings = (replicas: readonly unknown[]) => replicas.map((each) => operationsOf(each).standing.name);
 const wait = (ms: number) => new Promise((done) => setTimeout(done, ms));
+
+/** Gives a member a standing without its cause. */
+function impose(replica: unknown, name: StandingName): void {
+  const standing = standingOf({ [name]: "the test says so" } as Reasons, false);
+  vi.spyOn(operationsOf(replica)["guards"], "standing").mockReturnValue(standing);
+}
+
+it.each<[StandingName, boolean, boolean, StandingName | "nobody", string]>([
+  ["wrong", false, false, "stalled", "never"],
+  ["copying", false, false, "stalled", "never"],
+  ["stalled", false, true, "sound", "later"],
+  ["starting", false, true, "nobody", "sent"],
+  ["misfit", false, true, "nobody", "sent"],
+  ["behind", false, true, "sound", "sent"],
+  ["sound", true, true, "nobody", "sent"],
+])("a leader that is %s: ready %s, appends %s, hands over to %s, its state: %s", async (name, ...expected) => {
+  const cluster = new VirtualCluster(3);
+  const [leader, peer, other] = await cluster.startAll(shop(ledgers()));
+  await cluster.settle(leader.commands.add("first"));
+  for (const each of [peer, other]) impose(each, "wrong");
+  await cluster.sleep(500);
+  impose(leader, name);
+  const { isReady } = leader;
+  const { lastIndex, term } = leader.node.status;
+  leader.commands.add("second").catch(() => undefined);
+  const request = encodeData({ transfer: 1, piece: 0, index: 0 });
+  const state = decodeData(await cluster.settle(peer.node.requests.request(leader.id, RequestKind.STATE, request)));
+  await cluster.sleep(500);
+  const appends = leader.node.status.lastIndex > lastIndex;
+  let successor = "nobody";
+  for (const offer of ["copying", "stalled", "behind", "sound"] as const) {
+    impose(other, offer);
+    await cluster.sleep(600);
+    if (successor === "nobody" && leader.node.term > term) successor = offer;
+  }
+  expect([isReady, appends, successor, typeof state === "string" ? state : "sent"]).toEqual(expected);
+});
+
+it.each([1, 2])("a leader prefers a sound successor (follower %s)", async (at) => {
+  const cluster = new VirtualCluster(3);
+  const replicas = await cluster.startAll(shop(ledgers()));
+  impose(replicas[3 - at], "behind");
+  await cluster.sleep(500);
+  const { term } = replicas[0].node;
+  impose(replicas[0], "wrong");
+  await cluster.sleep(1000);
+  expect([replicas[at]?.isLeader, replicas[0].node.term]).toEqual([true, term + 1]);
+});
 
 it("a leader with a stalled query hands over, and timers go on", async () => {
   const cluster = new VirtualCluster(3);
@@ -77,4 +128,19 @@ it("the pause of a snapshot does not make a member behind", async () => {
   expect(operationsOf(follower).appliedIndex).toBeLessThan(operationsOf(leader).appliedIndex);
   await cluster.settle(saving);
   expect(operationsOf(follower).noticeCounts.has("member-behind")).toBe(false);
+});
+
+it("the standing of a member that is behind does not flicker", async () => {
+  const cluster = new VirtualCluster(3);
+  let slow = 0;
+  const [leader, follower] = await cluster.startAll(shop(ledgers(), (id) => id === slow && wait(6000)));
+  slow = follower.id;
+  // The lag is 6 s when the first command ends, and falls to the 3 s of the second one.
+  await cluster.settle(leader.commands.add("slow"));
+  await cluster.sleep(3000);
+  await cluster.settle(leader.commands.add("slow"));
+  await cluster.sleep(3600);
+  expect(standings([follower])).toEqual(["behind"]);
+  await cluster.sleep(6000);
+  expect(standings([follower])).toEqual(["sound"]);
 });

@@ -1,7 +1,10 @@
 /** METALRAFT_SKIP, on the virtual clock. The world of replicas applies it under faults, and the guide's test with real processes. */
 
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import type { Machine } from "../../../../host/index.js";
+import { ByteReader } from "../../../../host/machine/byte-stream.js";
+import { decodeData } from "../../../../host/machine/codec.js";
+import { ReplicaRecord } from "../../../../host/member/directory/replica-record.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
 import { STALL_MS } from "../../../../host/replica/state/stall-monitor.js";
 import { ledgers } from "../machines.js";
@@ -11,6 +14,11 @@ import { never, shop } from "./shop.js";
 const FAULTY = "0123456789abcdef";
 const CORRECTED = "fedcba9876543210";
 const SKIPPED = { name: "CommandSkippedError" };
+/** Release 0.6.0 refuses a record and a snapshot with a later format than these, and ignores fields that it does not know. */
+const FORMATS_OF_0_6 = { record: 2, snapshot: 4 };
+
+const slowly = () => new Promise((done) => setTimeout(done, STALL_MS + 1000));
+const operationsOf = (replica: unknown) => (replica as RunningReplica).operations;
 
 class Shop extends Bundled {
   readonly fileOf = ledgers();
@@ -28,13 +36,17 @@ class Shop extends Bundled {
     return this.settle(Promise.resolve(this.member(id).commands["add"]?.(line, { key })));
   }
 
-  /** Runs until the command "slow" has stalled. */
-  async stall(machine: Machine): Promise<void> {
+  /**
+   * Runs until the command "slow" has stalled.
+   * @param absent members that crash before the command
+   */
+  async stall(machine: Machine, ...absent: number[]): Promise<void> {
     await this.startAll(machine);
     await this.add(1, "first", "old-key");
     // These members have no files for their responses.
     await this.sleep(100);
     await this.settle(Promise.all([...this.running.values()].map(({ node }) => node.snapshot())));
+    await this.crash(...absent);
     this.member(1)
       .commands["add"]?.("slow")
       .catch(() => undefined);
@@ -64,9 +76,7 @@ it("a command is off while its bundle is active, also if only one member has the
   await cluster.restart(faulty, [], 2, 3);
   await expect(cluster.add(2, "later", "new-key")).rejects.toMatchObject(SKIPPED);
   expect(await cluster.add(3, "first", "old-key")).toBe("first");
-  expect((cluster.member(2) as unknown as RunningReplica).operations.skipped).toEqual([
-    { kind: "command", name: "add" },
-  ]);
+  expect(operationsOf(cluster.member(2)).skipped).toEqual([{ kind: "command", name: "add" }]);
 
   await cluster.settle(cluster.member(1).node.snapshot());
   await cluster.restart(faulty, [], 1, 2);
@@ -89,12 +99,7 @@ it("a command is off while its bundle is active, also if only one member has the
 });
 
 it.each<[string, (id: number) => unknown, number, RegExp]>([
-  [
-    "was only slow",
-    () => new Promise((done) => setTimeout(done, STALL_MS + 1000)),
-    2000,
-    /ignores "add@.*has finished/,
-  ],
+  ["was only slow", slowly, 2000, /ignores "add@.*has finished/],
   [
     "hung on one member",
     (id) => id === 1 && never(),
@@ -112,6 +117,113 @@ it.each<[string, (id: number) => unknown, number, RegExp]>([
   expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "slow", "acknowledged", "last"]));
   expect(cluster.told).toMatch(notice);
   expect(cluster.formats()).toEqual([1, 1, 1]);
+});
+
+it.each(["transactions", "outcomes"])("a slow command stays finished if a power failure takes the %s", async (lost) => {
+  const cluster = new Shop(1);
+  const machine = cluster.release(FAULTY, slowly);
+  await cluster.stall(machine);
+  const [{ advice }, unsynced] = [cluster, structuredClone(cluster.fileOf(1))];
+  await cluster.add(1, "acknowledged");
+  await cluster.crash(1);
+  if (lost === "outcomes") cluster.outcomes.clear();
+  else Object.assign(cluster.fileOf(1), unsynced);
+  await cluster.start(machine, 1, { skipValues: advice });
+  await cluster.add(1, "last");
+  expect(await cluster.queryAll("lines")).toEqual([["first", "slow", "acknowledged", "last"]]);
+});
+
+it("a member skips nothing before a majority has given its verdict", async () => {
+  const cluster = new Shop(3);
+  const machine = cluster.release(FAULTY, (id) => id === 1 && never());
+  await cluster.stall(machine);
+  cluster.onCreated = (replica) => {
+    const poll = vi.spyOn(operationsOf(replica)["guards"].monitor, "poll").mockResolvedValue(undefined);
+    setTimeout(() => poll.mockRestore(), 3000);
+  };
+  await cluster.restart(machine, cluster.advice, 1);
+  await cluster.add(1, "last");
+  expect(await cluster.queryAll("lines")).toEqual(Array(3).fill(["first", "slow", "last"]));
+});
+
+it("members say that they differ if the only one that has finished the command was unreachable", async () => {
+  const cluster = new Shop(3);
+  const machine = cluster.release(FAULTY, (id) => id !== 3 && never());
+  await cluster.stall(machine);
+  cluster.isolated.add(3);
+  await cluster.restart(machine, cluster.advice, 1, 2);
+  await expect(cluster.add(1, "later")).rejects.toMatchObject(SKIPPED);
+  cluster.isolated.clear();
+  await cluster.sleep(1000);
+  expect(cluster.told).toMatch(
+    /member 1 skips the command at index \d+, which member 3 has applied: .*resync --from 3/,
+  );
+});
+
+it("a value with another seed skips nothing", async () => {
+  const cluster = new Shop(1);
+  const machine = cluster.release(FAULTY, slowly);
+  await cluster.stall(machine);
+  await cluster.restart(machine, [`${cluster.advice[0]?.replace(/\d+$/, "1")}`], 1);
+  expect(await cluster.queryAll("lines")).toEqual([["first", "slow"]]);
+});
+
+it.each(["log", "transfer"])("a store gets past the entry only after the rule is durable (by the %s)", async (way) => {
+  const cluster = new Shop(3);
+  const faulty = cluster.release(FAULTY);
+  await cluster.stall(faulty, 3);
+  await cluster.sleep(1000);
+  const [{ advice }, text] = [cluster, cluster.disks.get(3)?.record];
+  await cluster.restart(faulty, advice, 1, 2);
+  await expect(cluster.add(1, "later")).rejects.toMatchObject(SKIPPED);
+  if (way === "transfer") {
+    // A member with an empty store copies the state of a leader that has restarted.
+    await cluster.restart(faulty, advice, 1, 2);
+    await expect(cluster.add(1, "latest")).rejects.toMatchObject(SKIPPED);
+    Object.assign(cluster.fileOf(3), { index: 0, lines: [] });
+  }
+  const write = (facts: string) =>
+    new Promise<void>((done) => setTimeout(done, facts.includes("skipRules") ? 3000 : 0));
+  await cluster.start(faulty, 3, { record: new ReplicaRecord({ read: () => text, write }, "shop", 3) });
+  await cluster.sleep(2000);
+  expect(cluster.fileOf(3).index).toBeLessThan(Number(/@(\d+)/.exec(`${advice}`)?.[1]));
+  await expect(cluster.add(3, "last")).rejects.toMatchObject(SKIPPED);
+});
+
+it("release 0.6.0 would refuse the record and the snapshot with a rule, and none before", async () => {
+  const cluster = new Shop(1);
+  const faulty = cluster.release(FAULTY);
+  const refusals = async () => {
+    const snapshot = operationsOf(cluster.member(1))["context"].queue.snapshotStream();
+    const head = decodeData(await cluster.settle(new ByteReader(snapshot).value())) as { format: number };
+    await snapshot.return?.();
+    return [Math.max(...cluster.formats()) > FORMATS_OF_0_6.record, head.format > FORMATS_OF_0_6.snapshot];
+  };
+  await cluster.startAll(faulty, () => ({ skipValues: [`hang@${FAULTY}`, "add@1000.1"] }));
+  expect(await refusals()).toEqual([false, false]);
+  await cluster.stop(1);
+  await cluster.stall(faulty);
+  await cluster.restart(faulty, cluster.advice, 1);
+  expect(await refusals()).toEqual([true, true]);
+});
+
+it("the timer of a command that is off rests", async () => {
+  const cluster = new Shop(1);
+  const faulty = cluster.release(FAULTY, never, { commands: { add: never }, due: { add: () => 0 } });
+  await cluster.startAll(faulty);
+  await cluster.sleep(STALL_MS + 500);
+  await cluster.restart(faulty, cluster.advice, 1);
+  const { lastIndex } = cluster.member(1).node.status;
+  await cluster.sleep(STALL_MS);
+  expect([cluster.member(1).isReady, cluster.member(1).node.status.lastIndex]).toEqual([true, lastIndex]);
+});
+
+it("a query is off only while its bundle is active", async () => {
+  const cluster = new Shop(1);
+  await cluster.start(cluster.release(FAULTY), 1, { skipValues: [`lines@${FAULTY}`] });
+  await expect(cluster.queryAll("lines")).rejects.toMatchObject({ name: "QuerySkippedError" });
+  await cluster.restart(cluster.release(CORRECTED), [`lines@${FAULTY}`], 1);
+  expect(await cluster.queryAll("lines")).toEqual([[]]);
 });
 
 it("a slow command that finishes after a peer has skipped it has no effect", async () => {
