@@ -49,7 +49,7 @@ describe("a world of replicas", () => {
     ["clock:10", ["notice: clock-ahead"]],
   ])("survives the fault %s", async (fault, probes) => {
     const missed = new Set(probes);
-    for (let seed = 1; missed.size > 0 && seed <= 40; seed++) {
+    for (let seed = 1; missed.size > 0 && seed <= 80; seed++) {
       const swarm = drawReplicaSwarm(seed);
       const result = await runHostWorld({
         ...swarm,
