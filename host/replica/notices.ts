@@ -1,4 +1,4 @@
-/** The kinds of a replica's notices, and their one way out, which decides which of them are repeats, and counts the others by kind. */
+/** The kinds of a replica's notices, and the one place that emits them. It decides which of them are repeats, and counts the others by kind. */
 
 import { escapeControls } from "../base/text.js";
 import type { StoreNotice } from "../machine/machine.js";

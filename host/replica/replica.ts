@@ -164,15 +164,9 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#guards = guards;
     this.operations = new Operations(context, parts, guards, snapshots);
     this.calls = new Calls({
-      machine,
-      node,
+      ...context,
       forwarding,
-      queue,
-      interpreter,
-      store,
-      runtime,
       timeout,
-      electionTimeout,
       maxPending,
       hasSynced: () => phases.hasReached("checking"),
       stalls,
@@ -182,7 +176,6 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
       monitor: this.operations.calls,
       keys: parts.keys,
-      notices,
     });
     this.commands = this.calls.commands;
     this.queries = this.calls.queries;

@@ -8,9 +8,9 @@ import { HOST_FAULTS, type HostFault } from "../host-world/kernel/fault-kinds.js
 import type { Example, GivenOptions, MachineStep, SimulateOptions, StepContext } from "./api.js";
 import type { Call } from "./calls.js";
 import { type Coverage, openGoals } from "./checks/coverage.js";
-import { noteDroppedFields } from "./checks/dropped-fields.js";
 import { isSetting, SETTINGS, type Variation } from "./environment/environment.js";
 import { handlersOf } from "./environment/invoke.js";
+import { noteDroppedFields } from "./inputs/dropped-fields.js";
 import { InitialValues } from "./inputs/initial-values.js";
 import { keepingDefault } from "./inputs/parameters.js";
 import { type Sources, sourcesOf } from "./inputs/sources.js";

@@ -30,7 +30,7 @@ describe("warnings", () => {
     expect(warnings).toEqual([expect.stringMatching(/^"take" never succeeded.* returns .*generate: \{ take/s)]);
   });
 
-  it("refusals are counted by reason, without the values that they quote", async () => {
+  it("refused calls are counted by reason, without the values that a reason quotes", async () => {
     const rooms = taking(v.object({ room: v.string(), size: v.number() }), ({ room, size }) => {
       if (size < 3) throw new RangeError(`${room} is not a room for ${size + 0.5} guests`);
       return size < 6 ? { ok: false, error: { code: "FULL" } } : size < 9;

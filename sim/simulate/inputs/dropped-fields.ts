@@ -3,9 +3,9 @@
 import { handlerOf, type Machine } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import { CALLER } from "../calls.js";
-import { type FlatSchema, flatten, type JsonSchema, jsonSchemaOf } from "../inputs/json-schema.js";
-import { type Coverage, noteWarning } from "./coverage.js";
-import { propertyStep } from "./difference.js";
+import { type Coverage, noteWarning } from "../checks/coverage.js";
+import { propertyStep } from "../checks/difference.js";
+import { type FlatSchema, flatten, type JsonSchema, jsonSchemaOf } from "./json-schema.js";
 
 const ITEM = "[]";
 const ANY_KEY = "[*]";
