@@ -145,9 +145,10 @@ export class EditDetector implements PeerSubscriber {
     this.previous.outcomeDiffers(peer, found.index, evidence);
     if (this.#reported.has(peer) || this.previous.fault !== undefined) return;
     this.#reported.add(peer);
-    const hint = isUpgraded
+    const cause = isUpgraded
       ? `member ${peer} runs this version with the code of a later program. Go back to the deployed program on member ${peer}${this.platforms.note()}`
       : this.explain();
+    const hint = found.isSkipped ? `only one of them has skipped it, so ${RESYNC_HINT}` : cause;
     notice({ kind: "programs-differ", message: `${evidence}: ${hint}` });
   }
 

@@ -57,6 +57,14 @@ export function checksumOf(outcome: Outcome): number {
   return ~hashOf(stored).low;
 }
 
+export interface Difference {
+  readonly index: number;
+  /** Known if the command ran in this process. */
+  readonly name: string | undefined;
+  /** Whether one of the two members has skipped it. */
+  readonly isSkipped: boolean;
+}
+
 export class OutcomeJournal {
   /** The highest index that has been recorded, in any run. */
   last = 0;
@@ -175,13 +183,14 @@ export class OutcomeJournal {
     return copies.copy(new Uint8Array(this.#view.buffer, start, end - start));
   }
 
-  /** The first command that has another outcome in the {@link slots} of a peer. Its name is known if it ran in this process. */
-  compare(first: number, slots: Uint8Array): { readonly index: number; readonly name: string | undefined } | undefined {
+  /** The first command that has another outcome in the {@link slots} of a peer. */
+  compare(first: number, slots: Uint8Array): Difference | undefined {
     const theirs = new DataView(slots.buffer, slots.byteOffset, slots.length);
     for (let index = first, at = 0; at + SLOT_BYTES <= slots.length; index++, at += SLOT_BYTES) {
       const own = this.#offsetOf(index);
-      if (tagAt(theirs, at) === tagAt(this.#view, own) && theirs.getInt32(at) !== this.#view.getInt32(own))
-        return { index, name: this.#names[index % SLOTS] };
+      const checksums = [theirs.getInt32(at, true), this.#view.getInt32(own, true)];
+      if (tagAt(theirs, at) === tagAt(this.#view, own) && checksums[0] !== checksums[1])
+        return { index, name: this.#names[index % SLOTS], isSkipped: checksums.includes(SKIPPED) };
     }
     return undefined;
   }
