@@ -8,7 +8,7 @@ import {
   runHostWorld,
 } from "../../../sim/host-world/index.js";
 import { findInWorlds, replicaWorlds } from "../../../sim/mutants/worlds.js";
-import { longTest } from "../../support/extent.js";
+import { byExtent, longTest } from "../../support/extent.js";
 
 describe("a world of replicas", () => {
   it.each([
@@ -127,7 +127,7 @@ describe("a world of replicas", () => {
   });
 
   longTest("keeps its rules in the first seeds of a campaign, which mix all faults", { timeout: 600_000 }, async () => {
-    expect(await findInWorlds(replicaWorlds(50))).toBeUndefined();
+    expect(await findInWorlds(replicaWorlds(byExtent({ quick: 8, all: 50 })))).toBeUndefined();
   });
 
   it("gives the same run for the settings of its trace", async () => {
