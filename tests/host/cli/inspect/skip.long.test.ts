@@ -97,7 +97,7 @@ describe("metalraft skip", { timeout: EXAMPLE_TIMEOUT }, () => {
     // Only in a process of its own can the event loop run empty.
     const inspected = await runProcess(["inspect", "data/1", "--machine", "machine.mjs"], { cwd });
     expect([inspected.code, inspected.stderr]).toEqual([1, expect.stringContaining(`index ${index} never finishes`)]);
-    const line = snippet("reference/faulty-code", "metalraft skip").trim().replace("42", `${index}`);
+    const line = snippet("reference/changing/faulty-code", "metalraft skip").trim().replace("42", `${index}`);
     expect((await type(line)).code).toBe(0);
     expect(start("a")).toBe("1 count 1\n");
   });
