@@ -217,7 +217,8 @@ export class ProgramGuards {
       ...this.agreement.status(),
       release: this.#release,
       code: this.edits.status(),
-      resumedAt: interpreter.resumedAt,
+      // The source of a resync has loaded nothing, but its log may not reproduce its state either.
+      resumedAt: Math.max(interpreter.resumedAt, Math.min(record.facts.wrongUpTo ?? 0, interpreter.index)),
       stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
       failedActivations: record.facts.failedActivations,
       skipped: record.facts.skipped,

@@ -21,7 +21,7 @@ export interface CodeStatus {
 export interface ProgramStatus {
   readonly release: MachineVersion;
   readonly code?: CodeStatus;
-  /** See `Interpreter.resumedAt`. */
+  /** The log up to here may not reproduce its state. See `Interpreter.resumedAt`. */
   readonly resumedAt?: number;
   /** Its state has at least the entries up to here. */
   readonly stateIndex?: number;

@@ -213,3 +213,13 @@ it("a member copies another peer if the source is removed during an attempt", as
   await cluster.sleep(5000);
   expect(await cluster.queryAll("lines")).toEqual(["22", "22", "22", "22"]);
 });
+
+it("a member that joins later copies the source, although that leader still has the old entries in memory", async () => {
+  const cluster = await split([22, 24], false);
+  const source = cluster.member(1).isLeader ? 1 : 2;
+  const lines = `${cluster.releases.get(source)}`;
+  await cluster.resync(source);
+  await cluster.expectMended(lines);
+  await cluster.run(3, 26, { contact: source });
+  await cluster.expectMended(lines);
+});
