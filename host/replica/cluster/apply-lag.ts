@@ -32,9 +32,9 @@ export class ApplyLag {
     const lag = this.#measure();
     const isBehind = phases.hasReached("caught up") && lag >= (this.fault === undefined ? BEHIND_MS : RECOVERED_MS);
     this.fault = isBehind ? `member ${id} applies the log seconds later than the other members` : undefined;
-    if (this.fault === undefined) return notices.clear("lag");
+    if (!isBehind) notices.clear("lag");
     // Any other standing has a notice of its own.
-    if (standing().name !== "behind") return;
+    if (!isBehind || standing().name !== "behind") return;
     const message = `${this.fault}, and is not ready until it has caught up: check its processor, its disk and its queries`;
     notices.once({ kind: "member-behind", message }, "lag");
   }

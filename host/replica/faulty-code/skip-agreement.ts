@@ -13,8 +13,8 @@
  * finished it is unreachable, or if one restarts without the variable and reaches the entry before it hears of the rule. Both need a resync.
  */
 
-import { MemberRole } from "../../core/abi.js";
 import { sleep } from "../../base/runtime.js";
+import { MemberRole } from "../../core/abi.js";
 import type { NodeId } from "../../traits/transport.js";
 import type { PeerMonitor, PeerSubscriber } from "../cluster/peer-monitor.js";
 import type { ProgramStatus } from "../cluster/peer-status.js";

@@ -6,7 +6,7 @@
 import type { Rng } from "../kernel/rng.js";
 import { BundleDeployments } from "./bundle-deployments.js";
 import { roll } from "./deployments.js";
-import { type Effect, type HandlerRun, STALL_MS } from "./faulty-handlers.js";
+import { type Effect, type HandlerHost, type HandlerRun, STALL_MS } from "./faulty-handlers.js";
 import type { History } from "./history.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 import { digestOf, type LedgerCode } from "./machine.js";
@@ -33,7 +33,7 @@ export class BadRelease {
   readonly #code: LedgerCode;
   readonly #history: History;
   /** The members on which the defect has shown. */
-  readonly #struck = new Set<LedgerHost>();
+  readonly #struck = new Set<HandlerHost>();
   /** A command is faulty after this index; and the first index at which it has been. */
   #soundUpTo = 0;
   #index: number | undefined;

@@ -2,7 +2,10 @@
 
 import type { CommandContext, Machine } from "../../../host/machine/machine.js";
 import { INDEX, SEED, type Watchdog } from "../../../host/replica/state/stall-monitor.js";
-import type { LedgerContext, LedgerHost } from "./host.js";
+import type { ChaosTarget } from "../kernel/chaos.js";
+import type { ReplicaContext } from "../replicas/context.js";
+import type { History } from "./history.js";
+import type { LedgerSettings } from "./settings.js";
 
 /** The option `stallTimeout`, in worlds with such handlers. */
 export const STALL_MS = 500;
@@ -14,8 +17,17 @@ export const PROCESS_ENDED = "ProcessEndedError";
 /** A number is the handler's time in ms. Only the handlers of a durable machine can wait: in memory, they block the process. */
 export type Effect = "loops" | "hangs" | "exits" | number;
 
+/** The machine on which the handlers run. */
+export interface HandlerHost extends Pick<ChaosTarget, "end" | "pause"> {
+  readonly id: number;
+  readonly history: History;
+  readonly skipValues: readonly string[];
+  after(ms: number, task: () => void): void;
+  stayDown(ms: number): void;
+}
+
 export interface HandlerRun {
-  readonly host: LedgerHost;
+  readonly host: HandlerHost;
   /** The name of a command or a query, or "due." and that of a timer. */
   readonly name: string;
   readonly bundle: string | undefined;
@@ -28,6 +40,14 @@ export interface HandlerRun {
 /** @returns undefined if the handler runs as usual */
 export type Defect = (run: HandlerRun) => Effect | undefined;
 
+export interface DefectContext extends ReplicaContext {
+  readonly settings: ReplicaContext["settings"] & LedgerSettings;
+  readonly defects: Set<Defect>;
+  /** The watchdogs' texts and the notices of all members. */
+  readonly printed: string[];
+  readonly milliseconds: number;
+}
+
 type Handler = (state: unknown, input: unknown, context?: Partial<CommandContext>) => unknown;
 
 export class FaultyHandlers implements Watchdog {
@@ -39,8 +59,8 @@ export class FaultyHandlers implements Watchdog {
   #hasEnded = false;
 
   constructor(
-    private readonly world: LedgerContext,
-    private readonly host: LedgerHost,
+    private readonly world: DefectContext,
+    private readonly host: HandlerHost,
     private readonly isAlive: () => boolean,
   ) {
     this.skipValues = host.skipValues;

@@ -12,9 +12,9 @@ import { StateNeededError } from "../../../host/replica/state/interpreter.js";
 import { ChangedOutcomeError } from "../../../host/replica/state/outcome-journal.js";
 import type { Incarnation } from "../kernel/incarnation.js";
 import { addressOf } from "../kernel/network.js";
-import type { MemberProcess, Program, ReplicaContext } from "../replicas/context.js";
+import type { MemberProcess, Program } from "../replicas/context.js";
 import { ReplicaHost } from "../replicas/host.js";
-import { type Defect, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
+import { type DefectContext, FaultyHandlers, STALL_MS } from "./faulty-handlers.js";
 import type { History } from "./history.js";
 import {
   type Drift,
@@ -25,15 +25,13 @@ import {
   type LedgerFile,
   plainLedger,
 } from "./machine.js";
-import type { LedgerSettings } from "./settings.js";
 import { type DialContext, DiallingTransport } from "./transport.js";
 
 const MICROSECONDS = 1000;
 /** The time that a process takes to start. */
 const RESTART_MS = 200;
 
-export interface LedgerContext extends ReplicaContext, DialContext {
-  readonly settings: ReplicaContext["settings"] & LedgerSettings;
+export interface LedgerContext extends DefectContext, DialContext {
   readonly core: CoreModule;
   readonly hosts: readonly LedgerHost[];
   readonly members: readonly LedgerHost[];
@@ -41,10 +39,6 @@ export interface LedgerContext extends ReplicaContext, DialContext {
   history: History;
   /** The program that was last deployed on all members. */
   code: LedgerCode;
-  readonly defects: Set<Defect>;
-  /** The watchdogs' texts and the notices of all members. */
-  readonly printed: string[];
-  readonly milliseconds: number;
 }
 
 export class LedgerHost extends ReplicaHost {
