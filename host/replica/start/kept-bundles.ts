@@ -1,7 +1,7 @@
 /** The bundles with which a member has been started. Each has a directory in `bundles/` of the data directory, named by its digest. */
 
 import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { reasonOf } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
 import {
@@ -43,7 +43,11 @@ export async function prepareBundle(directory: string, program: Machine): Promis
         throw new BundleError(
           `the bundle in ${directory} is not of this program: ${difference}. Build it again with metalraft bundle, from the same sources as the server, and deploy both`,
         );
-      return { machine, bundles: keptBundlesIn(data, options) };
+      const bundles = keptBundlesIn(data, options);
+      const damaged = new Map<string, unknown>();
+      for (const digest of bundles.digests.filter((each) => each !== bundle.digest))
+        await readBundle(join(dirname(kept), digest)).catch((error: unknown) => damaged.set(digest, error));
+      return { machine, bundles: { ...bundles, damaged } };
     } catch (error) {
       if (data !== undefined && !isIntact) removeBundle(kept);
       throw error;

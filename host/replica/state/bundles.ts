@@ -9,6 +9,8 @@ export const NO_CODE = "none";
 /** The bundles with which a member has been started. Their code may crash or have effects, so each is loaded only when it is needed. */
 export interface KeptBundles {
   readonly digests: readonly string[];
+  /** By digest, the errors of those whose files were not intact at the start. */
+  readonly damaged?: ReadonlyMap<string, unknown>;
   /** @throws the reason why it cannot be run */
   load(digest: string): Promise<Machine>;
   remove(digest: string): void;

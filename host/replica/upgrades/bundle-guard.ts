@@ -64,12 +64,13 @@ export class BundleGuard {
     private readonly options: BundleGuardOptions,
   ) {
     this.#digests = new Set(options.kept.digests);
+    for (const [digest, error] of options.kept.damaged ?? []) this.reportUnusable(digest, error);
   }
 
   reportUnusable(digest: string, error: unknown): void {
-    const { id, notice } = this.context;
+    const { id, notices } = this.context;
     const message = `member ${id} cannot run its copy of bundle ${digest}, and can do without it unless it is the active one: ${reasonOf(error)}`;
-    notice({ kind: "bundle-damaged", message });
+    notices.once({ kind: "bundle-damaged", message });
   }
 
   get state(): BundleState {

@@ -1,6 +1,6 @@
 /** A replica that is alone, with real bundles and a real directory. */
 
-import { appendFileSync, readdirSync, rmSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, rmSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type Machine, type Replica, type ReplicaOptions, startReplica } from "../../../../host/index.js";
 import { listSource, Project } from "../../machine/bundle/project.js";
@@ -93,4 +93,14 @@ it("shares its directory with development, and restores a backup with a later bu
 
   expect(await app.add(b, { data: app.path("restored"), restore: app.path("a.backup") })).toBe("+,a,b");
   expect(await app.add({ machine: a.machine }, { data: app.path("plain"), restore: app.path("a.backup") })).toBe("a,a");
+});
+
+it("reports a damaged copy that nothing needs", async () => {
+  const app = new Application();
+  const [a, b] = [await app.release("a"), await app.release("b")];
+  await app.add(a);
+  cpSync(b.bundle, app.path(`data/bundles/${b.digest}`), { recursive: true });
+  appendFileSync(app.path(`data/bundles/${b.digest}/machine.cjs`), " ");
+  expect(await app.add(a)).toBe("a,a");
+  expect(app.notices.filter((text) => text.includes("machine.cjs is damaged"))).toHaveLength(1);
 });
