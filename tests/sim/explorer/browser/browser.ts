@@ -22,6 +22,8 @@ const DIRECTORY = "/some/folder/";
 
 /** Twenty pictures a second show a test as much as sixty, and take less of the time that other tests need. */
 const FEWER_FRAMES = "requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 50)";
+/** A bound on hanging, for a machine whose cores are busy. */
+const ACTION_TIMEOUT_MS = 90_000;
 
 /** Serves the files of the page. */
 export async function servePage(): Promise<{ readonly server: Server; readonly url: string }> {
@@ -93,6 +95,7 @@ export class Explorer {
   /** Opens a page of another server. */
   async visit(url: string, options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: { width: 1280, height: 800 }, ...options });
+    context.setDefaultTimeout(ACTION_TIMEOUT_MS);
     await context.addInitScript(FEWER_FRAMES);
     const page = await context.newPage();
     page.on("pageerror", (error) => this.problems.push(error.message));

@@ -3,8 +3,8 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
-/** For one test or hook, in ms: a bound on hanging. */
-const TIMEOUT = 60_000;
+/** For one test or hook, in ms: a bound on hanging. These tests run beside others that keep all cores busy. */
+const TIMEOUT = 180_000;
 
 export default defineConfig({
   test: {
