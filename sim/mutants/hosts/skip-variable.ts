@@ -11,7 +11,7 @@ const TESTS = ["tests/host/replica/faulty-code/skip-rules.test.ts"];
 const ROWS: readonly (readonly [name: string, rule: string, title: string, file: string, text: string, instead: string])[] = [
   ["undoes-an-outcome", "A value is ignored if its entry has an outcome.", "takes the transactions",
     INTERPRETER, "this.hasOutcome({ seedLow }, index)", "false"],
-  ["undoes-a-stored-command", "A value is ignored if the store holds its entry.", "takes the outcomes",
+  ["undoes-a-stored-command", "A value is ignored if the store holds its entry.", "only the store knows",
     INTERPRETER, "Math.max(this.completedIndex, this.resumedAt) >= index", "false"],
   ["asks-no-peer", "A member copies the state of a peer that has finished the command.", "hung on one member",
     AGREEMENT, '(await this.#askPeers(index, seed)).includes("finished")', "false"],

@@ -127,7 +127,8 @@ export const BUGGY: readonly (readonly [name: string, subject: () => Subject, me
   ],
   [
     "a digest depends on the batches",
-    () => tickets("digest counts transactions"),
+    // Only some cluster runs compare the members after they have formed different batches.
+    () => (options) => tickets("digest counts transactions")({ runs: 12, ...options }),
     /digest\(\) differs between members/,
   ],
   [

@@ -133,6 +133,19 @@ it.each(["transactions", "outcomes"])("a slow command stays finished if a power 
   expect(await cluster.queryAll("lines")).toEqual([["first", "slow", "acknowledged", "last"]]);
 });
 
+it("a command that hung once stays finished, even if only the store knows of it", async () => {
+  const cluster = new Shop(1);
+  await cluster.stall(cluster.release(FAULTY));
+  const [{ advice }, machine] = [cluster, cluster.release(FAULTY, () => undefined)];
+  await cluster.restart(machine, [], 1);
+  await cluster.add(1, "acknowledged");
+  await cluster.crash(1);
+  cluster.outcomes.clear();
+  await cluster.start(machine, 1, { skipValues: advice });
+  await cluster.add(1, "last");
+  expect(await cluster.queryAll("lines")).toEqual([["first", "slow", "acknowledged", "last"]]);
+});
+
 it("a member skips nothing before a majority has given its verdict", async () => {
   const cluster = new Shop(3);
   const machine = cluster.release(FAULTY, (id) => id === 1 && never());
