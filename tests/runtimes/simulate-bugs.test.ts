@@ -29,8 +29,8 @@ it.each(TWINS)("%s: the repaired twin passes", async (_, make) => {
 it.each([true, false])("solo runs keep SQLite in memory, or else in files (memory allowed: %s)", async (isAllowed) => {
   let inMemory = 0;
   const connect = (file: string) => {
-    if (file === ":memory:") inMemory++;
-    return isAllowed || file !== ":memory:" ? openDatabase(file) : refuse("give a path");
+    if (file === "") inMemory++;
+    return isAllowed || file !== "" ? openDatabase(file) : refuse("give a path");
   };
   const machine = defineDurableMachine({
     name: "rows",
