@@ -37,7 +37,7 @@ describe("metalraft sim --host", () => {
   longTest("tells in a campaign what was injected, reached and missed", async () => {
     const { code, stderr, stdout } = await runCli(["sim", "--host", "--campaign", "--runs", "1", "--verbose"]);
     expect(stdout).toContain("seeds 1 to 1: 1 runs");
-    expect(stdout).toMatch(/faults injected:\n {2}bit-rot +\d+\n/);
+    expect(stdout).toMatch(/faults injected:\n {2}bad-release +\d+\n/);
     expect(stdout).toMatch(/\nno rule is broken in 1 runs; a longer campaign reaches \d+ more rare paths\n$/);
     // One run does not reach everything.
     expect(stderr).toContain("never injected, or never reached: ");
