@@ -15,6 +15,7 @@ it("sends the later commands if one is withdrawn before the response to its batc
     forwarding: { send },
     versions: { version: 1, clusterVersion: NEWEST_CLUSTER_VERSION, hasCommand: (name: string) => commands.has(name) },
     limits: { enter: () => undefined },
+    activationFailure: () => undefined,
   } as never);
   const submit = (name: string) =>
     void submitter.submit(name, encodeEntry(EntryKind.COMMAND, new Uint8Array(1), Buffer.from(name)), undefined, true);
