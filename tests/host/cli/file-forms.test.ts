@@ -96,11 +96,12 @@ test("no command reads a file in another way", () => {
       name.endsWith(".ts") &&
       /import \{[^}]*\breadFile(Sync)?\b[^}]*\} from "node:fs/.test(readFileSync(join(root, name), "utf8")),
   );
-  // No person writes these as text: .wasm files, files of this package, a pod's own files, a simulated store.
+  // No person writes these as text: .wasm files, files of this package, the report of a bundle's check, a pod's own files, a simulated store.
   expect(others.toSorted()).toEqual(
     [
       "host/cli/boards/boards.ts",
       "host/cli/boards/plan.ts",
+      "host/cli/bundle.ts",
       "host/cli/machine/component.ts",
       "host/cli/machine/deploy.ts",
       "host/cli/machine/earlier.ts",
