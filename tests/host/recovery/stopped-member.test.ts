@@ -204,8 +204,8 @@ test("the identity is new before the log changes", async () => {
 
 test("a damaged record gets a new identity too, and a later format is refused", async () => {
   const data = await filled();
-  writeFileSync(join(data, "replica.json"), '{"format": 3}');
-  await expect(start(data)).rejects.toThrow("has format 3");
+  writeFileSync(join(data, "replica.json"), '{"format": 99}');
+  await expect(start(data)).rejects.toThrow("has format 99");
   writeFileSync(join(data, "replica.json"), "garbage");
   await recover(data);
   expect(recordIn(data).identity).not.toBe(0n);
