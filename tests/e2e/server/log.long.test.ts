@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
 import { TestCollector } from "../../support/processes/collector.js";
-import { eventually } from "../../support/processes/harness.js";
+import { eventually, STEADY } from "../../support/processes/harness.js";
 
 const TRACE = "4bf92f3577b34da6a3ce929d0e0e4736";
 const HEADERS = { traceparent: `00-${TRACE}-00f067aa0ba902b7-01` };
@@ -21,7 +21,7 @@ interface Line {
 
 test("a log has a line for each event, and none for requests", async () => {
   const collector = await TestCollector.start();
-  const cluster = await ServeCluster.start(3, ["--otlp", collector.url]);
+  const cluster = await ServeCluster.start(3, ["--otlp", collector.url, ...STEADY]);
   const linesOf = (id: number): Line[] =>
     readFileSync(join(cluster.directory, `node-${id}.log`), "utf8")
       .trimEnd()
@@ -52,7 +52,7 @@ test("a log has a line for each event, and none for requests", async () => {
   expect(await line(leader, "snapshot-taken", quiet)).toMatchObject({ trace_id: TRACE, bytes: expect.any(Number) });
 
   await cluster.end(lost, "SIGKILL");
-  expect(await line(leader, "peer-lost")).toMatchObject({ peer: lost, reason: expect.any(String) });
+  expect(await line(leader, "peer-lost", quiet)).toMatchObject({ peer: lost, reason: expect.any(String) });
   const before = linesOf(leader).length;
   cluster.startNode(lost);
   expect(await line(leader, "peer-connected", before)).toMatchObject({ peer: lost });
@@ -65,12 +65,10 @@ test("a log has a line for each event, and none for requests", async () => {
   const changes = linesOf(leader).length;
   await cluster.end(leader, "SIGTERM");
   const events = linesOf(leader).map(({ event }) => event);
-  expect(events.slice(0, changes).sort()).toEqual(
-    [
-      ...["started", "leader-changed", "peer-connected", "peer-connected", "snapshot-taken", "snapshot-taken"],
-      ...["peer-lost", "peer-connected", "members-changed"],
-    ].sort(),
-  );
+  // A member that starts seconds after the leader counts as lost until then.
+  const start = events.slice(0, quiet).filter((event) => event !== "peer-lost");
+  expect(start.sort()).toEqual(["leader-changed", "peer-connected", "peer-connected", "snapshot-taken", "started"]);
+  expect(events.slice(quiet, changes)).toEqual(["snapshot-taken", "peer-lost", "peer-connected", "members-changed"]);
   // There may be a moment without a leader.
   expect([...new Set(events.slice(changes))]).toEqual([
     "stopping",

@@ -18,10 +18,15 @@ export interface PeerMonitorOptions {
   readonly onConnected: (peer: number) => void;
 }
 
+interface Peer {
+  /** The looks in a row without a connection; 0 while there is one. */
+  misses: number;
+  reported: "nothing" | "connected" | "lost";
+}
+
 export class PeerMonitor extends PeriodicMonitor {
   readonly #options: PeerMonitorOptions;
-  /** For each member, the looks in a row without a connection; 0 while there is one. */
-  #misses = new Map<number, number>();
+  #peers = new Map<number, Peer>();
 
   constructor(options: PeerMonitorOptions) {
     super(LOOK_MS);
@@ -31,12 +36,16 @@ export class PeerMonitor extends PeriodicMonitor {
   look(): void {
     const { members, onConnected, onLost } = this.#options;
     const connected = new Set(this.#options.connected());
-    const before = this.#misses;
-    this.#misses = new Map(members().map((id) => [id, connected.has(id) ? 0 : (before.get(id) ?? 0) + 1]));
-    for (const [id, misses] of this.#misses) {
-      const earlier = before.get(id);
-      if (misses === GRACE_CHECKS) onLost(id);
-      if (misses === 0 && (earlier === undefined || earlier >= GRACE_CHECKS)) onConnected(id);
+    this.#peers = new Map(members().map((id) => [id, this.#peers.get(id) ?? { misses: 0, reported: "nothing" }]));
+    for (const [id, peer] of this.#peers) {
+      peer.misses = connected.has(id) ? 0 : peer.misses + 1;
+      if (peer.misses === GRACE_CHECKS) {
+        peer.reported = "lost";
+        onLost(id);
+      } else if (peer.misses === 0 && peer.reported !== "connected") {
+        peer.reported = "connected";
+        onConnected(id);
+      }
     }
   }
 }

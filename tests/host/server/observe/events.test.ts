@@ -105,6 +105,22 @@ test("a member is lost after a while without a connection, and back with the nex
   expect(look(5)).toEqual([["peer-connected", 3]]);
 });
 
+test.each([0, 1, 2])("the first connection to a member is an event, also after %i looks without one", (looks) => {
+  const connected: number[] = [];
+  const seen: string[] = [];
+  const watch = new PeerMonitor({
+    members: () => [2],
+    connected: () => connected,
+    onLost: () => seen.push("lost"),
+    onConnected: () => seen.push("connected"),
+  });
+  for (let i = 0; i < 5; i++) {
+    if (i === looks) connected.push(2);
+    watch.look();
+  }
+  expect(seen).toEqual(["connected"]);
+});
+
 test("where connections are not watched, each notice is a line", () => {
   const { events, lines } = eventsOf(false);
   events.connection({ kind: "connect-failed", message: "no such host", peer: 3 });
