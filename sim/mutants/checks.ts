@@ -1,6 +1,6 @@
 /**
  * The checks that test a mutant. For the core: the contract, the simulator and the model checker. For a host: the host
- * simulator, then the host's own tests.
+ * simulator and the host's own tests.
  */
 
 import { join } from "node:path";
@@ -12,7 +12,6 @@ import { runTests } from "./tests.js";
 /** In the order in which they are asked. */
 export const CORE_CHECKS = ["contract", "simulator", "checker"] as const;
 export type CoreCheck = (typeof CORE_CHECKS)[number];
-/** In the order in which they are asked. */
 export const HOST_CHECKS = ["world", "tests"] as const;
 export type HostCheck = (typeof HOST_CHECKS)[number];
 export const CHECKS = [...CORE_CHECKS, ...HOST_CHECKS] as const;
@@ -23,8 +22,8 @@ const LIMITS: Readonly<Record<CheckName, number>> = {
   contract: 240_000,
   simulator: 240_000,
   checker: 600_000,
-  world: 240_000,
-  tests: 400_000,
+  world: 900_000,
+  tests: 900_000,
 };
 
 /** Where the contract's scenarios find the core that they test (tests/contract/support/cores.ts). */
@@ -61,6 +60,14 @@ export async function checkCore(
   return runTests({ root: origin, directory, files: ["tests/contract"], env, together: true, limit: LIMITS.contract });
 }
 
+/** The checks of a host's mutant, the quicker one first. That is its tests, unless they run worlds themselves. */
+export function checksOfHost({ tests }: HostMutant): readonly HostCheck[] {
+  return tests.some((file) => file.startsWith("tests/sim/host-world/")) ? ["world", "tests"] : ["tests", "world"];
+}
+
+/** Selects the tests and the kind of world that a host is checked by. */
+export type HostSelection = Pick<HostMutant, "replicas" | "servers" | "tests" | "title">;
+
 /**
  * Runs one check on a host.
  * @param directory a checkout made of it
@@ -68,12 +75,12 @@ export async function checkCore(
 export async function checkHost(
   check: HostCheck,
   directory: string,
-  { replicas = false, servers = false, tests, title }: Pick<HostMutant, "replicas" | "servers" | "tests" | "title">,
+  { replicas = false, servers = false, tests, title }: HostSelection,
   { worlds }: CheckRuns,
 ): Promise<Finding> {
   if (check === "tests") {
-    // The test of a rule may be a long one, or need its full size.
-    const env = { METALRAFT_TESTS: "all" };
+    // The test of a rule may be a long one, or need its full size. The checkout's build has the mutant, and loads faster than its sources.
+    const env = { METALRAFT_TESTS: "all", METALRAFT_BUILT: "yes" };
     return runTests({ root: directory, directory, env, files: tests, title, together: false, limit: LIMITS.tests });
   }
   const module = join(directory, "build/metalraft.wasm");

@@ -5,4 +5,6 @@ export interface Finding {
   readonly outcome: "caught" | "nothing" | "undecided";
   /** The test, or the rule, that noticed; or why it is undecided. Empty for nothing. */
   readonly by: string;
+  /** The test that failed, if one did. */
+  readonly test?: { readonly file: string; readonly title: string };
 }

@@ -1,11 +1,21 @@
 /**
- * The mutation run: it builds each mutant, and runs the checks on it until one catches it. The checks first run on the
+ * The mutation run: it builds each mutant, and runs the checks on it until one catches it. Afterwards they run on the
  * unchanged sources, because a check that fails there proves nothing.
  */
 
 import { parseArgs } from "node:util";
 import { reasonOf } from "../../host/base/fs-errors.js";
-import { CHECKS, type CheckName, type CheckRuns, CORE_CHECKS, checkCore, checkHost, HOST_CHECKS } from "./checks.js";
+import { baselineOfHosts } from "./baseline.js";
+import {
+  CHECKS,
+  type CheckName,
+  type CheckRuns,
+  CORE_CHECKS,
+  checkCore,
+  checkHost,
+  checksOfHost,
+  HOST_CHECKS,
+} from "./checks.js";
 import { CORE_MUTANTS } from "./core.js";
 import type { Finding } from "./finding.js";
 import { HOST_MUTANTS } from "./hosts.js";
@@ -133,28 +143,37 @@ function testCore(mutant: Mutant | undefined, origin: string, options: Options):
   });
 }
 
-/** @param mutant undefined: the hosts as they are */
-function testHost(
-  mutant: HostMutant | undefined,
-  tests: HostMutant["tests"],
-  origin: string,
-  options: Options,
-): Promise<Map<CheckName, Finding>> {
+function testHost(mutant: HostMutant, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (directory) => {
     prepareHosts(directory, origin, mutant);
-    return runChecks(options, HOST_CHECKS, (check) => checkHost(check, directory, { ...mutant, tests }, options.runs));
+    return runChecks(options, checksOfHost(mutant), (check) => checkHost(check, directory, mutant, options.runs));
   });
 }
 
-/** Runs the checks on the unchanged sources, and returns their findings. */
-async function checkBaseline(options: Options, origin: string): Promise<string[]> {
-  const { core, hosts } = options;
-  // Each of them, whatever the one before says.
-  const all = { ...options, all: true };
-  const tests = [...new Set(hosts.flatMap((mutant) => mutant.tests))];
+/** Runs some of the tasks at a time. The results are in the order of the tasks. */
+async function runTasks<T>(tasks: readonly (() => Promise<T>)[], jobs: number): Promise<T[]> {
+  const results: T[] = [];
+  const waiting = tasks.entries();
+  const work = async () => {
+    for (const [at, task] of waiting) results[at] = await task();
+  };
+  await Promise.all(Array.from({ length: jobs }, work));
+  return results;
+}
+
+/** Runs checks on the unchanged sources, and returns a line for each one that does not pass. */
+async function checkBaseline(options: Options, origin: string, outcomes: readonly Outcome[]): Promise<string[]> {
+  const ofHosts = baselineOfHosts(options.hosts, outcomes).map(
+    ([check, selection]) =>
+      () =>
+        inWorkshop(async (directory) => {
+          prepareHosts(directory, origin, undefined);
+          return [check, await checkHost(check, directory, selection, options.runs)] as const;
+        }),
+  );
   const findings = [
-    ...(core.length > 0 ? await testCore(undefined, origin, all) : []),
-    ...(hosts.length > 0 ? await testHost(undefined, tests, origin, all) : []),
+    ...(options.core.length > 0 ? await testCore(undefined, origin, { ...options, all: true }) : []),
+    ...(await runTasks(ofHosts, options.jobs)),
   ];
   return findings
     .filter(([, { outcome }]) => outcome !== "nothing")
@@ -179,24 +198,17 @@ async function outcomeOfRun(
 async function testAll(options: Options, origin: string, tell: (line: string) => void): Promise<Outcome[]> {
   const tasks = [
     ...options.core.map((mutant) => () => outcomeOfRun(mutant, "core", testCore(mutant, origin, options))),
-    ...options.hosts.map(
-      (mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, mutant.tests, origin, options)),
-    ),
+    ...options.hosts.map((mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, origin, options))),
   ];
-  const outcomes: Outcome[] = [];
-  let next = 0;
   let done = 0;
-  const work = async () => {
-    for (let i = next++; i < tasks.length; i = next++) {
-      const outcome = await tasks[i]?.();
-      if (outcome === undefined) return;
-      outcomes[i] = outcome;
-      done++;
-      tell(`${done} of ${tasks.length} ${lineOf(outcome)}`);
-    }
+  const report = (outcome: Outcome) => {
+    tell(`${++done} of ${tasks.length} ${lineOf(outcome)}`);
+    return outcome;
   };
-  await Promise.all(Array.from({ length: options.jobs }, work));
-  return outcomes;
+  return runTasks(
+    tasks.map((task) => () => task().then(report)),
+    options.jobs,
+  );
 }
 
 function print(outcomes: readonly Outcome[], { checks, core, hosts, json }: Options): void {
@@ -222,14 +234,14 @@ async function pending(options: Options): Promise<number> {
   }
   return inWorkshop(async (origin) => {
     takeOrigin(origin);
+    const outcomes = await testAll(options, origin, tell);
+    print(outcomes, options);
     if (options.baseline) {
       tell("the sources as they are");
-      const problems = await checkBaseline(options, origin);
+      const problems = await checkBaseline(options, origin, outcomes);
       for (const problem of problems) tell(problem);
       if (problems.length > 0) return 2;
     }
-    const outcomes = await testAll(options, origin, tell);
-    print(outcomes, options);
     return outcomes.every(({ caughtBy }) => caughtBy !== null) ? 0 : 1;
   });
 }

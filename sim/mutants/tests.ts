@@ -13,7 +13,7 @@ export interface TestRun {
   readonly directory: string;
   /** Files, or parts of their paths. */
   readonly files: readonly string[];
-  /** A part of the titles of the tests to run. */
+  /** A regular expression for the titles of the tests to run. */
   readonly title?: string | undefined;
   readonly env?: Readonly<Record<string, string>>;
   /** Whether the files share one process: quicker, for tests that open nothing. */
@@ -28,6 +28,7 @@ interface Assertion {
 }
 interface Report {
   readonly numTotalTests: number;
+  readonly numPassedTests: number;
   readonly testResults: readonly {
     readonly name: string;
     readonly status: string;
@@ -53,9 +54,11 @@ export async function runTests({ env, files, directory, limit, root, title, toge
   if (!existsSync(report)) return undecided(ending, "the tests wrote no report");
   const result = JSON.parse(readFileSync(report, "utf8")) as Report;
   if (result.numTotalTests === 0) throw new Error(`there are no tests in ${files.join(", ")}:\n${ending.output}`);
-  const by = firstFailure(result);
-  if (by === null && ending.status !== 0) return undecided(ending, "the tests failed outside of a test");
-  return { ms: ending.ms, outcome: by === null ? "nothing" : "caught", by: by ?? "" };
+  const test = firstFailure(result);
+  if (test !== undefined) return { ms: ending.ms, outcome: "caught", by: `${test.file}: ${test.title}`, test };
+  if (ending.status !== 0) return undecided(ending, "the tests failed outside of a test");
+  if (result.numPassedTests === 0) return undecided(ending, "every test was skipped");
+  return { ms: ending.ms, outcome: "nothing", by: "" };
 }
 
 /** Characters of output that are told. */
@@ -65,12 +68,12 @@ function undecided({ ms, output }: Ending, what: string): Finding {
   return { ms, outcome: "undecided", by: `${what}: ${output.trim().slice(-TOLD).replaceAll("\n", " ")}` };
 }
 
-function firstFailure(report: Report): string | null {
+function firstFailure(report: Report): Finding["test"] {
   for (const { assertionResults, name, status } of report.testResults) {
     const file = name.slice(name.lastIndexOf("tests/"));
     const failed = assertionResults.find((assertion) => assertion.status === "failed");
-    if (failed !== undefined) return `${file}: ${failed.fullName}`;
+    if (failed !== undefined) return { file, title: failed.fullName };
     if (status === "failed" && assertionResults.length === 0) throw new Error(`${file} cannot be loaded`);
   }
-  return null;
+  return undefined;
 }

@@ -2,6 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
+import { baselineOfHosts } from "../../../sim/mutants/baseline.js";
 import type { CheckName } from "../../../sim/mutants/checks.js";
 import type { Finding } from "../../../sim/mutants/finding.js";
 import { figuresOf, type Outcome, outcomeOf, summaryOf, tableOf } from "../../../sim/mutants/report.js";
@@ -11,9 +12,10 @@ import { findInWorlds, namedWorlds } from "../../../sim/mutants/worlds.js";
 const NOTHING: Finding = { ms: 9000, outcome: "nothing", by: "" };
 const caughtIn = (ms: number): Finding => ({ ms, outcome: "caught", by: "a rule" });
 
+const MUTANT = { rule: "A rule.", file: "a.ts", text: "a", instead: "b", tests: ["a.test.ts", "b.test.ts"] };
+
 function outcome(name: string, ...findings: readonly (readonly [CheckName, Finding])[]): Outcome {
-  const mutant = { name, rule: "A rule.", file: "a.ts", text: "a", instead: "b" };
-  return outcomeOf(mutant, "host", new Map(findings));
+  return outcomeOf({ ...MUTANT, name }, "host", new Map(findings));
 }
 
 const OUTCOMES = [
@@ -54,6 +56,21 @@ describe("figures", () => {
     expect(one).toBe("| one | world | 1.0 s | - | a rule |");
     expect(two).toBe("| two | tests | ? 240.0 s | 7.0 s | a rule |");
   });
+});
+
+it("the baseline of the hosts has each kind of world and each test that has caught a mutant", () => {
+  const failed = (title: string) => ["tests", { ...caughtIn(1), test: { file: "b.test.ts", title } }] as const;
+  const outcomes = [
+    outcome("replica-one", ["world", caughtIn(1)]),
+    outcome("replica-two", ["world", caughtIn(1)]),
+    outcome("three", ["world", NOTHING], failed("open() fails")),
+    outcome("four", failed("it closes")),
+  ];
+  const mutants = outcomes.map(({ name }) => ({ ...MUTANT, name, replicas: name.startsWith("replica") }));
+  expect(baselineOfHosts(mutants, outcomes)).toEqual([
+    ["world", { replicas: true, servers: false, tests: [] }],
+    ["tests", { tests: ["b.test.ts"], title: "open\\(\\) fails|it closes" }],
+  ]);
 });
 
 describe("arguments", () => {
