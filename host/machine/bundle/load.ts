@@ -10,7 +10,7 @@ import type { Machine } from "../machine.js";
 import { defineMachine } from "../plain.js";
 import { DataError } from "../plain-data.js";
 import { sqliteStore } from "../sqlite/store.js";
-import { BundleError, CODE, INCLUDED, readBundle } from "./format.js";
+import { type Bundle, BundleError, CODE, INCLUDED, readBundle } from "./format.js";
 import { ApplicationPackages, type ImportKind } from "./packages.js";
 
 /**
@@ -63,8 +63,15 @@ export class BundleLoadError extends BundleError {}
  * @throws {BundleError} which is a {@link BundleLoadError} if the code fails
  */
 export async function loadBundle(directory: string, options: LoadOptions): Promise<Machine> {
+  return runBundle(await readBundle(directory), directory, options);
+}
+
+/**
+ * Runs the code of a bundle that the caller has just checked in this directory, or written to it.
+ * @throws {BundleLoadError}
+ */
+export async function runBundle({ digest, files }: Bundle, directory: string, options: LoadOptions): Promise<Machine> {
   const { application, isEarlier = false, name } = options;
-  const { digest, files } = await readBundle(directory);
   const code = new TextDecoder().decode(files.get(CODE));
   const entryPoints = LIBRARY.filter((each) => code.includes(`require("${each}")`));
   // Some packages that check the environment end the process instead of throwing.

@@ -12,7 +12,7 @@ import {
   removeBundle,
   writeBundle,
 } from "../../machine/bundle/format.js";
-import { BundleLoadError, type LoadOptions, loadBundle } from "../../machine/bundle/load.js";
+import { BundleLoadError, type LoadOptions, loadBundle, runBundle } from "../../machine/bundle/load.js";
 import type { Machine } from "../../machine/machine.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
 import { BundleCodeError, type KeptBundles, type OpenBundles } from "../state/bundles.js";
@@ -37,7 +37,7 @@ export async function prepareBundle(directory: string, program: Machine): Promis
     const isIntact = (await readBundle(kept).catch(() => undefined))?.digest === bundle.digest;
     if (data !== undefined) await (isIntact ? new NodeFileSystem().syncFolder(kept) : writeBundle(kept, bundle));
     try {
-      const machine = await loadBundle(kept, options);
+      const machine = await runBundle(bundle, kept, options);
       const difference = findDifference(program, machine);
       if (difference !== undefined)
         throw new BundleError(
