@@ -7,9 +7,9 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Command } from "#included/commander";
 import { shellWord } from "../base/text.js";
-import { type Build, buildBundle, LITTER } from "../machine/bundle/build.js";
+import { type Build, buildBundle, FILE_MANAGER_FILES } from "../machine/bundle/build.js";
 import type { CheckReport, CheckRequest } from "../machine/bundle/check.js";
-import { CODE, exportBundle, INCLUDED, MANIFEST, PARTS } from "../machine/bundle/format.js";
+import { BUNDLE_ENTRIES, CODE, exportBundle, INCLUDED, MANIFEST } from "../machine/bundle/format.js";
 import { holds } from "../machine/bundle/paths.js";
 import { say, sayJson, tell, UsageError } from "./process/output.js";
 import { makeTemporaryDirectory, removeAtEnd, removeTemporary } from "./process/temporary-directory.js";
@@ -90,7 +90,7 @@ function checkTarget(out: string, include: readonly string[]): void {
   if (!existsSync(out)) return;
   const names = statSync(out).isDirectory() ? readdirSync(out) : [out];
   if (names.includes(MANIFEST) && names.includes(CODE)) return;
-  const known = [...LITTER, ...PARTS.filter((name) => name !== INCLUDED || names.includes(CODE))];
+  const known = [...FILE_MANAGER_FILES, ...BUNDLE_ENTRIES.filter((name) => name !== INCLUDED || names.includes(CODE))];
   const other = names.find((name) => name === out || !(known.includes(name) || name.startsWith(".")));
   if (other !== undefined)
     throw new UsageError(

@@ -18,7 +18,7 @@ import { findWarnings, isOwnSource, type Warning } from "./warnings.js";
 /** A member holds a bundle in memory while it checks and stores it. */
 const MAX_INCLUDED_BYTES = 256 << 20;
 /** File managers leave these on some hosts only. */
-export const LITTER = [".DS_Store", "Thumbs.db", "desktop.ini"];
+export const FILE_MANAGER_FILES = [".DS_Store", "Thumbs.db", "desktop.ini"];
 const LIBRARY = /^metalraft(\/|$)/;
 const NATIVE_LOADERS =
   /^(bindings|node-gyp-build.*|prebuild-install|@mapbox\/node-pre-gyp|@neon-rs\/load|detect-libc)$/;
@@ -230,7 +230,8 @@ function listFiles(paths: readonly string[]): string[] {
     bytes += stats.size;
     if (bytes > MAX_INCLUDED_BYTES)
       throw new BundleError(`the included files exceed ${MAX_INCLUDED_BYTES >> 20} MiB at ${path}: include fewer`);
-    if (stats.isDirectory()) for (const name of readdirSync(path)) if (!LITTER.includes(name)) visit(join(path, name));
+    if (stats.isDirectory())
+      for (const name of readdirSync(path)) if (!FILE_MANAGER_FILES.includes(name)) visit(join(path, name));
   };
   for (const path of paths) visit(path);
   return files;

@@ -23,7 +23,7 @@ export const MANIFEST = "bundle.json";
 export const CODE = "machine.cjs";
 export const INCLUDED = "files";
 /** All names in the top directory. */
-export const PARTS = [MANIFEST, INCLUDED, `${CODE}.map`, CODE];
+export const BUNDLE_ENTRIES = [MANIFEST, INCLUDED, `${CODE}.map`, CODE];
 
 const FORMAT = 1;
 /** A digest tells one application's builds apart. It is no signature. */
@@ -103,7 +103,7 @@ export async function writeBundle(directory: string, bundle: Bundle): Promise<vo
 
 /** Writes the output of a build, and leaves other files in place. Its modes follow the umask, because another user may run it. */
 export function exportBundle(directory: string, bundle: Bundle): void {
-  for (const name of PARTS) removeTree(join(directory, name));
+  for (const name of BUNDLE_ENTRIES) removeTree(join(directory, name));
   for (const [name, bytes] of contentsOf(bundle)) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });
     writeFileSync(join(directory, name), bytes);
