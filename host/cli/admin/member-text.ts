@@ -40,3 +40,7 @@ export function membersTable(found: MembersBody): string[] {
   ]);
   return [configurationText(found), ...columns([["node", "role", "priority", "match", "raft", "http"], ...rows])];
 }
+
+export function nameNodes(ids: readonly number[]): string {
+  return `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
+}

@@ -8,8 +8,9 @@ import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
 import { readBundle } from "../../machine/bundle/format.js";
 import { Retrier } from "../../server/desired-state/reconcile.js";
-import { say, sayJson, UsageError } from "../process/output.js";
+import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
+import { describeSkipped, skippedSchema } from "./skipped-handlers.js";
 
 const EXAMPLES = `
 Example:
@@ -38,6 +39,7 @@ const statusSchema = v.object({
       /** Members of 0.6.0 leave out the following. */
       standing: v.optional(v.string()),
       activationFailure: v.optional(v.string()),
+      skipped: v.optional(skippedSchema),
     }),
   ),
 });
@@ -57,15 +59,21 @@ async function runRollout(directory: string, flags: AdminFlags): Promise<void> {
   });
   const client = new AdminClient(nodesOf(flags));
   const attempts = new Retrier(flags.timeout, { report: (line) => process.stderr.write(`waiting: ${line}\n`) });
+  const programs = await untilActive(client, digest, attempts);
+  // A rollback may return to a bundle whose command was turned off long ago.
+  for (const line of describeSkipped(programs)) tell(`warning: ${escapeControls(line)}`);
+  if (flags.json === true) sayJson({ bundle: digest, active: true });
+  else say(`bundle ${digest} is active`);
+}
+
+async function untilActive(client: AdminClient, digest: string, attempts: Retrier): Promise<Programs> {
   for (;;) {
     const programs = await askAll(client);
     const obstacle = typeof programs === "string" ? programs : checkRollout(digest, programs);
-    if (obstacle === undefined) break;
+    if (obstacle === undefined) return programs as Programs;
     await attempts.wait(obstacle);
     attempts.remaining();
   }
-  if (flags.json === true) sayJson({ bundle: digest, active: true });
-  else say(`bundle ${digest} is active`);
 }
 
 /** @returns the members' programs, or why they are not known yet */

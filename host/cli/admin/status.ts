@@ -11,7 +11,8 @@ import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import { say, sayJson } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
-import { columns } from "./member-text.js";
+import { columns, nameNodes } from "./member-text.js";
+import { describeSkipped, skippedSchema } from "./skipped-handlers.js";
 
 const EXAMPLES = `
 Example:
@@ -38,7 +39,7 @@ const statusSchema = v.looseObject({
       seesDifference: v.optional(v.boolean()),
       standing: v.optional(v.string()),
       activationFailure: v.optional(v.string()),
-      skipped: v.optional(v.array(v.looseObject({ kind: v.string(), name: v.string() }))),
+      skipped: v.optional(skippedSchema),
     }),
   ),
   id: count,
@@ -102,7 +103,8 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     if (statuses.some((each) => each?.program?.seesDifference) && !statuses.some((each) => each?.corrupt))
       say(`the members differ, and their notices say why: ${RESYNC_HINT}`);
     for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);
-    for (const line of [...failureText(asked), ...skippedText(asked)]) say(escapeControls(line));
+    const skipped = describeSkipped(asked.map(({ id, status }) => [id, status?.program]));
+    for (const line of [...failureText(asked), ...skipped]) say(escapeControls(line));
     // A node that waits for its repair knows no members yet.
     if (!isListed && !awaitsRepair(answered)) {
       say(`node ${answered.id}, which was asked, is not a member: name another one with --node`);
@@ -190,21 +192,6 @@ function standingText(asked: readonly Asked[]): string[] {
   if (asked.every(({ status }) => status?.program?.standing === undefined)) return [];
   const standings = asked.map(({ id, status }) => `node ${id} ${status?.program?.standing ?? "unknown"}`);
   return [`standings: ${standings.join(", ")}`];
-}
-
-function skippedText(asked: readonly Asked[]): string[] {
-  const members = new Map<string, number[]>();
-  for (const { id, status } of asked) {
-    for (const { kind, name } of status?.program?.skipped ?? []) {
-      const handler = `${kind === "due" ? "timer" : kind} "${name}"`;
-      members.set(handler, [...(members.get(handler) ?? []), id]);
-    }
-  }
-  return [...members].map(([handler, ids]) => `METALRAFT_SKIP has turned off ${handler} on ${nameNodes(ids)}`);
-}
-
-function nameNodes(ids: readonly number[]): string {
-  return `node${ids.length === 1 ? "" : "s"} ${ids.join(", ")}`;
 }
 
 /** For replicas whose program has `previous`: whether it can be removed. */

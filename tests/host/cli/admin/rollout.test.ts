@@ -8,7 +8,7 @@ import { checkRollout } from "../../../../host/cli/admin/rollout.js";
 import { bundleOf, CODE, exportBundle } from "../../../../host/machine/bundle/format.js";
 import type { ProgramView } from "../../../../host/replica/operations/remote-admin.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
-import { complaintOf, NOBODY, responseOf } from "../complaint.js";
+import { complaintOf, NOBODY, responseOf, writtenBy } from "../complaint.js";
 
 const BUNDLE = bundleOf(new Map([[CODE, Buffer.from("")]]));
 const NEW = BUNDLE.digest;
@@ -82,6 +82,15 @@ test("rollout outlasts the restart of the member that it asks", async () => {
   expect(JSON.parse(await responseOf([...rollout(), ...node, "--json"]))).toEqual({ bundle: NEW, active: true });
 });
 
+test("rollout warns if the bundle that is now active has a handler turned off", async () => {
+  const program = member(NEW, NEW, { skipped: [{ kind: "command", name: "pay" }] });
+  expect(await writtenBy([...rollout(), ...(await play([program, program]))], 0)).toEqual({
+    stdout: `bundle ${NEW} is active\n`,
+    stderr:
+      'metalraft: warning: METALRAFT_SKIP has turned off command "pay" on nodes 1, 2: deploy a corrected bundle\n',
+  });
+});
+
 test("rollout says what it has waited for, and does not wait for a token or a directory", async () => {
   expect(await complaintOf([...rollout(), ...(await play([DONE, FAILED])), "--timeout", "1"])).toBe(
     "waiting: member 2 has bundle bad\nmetalraft: not done after 1 s: member 2 has bundle bad\n",
@@ -104,8 +113,8 @@ test("status shows the standings, each reason against a release once, and the ha
   expect(shown.split("which is not active\n").at(-1)?.split("\n")).toEqual([
     "a column is missing",
     expect.stringMatching(/^migrate has failed:.+forged line$/),
-    'METALRAFT_SKIP has turned off command "pay" on nodes 1, 2',
-    'METALRAFT_SKIP has turned off timer "expire" on node 1',
+    'METALRAFT_SKIP has turned off command "pay" on nodes 1, 2: deploy a corrected bundle',
+    'METALRAFT_SKIP has turned off timer "expire" on node 1: deploy a corrected bundle',
     "",
   ]);
 });
