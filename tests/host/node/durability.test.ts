@@ -3,7 +3,7 @@
  * rely on them.
  */
 
-import { afterEach, describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { CoreInstance } from "../../../host/core/instance.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { ManualTimers, MemoryNetwork, MemoryStorage, MemoryTransport, WalStorage } from "../../../host/index.js";
@@ -19,18 +19,14 @@ import { drawFrom, FaultyDisk } from "../storage/faulty-disk.js";
  * make an election timeout, as who cannot answer is given up then. */
 const MANY_TICKS = 40;
 
-let cluster: MemoryCluster | undefined;
-
-afterEach(async () => {
-  await cluster?.stopAll();
-  cluster = undefined;
-});
-
 /** Starts three nodes, each with its log on a disk of its own. */
 async function startOnDisks(): Promise<{ three: MemoryCluster; disks: Map<number, FaultyDisk> }> {
   const three = new MemoryCluster(3);
-  cluster = three;
   const disks = new Map<number, FaultyDisk>();
+  onTestFinished(() => {
+    // A test that fails leaves its disks held, and a node's stop would wait for them.
+    for (const disk of disks.values()) disk.release();
+  });
   for (const id of [1, 2, 3]) {
     const disk = new FaultyDisk();
     const draw = drawFrom(id);
