@@ -68,7 +68,9 @@ exhaustiveTest("a rolling upgrade splits a SQLite cluster, and resync mends it",
   await restart(1, "Node 24");
   await vi.waitUntil(() => request(1, "/livez"), WAIT);
   const resync = snippet("operating-replicas", "metalraft resync");
-  expect(await reader.type("export METALRAFT_NODE=127.0.0.1:8201", resync)).toContain("all members now have the state");
+  expect(await reader.type("export METALRAFT_NODE=127.0.0.1:8201", resync)).toMatch(
+    /member 1 is the one that differs.*\[y\/N\].*all members now have the state/s,
+  );
   for (const id of IDS) expect((await request(id, "/readyz"))?.ok).toBe(true);
   const mended = await plansOf(1);
   expect(mended).not.toEqual(onNode24);

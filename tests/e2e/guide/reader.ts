@@ -141,7 +141,7 @@ export class Reader {
       METALRAFT_REQUEST_TIMEOUT: "20s",
     };
     const lines = [...this.#exports, line].join("\n");
-    // `script` gives the command a terminal, on which it can ask for a password.
+    // `script` gives the command a terminal, on which it can ask for a password or a confirmation.
     const options = { cwd: this.directory, env, detached: true };
     const child = KEEPS_RUNNING.test(line)
       ? spawn("sh", ["-c", lines], options)
@@ -163,6 +163,7 @@ export class Reader {
     const collect = (text: string) => {
       shell.output += stripVTControlCharacters(text).replaceAll("\r", "");
       if (PROMPT.test(shell.output)) child.stdin.write(`${PASSWORD}\n`);
+      else if (shell.output.endsWith("[y/N] ")) child.stdin.write("y\n");
     };
     for (const stream of [child.stdout, child.stderr]) stream.setEncoding("utf8").on("data", collect);
     child.stdin.on("error", () => undefined);
