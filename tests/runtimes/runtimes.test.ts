@@ -24,6 +24,14 @@ const COMMANDS = {
 
 const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/host/session/session.test.ts"];
 
+/** By runtime, a part of the title of a test that cannot run there. */
+const LEFT_OUT: Readonly<Record<string, string>> = {
+  // It lacks the cipher of encrypted datagrams.
+  Bun: "udp with a key",
+  // It refuses the flag of Node's permission model, with which the test forbids threads.
+  Deno: "where no thread can be started",
+};
+
 describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
   exhaustiveTest("passes the library's tests", async () => {
     const report = await run(ROOT, program, [
@@ -33,8 +41,7 @@ describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {
       "--maxWorkers=1",
       "--testTimeout=120000",
       ...SUITES,
-      // Bun lacks the cipher of encrypted datagrams.
-      ...(name === "Bun" ? ["--testNamePattern=^(?!.*udp with a key)"] : []),
+      ...(name in LEFT_OUT ? [`--testNamePattern=^(?!.*${LEFT_OUT[name]})`] : []),
     ]);
     expect(report).toMatch(/Tests +\d{2,} passed/);
   });
