@@ -43,7 +43,9 @@ it("a deployment learns of a failed migration, of its rollback, and of a handler
   onTestFinished(() => void vi.unstubAllEnvs());
   await deploy(good);
   expect(await responseOf(["rollout", good.bundle, ...node])).toBe(`bundle ${good.digest} is active\n`);
-  expect(await responseOf(["status", ...node])).toContain('turned off query "all" on nodes 1, 2: deploy');
+  expect(await responseOf(["status", ...node])).toContain(
+    'turned off query "all" on nodes 1, 2: deploy a corrected bundle\n',
+  );
   expect((await metrics()).match(/^metalraft_(ready|members|release|standing|handler).* 1$/gm)).toEqual([
     "metalraft_ready 1",
     "metalraft_release_active 1",
