@@ -11,6 +11,9 @@ export const NEWEST_DIRECTORY = join(ROOT, "build/runtimes-newest");
 const MODULES = join(RUNTIMES_DIRECTORY, "node_modules");
 const NODE = `npm:node-${process.platform}-${process.arch}`;
 
+/** Before 22.16, `node:sqlite` cannot tell whether a transaction is open. */
+export const HAS_NODE_SQLITE = process.versions.node.localeCompare("22.16", "en", { numeric: true }) > 0;
+
 /** The newest Node, and a release of better-sqlite3 that comes compiled but does not run on Node 20. */
 const NEWEST = { "better-sqlite3": "13.2.0", "node-26": `${NODE}@26.15.1` };
 
