@@ -1,4 +1,4 @@
-/** Messages and hints for the system's file errors. All messages about such errors come from here. */
+/** The texts of errors, and hints for the system's file errors. All messages about file errors come from here. */
 
 /** By the system's error code. */
 const HINTS: Readonly<Record<string, string>> = {
@@ -19,6 +19,8 @@ const HINTS: Readonly<Record<string, string>> = {
   ELOOP: "Check the path: its links lead in a circle",
 };
 const DEFAULT_HINT = "Remove the cause, then";
+/** A chain of causes may be a circle. */
+const MAX_CAUSES = 5;
 
 /** The system's message consists of its code, what that means, and the call with its path. */
 const SYSTEM_MESSAGE = /^E[A-Z0-9]+: (.+?)(?:, \w+(?: .*)?)?$/s;
@@ -69,4 +71,29 @@ export function reasonOf(error: unknown): string {
   } catch {
     return "a value that has no text";
   }
+}
+
+/**
+ * The text of an application's error with its causes, such as "fetch failed: connect ECONNREFUSED 10.0.0.7:25".
+ * It is meant for operators. A remote caller gets only {@link reasonOf}, because a cause may reveal internals.
+ * @param maxLength applies to each message, so that a long one does not push out its cause
+ */
+export function describeError(error: unknown, maxLength = Number.POSITIVE_INFINITY): string {
+  let text = "";
+  try {
+    for (let each = error, depth = 0; depth <= MAX_CAUSES; depth++) {
+      const message = reasonOf(each);
+      const start = message.slice(0, maxLength);
+      // Many errors quote their cause already, and `describeFileError` gives its code.
+      const isQuoted = text.includes(start) || (depth > 0 && text.includes(`(${codeOf(each)}).`));
+      if (!isQuoted) text += `${text === "" ? "" : ": "}${start}${start === message ? "" : "..."}`;
+      // A failed connection to a host with several addresses is an AggregateError without a message.
+      const { cause, errors, name } = Object(each);
+      each = cause ?? (name === "AggregateError" ? errors[0] : undefined);
+      if (each === undefined) break;
+    }
+  } catch {
+    // A getter has thrown, so the chain ends here.
+  }
+  return text;
 }

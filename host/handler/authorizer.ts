@@ -1,6 +1,6 @@
 /** Asks the application's `authorize` about calls. It is foreign code: it may throw any value, or never finish. */
 
-import { reasonOf } from "../base/fs-errors.js";
+import { describeError } from "../base/fs-errors.js";
 import { HttpError, notLoggedIn } from "../http/http-error.js";
 import { isPromise } from "../machine/machine.js";
 import { isSlowCheck, markSlowCheck, NotAppliedError } from "../replica/calls/limits.js";
@@ -55,7 +55,7 @@ export class Authorizer {
       const subject = `${call.kind} "${call.name}"`;
       // A stop ends the queries that `authorize` makes, and the program may have closed its other resources too.
       if (this.target.isStopping !== true)
-        this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${reasonOf(error)}` });
+        this.notice({ kind: "authorize-failed", message: `authorize failed for ${subject}: ${describeError(error)}` });
       const failure = new NotAppliedError(`${subject} could not be authorized: try again`);
       throw isSlowCheck(error) ? markSlowCheck(failure) : failure;
     }

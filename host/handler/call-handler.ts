@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { expectObject } from "../base/checks.js";
-import { reasonOf } from "../base/fs-errors.js";
+import { describeError } from "../base/fs-errors.js";
 import { HttpError } from "../http/http-error.js";
 import type { HttpRequest, HttpResponse } from "../http/message.js";
 import { Http1Response, mountedRequest } from "../http/node-messages.js";
@@ -75,7 +75,7 @@ export function callHandler<C, Q, Caller, Name extends string = string, Context 
       : sendResponse(request, response, errorResponse(noSuchRoute(prefix)), false);
     served.catch((error: unknown) => {
       response.destroy();
-      target.notice({ kind: "request-failed", message: `a request failed: ${reasonOf(error)}` });
+      target.notice({ kind: "request-failed", message: `a request failed: ${describeError(error)}` });
     });
   };
 

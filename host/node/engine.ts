@@ -4,7 +4,7 @@
  */
 
 import { isBytes, notBytesError } from "../base/checks.js";
-import { reasonOf } from "../base/fs-errors.js";
+import { describeError } from "../base/fs-errors.js";
 import { yieldTick } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warn } from "../base/warning.js";
@@ -498,7 +498,7 @@ export class Engine<Result> implements NodeContext {
   }
 
   #failure(message: string, cause: unknown): NodeFailedError {
-    return new NodeFailedError(cause === undefined ? message : `${message}: ${reasonOf(cause)}`, { cause });
+    return new NodeFailedError(cause === undefined ? message : `${message}: ${describeError(cause)}`, { cause });
   }
 
   /** Reports a failed start for which no caller waits, unless the node was stopped. */

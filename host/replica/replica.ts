@@ -1,7 +1,7 @@
 /** Puts a replica together from a machine and its parts, starts it, and stops it. This is the only assembly: programs and simulators both use it. */
 
 import { expectFunction } from "../base/checks.js";
-import { reasonOf } from "../base/fs-errors.js";
+import { describeError } from "../base/fs-errors.js";
 import { sleep } from "../base/runtime.js";
 import { TimeSlicer } from "../base/time-slicer.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
@@ -350,12 +350,12 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const onFailure = (cause: unknown) => {
       // A stop has ended the wait for that state.
       if (cause instanceof StateNeededError && this.#shutdown.hasBegun) return;
-      this.#shutdown.fail(new NodeFailedError(`member ${id} stopped: ${reasonOf(cause)}`, { cause }));
+      this.#shutdown.fail(new NodeFailedError(`member ${id} stopped: ${describeError(cause)}`, { cause }));
     };
     const onReadError = (error: unknown) => this.#guards.recovery.readFailed(error);
     const onDigestError = (error: unknown) => {
       if (error instanceof StoreReopenedError) return;
-      const message = `member ${id} is not compared with the others, because its digest failed: ${reasonOf(error)}`;
+      const message = `member ${id} is not compared with the others, because its digest failed: ${describeError(error)}`;
       this.#events.notice({ kind: "digest-failed", message });
     };
     return new QueuedMachine({

@@ -1,6 +1,6 @@
 /** A member whose state cannot follow the log, or whose database is damaged, takes the state of a peer. */
 
-import { reasonOf } from "../base/fs-errors.js";
+import { describeError } from "../base/fs-errors.js";
 import { isMalformed } from "../machine/store-errors.js";
 import type { Platforms } from "./cluster/platforms.js";
 import { type ProgramContext, RESYNC_HINT } from "./context.js";
@@ -47,7 +47,7 @@ export class StateRecovery {
     const isDamage = await this.#markIfMalformed(error);
     if ((isDamage || error instanceof StateNeededError) && (await this.#replaceState(error))) return;
     if (!isDamage) throw error;
-    throw new Error(`${reasonOf(error)}. Start the member again: it then rebuilds its database`, { cause: error });
+    throw new Error(`${describeError(error)}. Start the member again: it then rebuilds its database`, { cause: error });
   }
 
   /** A query, a snapshot or a digest has failed. */
@@ -59,7 +59,7 @@ export class StateRecovery {
     void queue.exclusively(async () => {
       if (interpreter.resumedAt !== resumedAt) return;
       if ((await this.#markIfMalformed(error)) && !(await this.#replaceState(error))) {
-        const message = `${reasonOf(error)}. Restart member ${id}: it then rebuilds its database`;
+        const message = `${describeError(error)}. Restart member ${id}: it then rebuilds its database`;
         notice({ kind: "damage-found", message });
       }
     });
@@ -82,7 +82,7 @@ export class StateRecovery {
   async #replaceState(cause: unknown): Promise<boolean> {
     const { interpreter, node, peers } = this.context;
     if (peers().length === 0 && node.roles() !== 0) return false;
-    const reason = cause instanceof StateNeededError ? cause.reason : reasonOf(cause);
+    const reason = cause instanceof StateNeededError ? cause.reason : describeError(cause);
     const isReplaced = await this.options.replacement.replace(
       Math.max(interpreter.index, interpreter.storedIndex),
       reason,

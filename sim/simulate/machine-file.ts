@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { reasonOf } from "../../host/base/fs-errors.js";
+import { describeError } from "../../host/base/fs-errors.js";
 import type { Machine } from "../../host/machine/machine.js";
 import type { SimulateOptions } from "./api.js";
 import { resolveBundleStep } from "./bundle-step.js";
@@ -45,6 +45,6 @@ export async function loadSimulation(
     readExamples(simulation);
     return { ...simulation, machineFile: { url, isImplied: true } };
   } catch (error) {
-    throw new Error(`${file}: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`${file}: ${describeError(error)}`, { cause: error });
   }
 }

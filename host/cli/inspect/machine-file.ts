@@ -3,7 +3,7 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { codeOf, describeError } from "../../base/fs-errors.js";
 import { findMachine, loadBundle } from "../../machine/bundle/load.js";
 import type { Machine } from "../../machine/machine.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
@@ -42,7 +42,7 @@ async function loadMachineFile(file: string, name: string): Promise<Machine> {
     return machine;
   } catch (error) {
     const reason =
-      codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : reasonOf(error);
+      codeOf(error) === "ERR_UNKNOWN_FILE_EXTENSION" ? `this Node cannot load it: ${FORM}` : describeError(error);
     throw new UsageError(`${file}: ${reason}`);
   }
 }

@@ -1,7 +1,7 @@
 /** The process in which `metalraft bundle` runs a new bundle as a member will. Its one argument is a {@link CheckRequest} as JSON. */
 
 import { writeFileSync } from "node:fs";
-import { codeOf, reasonOf } from "../../base/fs-errors.js";
+import { codeOf, describeError } from "../../base/fs-errors.js";
 import { BundleError } from "./format.js";
 import { loadBundle } from "./load.js";
 
@@ -32,7 +32,7 @@ function finish(result: CheckReport): never {
 
 function fail(error: unknown, isOfInitial = false): never {
   const cause = error instanceof BundleError ? (error.cause ?? error) : error;
-  finish({ failure: reasonOf(cause), code: codeOf(cause), isOfInitial });
+  finish({ failure: describeError(cause), code: codeOf(cause), isOfInitial });
 }
 
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */

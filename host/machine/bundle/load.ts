@@ -3,7 +3,7 @@
 import Module, { createRequire, isBuiltin } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { defineDurableMachine } from "../durable.js";
 import { InputError } from "../inputs.js";
 import type { Machine } from "../machine.js";
@@ -86,7 +86,7 @@ export async function runBundle({ digest, files }: Bundle, directory: string, op
     return { ...machine, bundle: digest };
   } catch (cause) {
     const hint = isEarlier ? `. ${KEEP_HINT}` : "";
-    throw new BundleLoadError(`the code of bundle ${digest} does not load: ${reasonOf(cause)}${hint}`, { cause });
+    throw new BundleLoadError(`the code of bundle ${digest} does not load: ${describeError(cause)}${hint}`, { cause });
   } finally {
     process.off("exit", explainExit);
   }

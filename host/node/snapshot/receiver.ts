@@ -3,7 +3,7 @@
  * it is made durable, read back and handed over. Until it is durable, the node's own state does not change.
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { StatusCode } from "../../core/abi.js";
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
 import type { NodeContext } from "../context.js";
@@ -126,7 +126,7 @@ export class SnapshotReceiver {
   #failed(transfer: Transfer, error: unknown): void {
     if (!this.#context.running) return;
     const what = `the leader's snapshot of index ${transfer.index} could not be kept, and is requested again`;
-    const message = `${what}: ${reasonOf(error)}`;
+    const message = `${what}: ${describeError(error)}`;
     this.#context.notice({ kind: "snapshot-failed", message });
     void transfer.writer.abort().then(() => this.#snapshotOwner.discard(transfer.index));
     if (this.#transfer === transfer || this.#transfer === undefined) {

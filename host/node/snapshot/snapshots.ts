@@ -5,7 +5,7 @@
  */
 
 import { expectBytes, isBytes, kindOf } from "../../base/checks.js";
-import { lacksDescriptor, reasonOf } from "../../base/fs-errors.js";
+import { describeError, lacksDescriptor, reasonOf } from "../../base/fs-errors.js";
 import type { TimeSlicer } from "../../base/time-slicer.js";
 import { MemberRole, SnapshotResult, StatusCode } from "../../core/abi.js";
 import { statusName } from "../../core/node.js";
@@ -204,7 +204,7 @@ export class Snapshots {
           for (const { resolve } of demands) resolve(info);
         },
         (error: unknown) => {
-          const reason = `a snapshot could not be taken: ${reasonOf(error)}`;
+          const reason = `a snapshot could not be taken: ${describeError(error)}`;
           for (const { reject } of demands) reject(new SnapshotError(reason, { cause: error }));
           if (this.#context.running) this.#notice(reason);
         },

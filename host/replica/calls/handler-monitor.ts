@@ -1,6 +1,6 @@
 /** Makes the faults of the application's code visible: its bugs, its failing schemas, and calls that block the member. */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { hasEngineMessage } from "../../machine/engine-errors.js";
 import { DataError } from "../../machine/plain-data.js";
 import type { KnownNotice, Notices } from "../notices.js";
@@ -68,10 +68,9 @@ function isBug(error: unknown): boolean {
   }
 }
 
-/** An error's text for a notice. It may come from a caller, and have any length. */
+/** An error's text with its causes, for a notice. It may come from a caller, and have any length. */
 export function textOf(error: unknown): string {
-  const text = reasonOf(error);
-  return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}...` : text;
+  return describeError(error, MAX_TEXT_LENGTH);
 }
 
 /** The lines of a stack after its message, whose own lines may look like frames. */

@@ -5,7 +5,7 @@
  * compare outcomes: an earlier program may have written it.
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { UsageError } from "../../base/usage-error.js";
 import type { Machine } from "../../machine/machine.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
@@ -109,7 +109,7 @@ export async function rehearse(
     const end = older[at + 1] ?? base;
     await Replay.run(replaying, start, end, async () => markSkipped(start, end)).catch((error: unknown) => {
       // The member does not need these entries, so a hint on how to start it would mislead.
-      const reason = error instanceof StateNeededError ? error.reason : reasonOf(error);
+      const reason = error instanceof StateNeededError ? error.reason : describeError(error);
       found.skipped.push(`the log from ${start + 1} to ${end} is not replayed to its end: ${reason}`);
     });
   }
@@ -124,7 +124,7 @@ export async function rehearse(
       migrated = columns;
     });
   }).catch((error: unknown) => {
-    found.failure = reasonOf(error);
+    found.failure = describeError(error);
   });
   // This comes after the replays, because a program may keep the first connection that `initial` gets.
   const schemas = await limitStalls(onStall, (stalls) =>
@@ -134,7 +134,7 @@ export async function rehearse(
       true,
     ),
   ).catch((error: unknown) => {
-    found.failure ??= reasonOf(error);
+    found.failure ??= describeError(error);
     return new ExpectedSchemas(machine);
   });
   found.warnings.push(...schemas.failures);

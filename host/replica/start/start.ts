@@ -2,7 +2,7 @@
 
 import { expectFunction, expectNodeId, expectObject, expectText, expectWhole, kindOf } from "../../base/checks.js";
 import { checkTimers, TICK_TIMERS } from "../../base/fake-timers.js";
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { warnOfUnknownOptions } from "../../base/warning.js";
 import { expectKnownFields, expectMachine, type Machine } from "../../machine/machine.js";
 import { ReplicaRecord } from "../../member/directory/replica-record.js";
@@ -212,7 +212,7 @@ async function tryInitial(machine: Machine, directory: () => Promise<string | un
     await machine.initialColumns?.(directory);
   } catch (cause) {
     const hint = "Correct it, or add the files that it reads with --include, and build the bundle again";
-    throw new Error(`initial() of bundle ${machine.bundle} fails: ${reasonOf(cause)}. ${hint}`, { cause });
+    throw new Error(`initial() of bundle ${machine.bundle} fails: ${describeError(cause)}. ${hint}`, { cause });
   }
 }
 

@@ -1,6 +1,6 @@
 /** The code that a member has for the bundles in its log. docs/adr/R49-bundles.md explains the design. */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import type { Machine } from "../../machine/machine.js";
 
 /** In place of a digest: no code at all. It is active in a restored state, until the first activation. */
@@ -32,7 +32,7 @@ export type BundleState = "unchecked" | "fit" | "refused";
 
 export function foundingError(bundle: string, cause: unknown): Error {
   const hint = "If it fails on all members, no command has run: correct it, and start them with empty data directories";
-  return new Error(`initial() of bundle ${bundle} has failed: ${reasonOf(cause)}. ${hint}`, { cause });
+  return new Error(`initial() of bundle ${bundle} has failed: ${describeError(cause)}. ${hint}`, { cause });
 }
 
 export function bundleNeededError(): Error {

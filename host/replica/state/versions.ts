@@ -4,7 +4,7 @@
  * bundle that it lacks, it has a placeholder, which can hold a state and run nothing.
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
@@ -34,7 +34,7 @@ export interface Activation extends MachineVersion {
 export class MigrationError extends Error {
   override readonly name = "MigrationError";
   constructor(machine: string, version: number, cause: unknown) {
-    super(`migrate() to version ${version} of machine "${machine}" has failed: ${reasonOf(cause)}`, { cause });
+    super(`migrate() to version ${version} of machine "${machine}" has failed: ${describeError(cause)}`, { cause });
   }
 }
 

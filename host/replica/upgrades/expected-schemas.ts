@@ -1,6 +1,6 @@
 /** The tables and columns that each version of a SQLite machine expects: those that its `initial` creates. */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
 import type { Machine } from "../../machine/machine.js";
 import { type Columns, findMissing, type Missing } from "../../machine/sqlite/schema/columns.js";
@@ -40,7 +40,7 @@ export class ExpectedSchemas {
         if (columns !== undefined) schemas.#versions.set(version, { columns, strict });
       } catch (error) {
         // A running cluster does not need `initial`.
-        const cause = `initial() fails in an empty database: ${reasonOf(error)}`;
+        const cause = `initial() fails in an empty database: ${describeError(error)}`;
         if (strict) schemas.failures.push(`strict cannot check the schema of version ${version}, because its ${cause}`);
       }
     }

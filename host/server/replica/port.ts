@@ -1,6 +1,6 @@
 /** A member's HTTP port, assembled from the server's listener and limiters, the protocol of calls, and the routes for operators. */
 
-import { reasonOf } from "../../base/fs-errors.js";
+import { describeError } from "../../base/fs-errors.js";
 import { Path } from "../../client/replica/protocol.js";
 import { CallProtocol } from "../../handler/call-protocol.js";
 import type { CallTarget } from "../../handler/call-target.js";
@@ -81,7 +81,7 @@ export async function servePort(target: PortTarget, options: ServeReplicaOptions
     limiter: new ConnectionLimiter(),
     serving: serving.signal,
     onError: (error) =>
-      calls.notice({ kind: "request-failed", message: `member ${id}: a request failed: ${reasonOf(error)}` }),
+      calls.notice({ kind: "request-failed", message: `member ${id}: a request failed: ${describeError(error)}` }),
   };
   const listener = new ClientListener({
     onRequest: withCalls(port, operatorHandler(port)),

@@ -1,5 +1,6 @@
 /** Compares two executions of the same step. */
 
+import { describeError } from "../../../host/base/fs-errors.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import { decodeOutcome, encodeError, type Outcome } from "../../../host/replica/state/outcome.js";
 import { type Difference, findStateDifference, show } from "./difference.js";
@@ -93,7 +94,9 @@ export function comparable(outcome: Outcome): Outcome {
 
 export function showOutcome(outcome: Outcome): string {
   if ("result" in outcome) return show(outcome.result);
-  return `throws ${outcome.error instanceof Error ? String(outcome.error) : show(outcome.error)}`;
+  const { error } = outcome;
+  if (!(error instanceof Error)) return `throws ${show(error)}`;
+  return `throws ${describeError({ message: String(error), cause: error.cause })}`;
 }
 
 /** The line of a difference, such as `state.jobs[3].token: 0.12 on member 1, 0.77 on member 2`. */

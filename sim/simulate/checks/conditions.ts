@@ -1,6 +1,6 @@
 /** Evaluates the user's conditions: `invariants`, `sometimes` and `atEnd`. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError } from "../../../host/base/fs-errors.js";
 import { isPromise, type MaybePromise } from "../../../host/machine/machine.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
 import type { MachineStep, StepContext } from "../api.js";
@@ -62,7 +62,7 @@ export function checkConditions(
       (outcome) => {
         if (resultOf(outcome)) coverage.sometimes.delete(name);
         else if ("error" in outcome && outcome.error !== NO_STATE_BEFORE && step !== undefined)
-          coverage.sometimes.set(name, reasonOf(outcome.error));
+          coverage.sometimes.set(name, describeError(outcome.error));
       },
     );
   const noted = sometimes
@@ -85,7 +85,7 @@ export function findBreach<Argument>(
     () => holds(state, argument),
     (outcome): Breach | undefined => {
       if ("error" in outcome)
-        return outcome.error === NO_STATE_BEFORE ? undefined : { name, reason: reasonOf(outcome.error) };
+        return outcome.error === NO_STATE_BEFORE ? undefined : { name, reason: describeError(outcome.error) };
       return outcome.result === undefined || outcome.result ? undefined : { name, reason: undefined };
     },
   );

@@ -1,6 +1,6 @@
 /** The rules for one state, and its copies. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError, reasonOf } from "../../../host/base/fs-errors.js";
 import type { Machine } from "../../../host/machine/machine.js";
 import { checkState } from "../../../host/machine/state-codec.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
@@ -65,7 +65,7 @@ export function shownState({ view }: Simulation, code: Machine, compared: unknow
   try {
     return view(copyState(compared));
   } catch (error) {
-    return `view() throws: ${reasonOf(error)}`;
+    return `view() throws: ${describeError(error)}`;
   }
 }
 

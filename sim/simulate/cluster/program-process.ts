@@ -3,7 +3,7 @@
  * in an event of its process. So it pauses and dies with that process, and a fault can be aimed between any two of its steps.
  */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError } from "../../../host/base/fs-errors.js";
 import type { MemberRuntime } from "../../../host/member/runtime.js";
 import { OutcomeUnknownError, RaftError } from "../../../host/node/errors.js";
 import type { LeaderWork } from "../../../host/replica/cluster/leadership.js";
@@ -213,7 +213,7 @@ export class ProgramProcess implements Environment {
     else
       programs.world.violate(
         "program",
-        `the program of member ${this.id} throws: ${reasonOf(error)}${framesOf(error)}`,
+        `the program of member ${this.id} throws: ${describeError(error)}${framesOf(error)}`,
       );
   }
 

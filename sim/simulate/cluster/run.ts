@@ -1,6 +1,6 @@
 /** One cluster run: a plan in a world of replicas, with all checks, and a record of what happened. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError } from "../../../host/base/fs-errors.js";
 import { EventLabel } from "../../host-world/kernel/event-queue.js";
 import { type Injection, Script } from "../../host-world/kernel/script.js";
 import type { MemberProcess, Program } from "../../host-world/replicas/context.js";
@@ -122,7 +122,7 @@ class Run {
     try {
       await this.#live().catch((error: unknown) => {
         if (error instanceof GeneratorError) throw error;
-        world.violate("machines run", `the machine throws outside a command: ${reasonOf(error)}`);
+        world.violate("machines run", `the machine throws outside a command: ${describeError(error)}`);
       });
       return this.#result();
     } finally {

@@ -1,6 +1,6 @@
 /** Draws the inputs and callers of one run: from functions, from arbitraries of fast-check, or from schemas. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError, reasonOf } from "../../../host/base/fs-errors.js";
 import { runSchema } from "../../../host/machine/inputs.js";
 import { isPromise } from "../../../host/machine/machine.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
@@ -214,7 +214,9 @@ export class Inputs {
     try {
       value = within(environment, () => this.#generate(generator, name !== CALLER));
     } catch (error) {
-      throw error === NOTHING_YET ? error : new GeneratorError(`${what} threw: ${reasonOf(error)}`, { cause: error });
+      throw error === NOTHING_YET
+        ? error
+        : new GeneratorError(`${what} threw: ${describeError(error)}`, { cause: error });
     }
     const read = environment.reads.find(({ aspect }) => !isSetting(aspect));
     if (read !== undefined) {
@@ -256,7 +258,7 @@ export class Inputs {
       else if (result.issues !== undefined) this.#refuse(() => result.issues[0]?.message);
       return value;
     } catch (error) {
-      if (unmet.has(name)) unmet.set(name, reasonOf(error));
+      if (unmet.has(name)) unmet.set(name, describeError(error));
       this.#refuse(() => reasonOf(error));
       throw NOTHING_YET;
     }

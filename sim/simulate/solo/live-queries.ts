@@ -1,6 +1,6 @@
 /** Checks a machine's tags. The latest queries of a solo run stay live, and a command may change their results only if it shares a tag. */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError } from "../../../host/base/fs-errors.js";
 import type { MaybePromise } from "../../../host/machine/machine.js";
 import { type CallTags, tagsOf } from "../../../host/machine/tags.js";
 import type { Outcome } from "../../../host/replica/state/outcome.js";
@@ -52,7 +52,7 @@ export class LiveQueries {
     const copy = () => ("error" in outcome ? outcome : { result: copyValue(outcome.result) });
     const tagged = { name, ...(copyValue(given) as Arguments), ...(kind === "command" && { outcome: copy() }) };
     const tags = tagsOf(this.member.code, tagged, (error) => {
-      if (unchecked.has(name)) unchecked.set(name, `tags.${name} always fails: ${reasonOf(error)}`);
+      if (unchecked.has(name)) unchecked.set(name, `tags.${name} always fails: ${describeError(error)}`);
     });
     if (tags !== "everything" && "result" in outcome) unchecked.delete(name);
     return tags;

@@ -3,7 +3,7 @@
  * environment. They follow one after the other, so each meets the variables of the module as the one before has left them.
  */
 
-import { reasonOf } from "../../../host/base/fs-errors.js";
+import { describeError } from "../../../host/base/fs-errors.js";
 import { hashOf } from "../../../host/machine/equality.js";
 import { validateCaller, validateInput } from "../../../host/machine/inputs.js";
 import { isPromise, type Machine, type MaybePromise } from "../../../host/machine/machine.js";
@@ -162,7 +162,7 @@ class SoloRun {
     } catch (error) {
       if (error instanceof GeneratorError) throw error;
       const what = this.#inFlight?.kind === "upgrade" ? "the migration throws" : "the machine throws outside a command";
-      this.#finding ??= { rule: "machines run", text: `${what}: ${reasonOf(error)}${framesOf(error)}` };
+      this.#finding ??= { rule: "machines run", text: `${what}: ${describeError(error)}${framesOf(error)}` };
     } finally {
       const { start, step } = COSTS[store.isTransient ? "transient" : store.isDurable ? "durable" : "inMemory"];
       this.#cost += start + step * (this.#taken.length + (member === this.#first ? this.#liveQueries.reruns : 0));
@@ -231,7 +231,7 @@ class SoloRun {
           if (name !== CALLER || call.caller !== undefined) coverage.unmet.delete(name);
           return next(validation.result);
         }
-        if (coverage.unmet.has(name)) coverage.unmet.set(name, reasonOf(validation.error));
+        if (coverage.unmet.has(name)) coverage.unmet.set(name, describeError(validation.error));
         checkOutcome(coverage, call, validation);
         this.#inputs.refused(call, name === CALLER ? "caller" : "input", validation.error);
         return this.#skip();

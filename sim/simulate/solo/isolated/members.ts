@@ -5,7 +5,7 @@
 
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
-import { reasonOf } from "../../../../host/base/fs-errors.js";
+import { describeError, reasonOf } from "../../../../host/base/fs-errors.js";
 import { type Arguments, subjectOf } from "../../calls.js";
 import { checkAgreement, runnerOf } from "../../checks/agreement.js";
 import { findCause, placeOf } from "../../checks/cause.js";
@@ -171,7 +171,7 @@ export class IsolatedMembers {
           .on("exit", () => reject(new Error("it ends the thread")));
       });
     } catch (error) {
-      throw new Error(`${fileURLToPath(this.file.url)} fails in a worker thread: ${reasonOf(error)}`, {
+      throw new Error(`${fileURLToPath(this.file.url)} fails in a worker thread: ${describeError(error)}`, {
         cause: error,
       });
     } finally {
