@@ -1,29 +1,38 @@
 /**
  * A catch counts only if the same check passes without the mutant. The hosts' test files take too long to run whole
- * for that, so only what has caught a mutant runs again.
+ * for that, so only what has caught a mutant runs again, right after its first catch.
  */
 
-import type { HostCheck, HostSelection } from "./checks.js";
+import type { CheckName, HostCheck, HostSelection } from "./checks.js";
+import type { Finding } from "./finding.js";
 import type { HostMutant } from "./mutant.js";
-import type { Outcome } from "./report.js";
 
 const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 
-/** The checks that must pass on the unchanged hosts: one for each kind of world, and one for each test file, that has caught a mutant. */
-export function baselineOfHosts(
-  mutants: readonly HostMutant[],
-  outcomes: readonly Outcome[],
-): [HostCheck, HostSelection][] {
-  const worlds = new Map<string, HostSelection>();
-  const titles = new Map<string, Set<string>>();
-  for (const { name, replicas = false, servers = false } of mutants) {
-    const findings = outcomes.find((outcome) => outcome.name === name)?.findings;
-    if (findings?.world?.outcome === "caught") worlds.set(`${replicas} ${servers}`, { replicas, servers, tests: [] });
-    const test = findings?.tests?.test;
-    if (test !== undefined)
-      titles.set(test.file, (titles.get(test.file) ?? new Set<string>()).add(escaped(test.title)));
+/** A check fails without any mutant. */
+export class BaselineError extends Error {}
+
+/** @throws {BaselineError} unless the check has passed on the unchanged sources */
+export function requirePass(check: CheckName, { by, outcome }: Finding): void {
+  if (outcome === "nothing") return;
+  throw new BaselineError(`the check "${check}" fails without a mutant, so mend that first: ${by}`);
+}
+
+export class HostBaseline {
+  /** One for each kind of world, and for each test. */
+  readonly #findings = new Map<string, Promise<Finding>>();
+
+  constructor(private readonly checkUnchanged: (check: HostCheck, selection: HostSelection) => Promise<Finding>) {}
+
+  /** @throws {BaselineError} if the world or the test that has caught the mutant also fails without it */
+  async confirm({ replicas = false, servers = false }: HostMutant, { outcome, test }: Finding): Promise<void> {
+    if (outcome !== "caught") return;
+    const check = test === undefined ? "world" : "tests";
+    const selection =
+      test === undefined ? { replicas, servers, tests: [] } : { tests: [test.file], title: escaped(test.title) };
+    const key = JSON.stringify(selection);
+    const finding = this.#findings.get(key) ?? this.checkUnchanged(check, selection);
+    this.#findings.set(key, finding);
+    requirePass(check, await finding);
   }
-  const checks: [HostCheck, HostSelection][] = [...worlds.values()].map((selection) => ["world", selection]);
-  for (const [file, patterns] of titles) checks.push(["tests", { tests: [file], title: [...patterns].join("|") }]);
-  return checks;
 }

@@ -1,11 +1,11 @@
 /**
- * The mutation run: it builds each mutant, and runs the checks on it until one catches it. Afterwards they run on the
- * unchanged sources, because a check that fails there proves nothing.
+ * The mutation run: it builds each mutant, and runs the checks on it until one catches it. A check that fails on
+ * the unchanged sources proves nothing, so it ends the run at once.
  */
 
 import { parseArgs } from "node:util";
 import { reasonOf } from "../../host/base/fs-errors.js";
-import { baselineOfHosts } from "./baseline.js";
+import { BaselineError, HostBaseline, requirePass } from "./baseline.js";
 import {
   CHECKS,
   type CheckName,
@@ -143,10 +143,19 @@ function testCore(mutant: Mutant | undefined, origin: string, options: Options):
   });
 }
 
-function testHost(mutant: HostMutant, origin: string, options: Options): Promise<Map<CheckName, Finding>> {
+function testHost(
+  mutant: HostMutant,
+  origin: string,
+  options: Options,
+  baseline: HostBaseline,
+): Promise<Map<CheckName, Finding>> {
   return inWorkshop(async (directory) => {
     prepareHosts(directory, origin, mutant);
-    return runChecks(options, checksOfHost(mutant), (check) => checkHost(check, directory, mutant, options.runs));
+    return runChecks(options, checksOfHost(mutant), async (check) => {
+      const finding = await checkHost(check, directory, mutant, options.runs);
+      if (options.baseline) await baseline.confirm(mutant, finding);
+      return finding;
+    });
   });
 }
 
@@ -161,25 +170,6 @@ async function runTasks<T>(tasks: readonly (() => Promise<T>)[], jobs: number): 
   return results;
 }
 
-/** Runs checks on the unchanged sources, and returns a line for each one that does not pass. */
-async function checkBaseline(options: Options, origin: string, outcomes: readonly Outcome[]): Promise<string[]> {
-  const ofHosts = baselineOfHosts(options.hosts, outcomes).map(
-    ([check, selection]) =>
-      () =>
-        inWorkshop(async (directory) => {
-          prepareHosts(directory, origin, undefined);
-          return [check, await checkHost(check, directory, selection, options.runs)] as const;
-        }),
-  );
-  const findings = [
-    ...(options.core.length > 0 ? await testCore(undefined, origin, { ...options, all: true }) : []),
-    ...(await runTasks(ofHosts, options.jobs)),
-  ];
-  return findings
-    .filter(([, { outcome }]) => outcome !== "nothing")
-    .map(([check, { by, outcome }]) => `${check} on sources without a mutant: ${outcome}: ${by}`);
-}
-
 /** A mutant that cannot be built is reported as a survivor, with the reason. The others are still tested. */
 async function outcomeOfRun(
   mutant: Mutant,
@@ -189,6 +179,7 @@ async function outcomeOfRun(
   try {
     return outcomeOf(mutant, kind, await pending);
   } catch (error) {
+    if (error instanceof BaselineError) throw error;
     const what = reasonOf(error);
     return { ...outcomeOf(mutant, kind, new Map()), by: `it could not be tested: ${what}` };
   }
@@ -196,9 +187,20 @@ async function outcomeOfRun(
 
 /** Tests all mutants, several at a time. Outcomes are in the order of the mutants. */
 async function testAll(options: Options, origin: string, tell: (line: string) => void): Promise<Outcome[]> {
+  if (options.baseline && options.core.length > 0) {
+    tell("the core as it is");
+    for (const [check, finding] of await testCore(undefined, origin, { ...options, all: false }))
+      requirePass(check, finding);
+  }
+  const baseline = new HostBaseline((check, selection) =>
+    inWorkshop((directory) => {
+      prepareHosts(directory, origin, undefined);
+      return checkHost(check, directory, selection, options.runs);
+    }),
+  );
   const tasks = [
     ...options.core.map((mutant) => () => outcomeOfRun(mutant, "core", testCore(mutant, origin, options))),
-    ...options.hosts.map((mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, origin, options))),
+    ...options.hosts.map((mutant) => () => outcomeOfRun(mutant, "host", testHost(mutant, origin, options, baseline))),
   ];
   let done = 0;
   const report = (outcome: Outcome) => {
@@ -227,21 +229,16 @@ function tell(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-async function pending(options: Options): Promise<number> {
+async function pending(options: Options, installSqlite?: () => Promise<unknown>): Promise<number> {
   if (options.list) {
     for (const { name, rule } of [...options.core, ...options.hosts]) process.stdout.write(`${name}: ${rule}\n`);
     return 0;
   }
+  if (options.hosts.some(({ file }) => file.startsWith("host/machine/sqlite/"))) await installSqlite?.();
   return inWorkshop(async (origin) => {
     takeOrigin(origin);
     const outcomes = await testAll(options, origin, tell);
     print(outcomes, options);
-    if (options.baseline) {
-      tell("the sources as they are");
-      const problems = await checkBaseline(options, origin, outcomes);
-      for (const problem of problems) tell(problem);
-      if (problems.length > 0) return 2;
-    }
     return outcomes.every(({ caughtBy }) => caughtBy !== null) ? 0 : 1;
   });
 }
@@ -251,12 +248,13 @@ const SIGNALS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /**
  * Starts the mutation run that the arguments describe.
+ * @param installSqlite installs a driver, for a Node that has none
  * @returns the exit status
  */
-export async function main(args: readonly string[]): Promise<number> {
+export async function main(args: readonly string[], installSqlite?: () => Promise<unknown>): Promise<number> {
   for (const [signal, status] of Object.entries(SIGNALS)) process.once(signal, () => process.exit(status));
   try {
-    return await pending(parseOptions(args));
+    return await pending(parseOptions(args), installSqlite);
   } catch (error) {
     const usage = error instanceof UsageError || (error instanceof TypeError && "code" in error);
     process.stderr.write(`mutants: ${reasonOf(error)}\n${usage ? `\n${USAGE}` : ""}`);

@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { HostMachine } from "../../../sim/host-world/kv/checked-kv-machine.js";
-import { baselineOfHosts } from "../../../sim/mutants/baseline.js";
+import { HostBaseline } from "../../../sim/mutants/baseline.js";
 import type { CheckName } from "../../../sim/mutants/checks.js";
 import type { Finding } from "../../../sim/mutants/finding.js";
 import { figuresOf, type Outcome, outcomeOf, summaryOf, tableOf } from "../../../sim/mutants/report.js";
@@ -58,19 +58,25 @@ describe("figures", () => {
   });
 });
 
-it("the baseline of the hosts has each kind of world and each test that has caught a mutant", () => {
-  const failed = (title: string) => ["tests", { ...caughtIn(1), test: { file: "b.test.ts", title } }] as const;
-  const outcomes = [
-    outcome("replica-one", ["world", caughtIn(1)]),
-    outcome("replica-two", ["world", caughtIn(1)]),
-    outcome("three", ["world", NOTHING], failed("open() fails")),
-    outcome("four", failed("it closes")),
-  ];
-  const mutants = outcomes.map(({ name }) => ({ ...MUTANT, name, replicas: name.startsWith("replica") }));
-  expect(baselineOfHosts(mutants, outcomes)).toEqual([
-    ["world", { replicas: true, servers: false, tests: [] }],
-    ["tests", { tests: ["b.test.ts"], title: "open\\(\\) fails|it closes" }],
-  ]);
+describe("the baseline of the hosts", () => {
+  const mutant = { ...MUTANT, name: "one", replicas: true };
+  const failed = { ...caughtIn(1), test: { file: "b.test.ts", title: "open() fails" } };
+
+  it("runs each kind of world and each test that has caught a mutant, once", async () => {
+    const check = vi.fn(async () => NOTHING);
+    const baseline = new HostBaseline(check);
+    for (const finding of [NOTHING, caughtIn(1), failed, caughtIn(2), failed]) await baseline.confirm(mutant, finding);
+    expect(check.mock.calls).toEqual([
+      ["world", { replicas: true, servers: false, tests: [] }],
+      ["tests", { tests: ["b.test.ts"], title: "open\\(\\) fails" }],
+    ]);
+  });
+
+  it("refuses the first catch by a test that fails anyway", async () => {
+    await expect(new HostBaseline(async () => failed).confirm(mutant, failed)).rejects.toThrow(
+      "fails without a mutant",
+    );
+  });
 });
 
 describe("arguments", () => {
