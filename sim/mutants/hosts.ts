@@ -8,6 +8,7 @@ import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
 import { SKIP_VARIABLE_MUTANTS } from "./hosts/skip-variable.js";
 import { SKIP_MUTANTS } from "./hosts/skips.js";
+import { SQLITE_MUTANTS } from "./hosts/sqlite.js";
 import { STANDING_MUTANTS } from "./hosts/standings.js";
 import { STORAGE_MUTANTS } from "./hosts/storage.js";
 import { STORE_MUTANTS } from "./hosts/store.js";
@@ -23,6 +24,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...SERVER_MUTANTS,
   ...MEMBER_MUTANTS,
   ...WASM_MACHINE_MUTANTS,
+  ...SQLITE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,

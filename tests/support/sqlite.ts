@@ -12,7 +12,7 @@ export const SQLITE_DRIVER = HAS_NODE_SQLITE ? "node:sqlite" : "better-sqlite3";
 /** The arguments of a test's `skip`. */
 export const WITHOUT_SQLITE = [
   !HAS_NODE_SQLITE && !existsSync(BETTER_SQLITE),
-  "it needs Node 22.16 or newer, or better-sqlite3, which `npm test -- --long sqlite` installs",
+  "it needs Node 22.16 or newer, or better-sqlite3, which `npm test -- --long runtimes` installs",
 ] as const;
 
 type Row = Record<string, unknown>;

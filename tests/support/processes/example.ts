@@ -26,7 +26,7 @@ export function announced(source: string): string {
 export function makeProject(packages: Readonly<Record<string, string>> = {}, directory = temporaryDirectory()): string {
   mkdirSync(join(directory, "node_modules/@types"), { recursive: true });
   for (const [name, path] of Object.entries({ metalraft: ROOT, ...packages }))
-    symlinkSync(path, join(directory, "node_modules", name));
+    symlinkSync(path, join(directory, "node_modules", name), "junction");
   writeFileSync(join(directory, "package.json"), JSON.stringify({ type: "module" }));
   return directory;
 }

@@ -1,0 +1,147 @@
+/** The rules of `sqliteStore` one by one, without a replica around it. Each has a mutant. */
+
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import type { TransactionKind } from "../../../../host/machine/machine.js";
+import { DatabaseFile } from "../../../../host/machine/sqlite/database-file.js";
+import { type Statement, selectValue, storedIndexOf } from "../../../../host/machine/sqlite/driver.js";
+import { temporaryDirectory } from "../../../support/processes/harness.js";
+import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
+
+beforeEach(({ skip }) => skip(...WITHOUT_SQLITE));
+
+const SCHEMA = `CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1);
+  CREATE TABLE orders (user REFERENCES users ON DELETE CASCADE); INSERT INTO orders VALUES (1)`;
+const add = (id: number) => `INSERT INTO users VALUES (${id})`;
+const usersIn = (db: Database) => selectValue(db, "SELECT group_concat(id) FROM users");
+const ordersIn = (db: Database) => selectValue(db, "SELECT count(*) FROM orders");
+
+function connect(path: string): Database {
+  const db = openDatabase(path);
+  onTestFinished(() => void db.close());
+  return db;
+}
+
+/** A database whose entry 1 has created the schema. `outside` sees only what is committed. */
+async function open() {
+  const file = await DatabaseFile.open(join(temporaryDirectory(), "state.db"), openDatabase, true);
+  onTestFinished(() => file.close());
+  const { transactions } = file;
+  const { db } = file.writer;
+  let index = 0;
+  const run = (work: string | (() => void), kind: TransactionKind = "command") => {
+    transactions.kind = kind;
+    return transactions.run(++index, typeof work === "string" ? () => void db.exec(work) : work);
+  };
+  await run(SCHEMA);
+  return { db, file, run, transactions, outside: connect(file.path) };
+}
+
+describe("transactions", () => {
+  it("commit a batch at its end, with its last index", async () => {
+    const { outside, run, transactions } = await open();
+    await transactions.batch(async () => {
+      for (const id of [2, 3]) await run(add(id));
+      expect(usersIn(outside)).toBe("1");
+    });
+    expect([usersIn(outside), storedIndexOf(outside)]).toEqual(["1,2,3", 3]);
+  });
+
+  it("keep the earlier commands of a batch when a statement rolls it back", async () => {
+    const { outside, run, transactions } = await open();
+    await transactions.batch(async () => {
+      await run(add(2));
+      await expect(run("INSERT OR ROLLBACK INTO users VALUES (1)")).rejects.toThrow("UNIQUE");
+    });
+    expect(usersIn(outside)).toBe("1,2");
+  });
+
+  it("check a deferred constraint at the end of each command, also in a batch", async () => {
+    const { run, transactions } = await open();
+    await run("CREATE TABLE notes (user REFERENCES users DEFERRABLE INITIALLY DEFERRED)");
+    await transactions.batch(() => expect(run("INSERT INTO notes VALUES (9)")).rejects.toThrow("FOREIGN KEY"));
+  });
+
+  it("keep only the index of a command that is undone", async () => {
+    const { db, outside, run, transactions } = await open();
+    await run(() => {
+      db.exec(add(2));
+      transactions.undoCommand();
+    });
+    expect([usersIn(outside), storedIndexOf(outside)]).toEqual(["1", 2]);
+  });
+
+  it("keep nothing after a BEGIN without a COMMIT", async () => {
+    const { outside, run } = await open();
+    await run(`${add(2)}; BEGIN; ${add(3)}`);
+    expect(usersIn(outside)).toBe("1,2");
+  });
+});
+
+describe("the statement cache", () => {
+  it("forgets a statement whose table is dropped", async () => {
+    const { db, run } = await open();
+    for (let use = 0; use < 2; use++) await run(() => void db.prepare("SELECT * FROM orders"));
+    await run("DROP TABLE orders");
+    await run(() => expect(() => db.prepare("SELECT * FROM orders")).toThrow("no such table"));
+  });
+
+  it.each(["before", "after"])("keeps an iterator apart from a statement that is prepared %s it", async (when) => {
+    const { db, run } = await open();
+    await run(add(2));
+    await run(() => {
+      const prepare = (): Statement => db.prepare("SELECT id FROM users");
+      const earlier = when === "before" ? prepare() : undefined;
+      const rows = prepare().iterate?.();
+      rows?.next();
+      expect([(earlier ?? prepare()).get(), rows?.next().value]).toEqual([{ id: 1 }, { id: 2 }]);
+    });
+  });
+});
+
+describe("an image", () => {
+  /** @param meanwhile runs as soon as commands may continue */
+  async function copyOf(file: DatabaseFile<Database>, meanwhile = () => {}) {
+    const path = join(temporaryDirectory(), "copy.db");
+    await writeFile(path, file.snapshot(meanwhile));
+    return connect(path);
+  }
+
+  it("has the newest pages that another reader holds back in the write-ahead log", async () => {
+    const { file, outside, run } = await open();
+    outside.exec("BEGIN; SELECT * FROM users");
+    for (const id of [2, 3]) await run(add(id));
+    expect(usersIn(await copyOf(file))).toBe("1,2,3");
+  });
+
+  it("lacks later changes, even after a checkpoint", async () => {
+    const { file, outside } = await open();
+    const copy = await copyOf(file, () => void outside.exec(`${add(2)}; PRAGMA wal_checkpoint`));
+    expect([usersIn(copy), usersIn(outside)]).toEqual(["1", "1,2"]);
+  });
+});
+
+describe("a migration", () => {
+  const rebuild = (rows: string) => `CREATE TABLE next (id INTEGER PRIMARY KEY); INSERT INTO next VALUES ${rows};
+    DROP TABLE users; ALTER TABLE next RENAME TO users`;
+
+  it("changes nothing in its rehearsal", async () => {
+    const { outside, run } = await open();
+    await run(add(2), "rehearsal");
+    expect([usersIn(outside), storedIndexOf(outside)]).toEqual(["1", 1]);
+  });
+
+  it("rebuilds a table without deleting its dependent rows, and leaves foreign keys on", async () => {
+    const { outside, run } = await open();
+    await run(rebuild("(1), (2)"), "migration");
+    expect([usersIn(outside), ordersIn(outside)]).toEqual(["1,2", 1]);
+    await expect(run("INSERT INTO orders VALUES (9)")).rejects.toThrow("FOREIGN KEY");
+  });
+
+  it("fails if it leaves a row without its parent", async () => {
+    const { outside, run } = await open();
+    await expect(run(rebuild("(2)"), "migration")).rejects.toThrow("a row of orders refers to no row of users");
+    expect(usersIn(outside)).toBe("1");
+  });
+});
