@@ -76,7 +76,7 @@ const BUILD_STEPS = [
   {
     name: "types",
     title: "compiling TypeScript (tsc)",
-    inputs: ["host", "sim", "tests", "vitest.config.ts", "tsconfig.json", "package-lock.json"],
+    inputs: ["host", "sim", "tests", "vitest.config.ts", "tsconfig.json", "tsconfig.build.json", "package-lock.json"],
     matching: /\.(ts|tsx|mts|mjs)$/,
     outputs: ["dist"],
     stamp: "dist/stamp.json",
@@ -214,6 +214,16 @@ export async function build() {
   const others = await runSteps(BUILD_STEPS);
   embedCore();
   return [...packages, ...others];
+}
+
+/**
+ * Builds only what the TypeScript sources import: the core and the bundled packages.
+ * @returns {Promise<boolean>} Whether the rest of the build is current too.
+ */
+export async function buildCore() {
+  throwIfFailed(await runSteps([PACKAGES_STEP, ...BUILD_STEPS.filter(({ name }) => name === "core")]));
+  embedCore();
+  return BUILD_STEPS.every((step) => compare(step).isFresh);
 }
 
 /**

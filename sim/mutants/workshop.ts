@@ -22,13 +22,15 @@ const HOST_INPUTS = [
   "dist/sim",
   "vitest.config.ts",
   "tsconfig.json",
+  "tsconfig.build.json",
   "package.json",
 ];
 /** Other files that the hosts and their tests read. */
 const OTHERS = ["build/metalraft.wasm", "build/packages", "docs", "firmware", "README.md"];
 /** Of no use to a program that runs. */
 const FOR_DEVELOPMENT = /\.(d\.ts|js\.map)$/;
-const PACKAGES = "node_modules";
+/** Installed packages. The second directory has better-sqlite3, and a Node with `node:sqlite` does without it. */
+const PACKAGES = ["node_modules", "build/runtimes"];
 
 /** Calls `work` with a temporary directory that is removed afterwards. */
 export async function inWorkshop<T>(work: (directory: string) => Promise<T>): Promise<T> {
@@ -50,7 +52,7 @@ function copy(from: string, to: string, names: readonly string[]): void {
 /** Makes a directory the origin of all others. */
 export function takeOrigin(directory: string): void {
   copy(rootOfSources(), directory, [...CORE_INPUTS, ...HOST_INPUTS, ...OTHERS]);
-  symlinkSync(join(rootOfSources(), PACKAGES), join(directory, PACKAGES));
+  for (const name of PACKAGES) symlinkSync(join(rootOfSources(), name), join(directory, name));
 }
 
 /** @returns the files that changed */
@@ -85,7 +87,7 @@ export async function compileQuickly(directory: string, origin: string, mutant: 
 export function prepareHosts(directory: string, origin: string, mutant: Mutant | undefined): void {
   copy(origin, directory, HOST_INPUTS);
   mkdirSync(join(directory, "build"));
-  for (const name of [...CORE_INPUTS, ...OTHERS, PACKAGES]) symlinkSync(join(origin, name), join(directory, name));
+  for (const name of [...CORE_INPUTS, ...OTHERS, ...PACKAGES]) symlinkSync(join(origin, name), join(directory, name));
   if (mutant === undefined) return;
   for (const file of patchIn(directory, mutant)) buildIn(directory, file);
 }

@@ -15,6 +15,7 @@ export function serialConfig(directory: URL, timeout: number, maxWorkers = 1) {
     test: {
       server: { deps: { external: [/\/(dist|build)\//] } },
       root: fileURLToPath(directory),
+      globalSetup: fileURLToPath(new URL("fresh-core.ts", import.meta.url)),
       include: ["**/*.test.ts"],
       pool: "forks",
       maxWorkers,
