@@ -4,16 +4,18 @@
  */
 
 import { availableParallelism } from "node:os";
+import { relative, sep } from "node:path";
 import { configDefaults, defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { builtModules } from "./host/tools/testing/built-modules.mjs";
 import { skippedOn } from "./host/tools/testing/platforms.mjs";
 import {
+  CI_LIST,
   CURRENT_TIER,
-  FINISHED_VARIABLE,
   includes,
   LONG_FILES,
   OWN_SUITES,
+  ownPartsOf,
   QUICK_FILES,
 } from "./host/tools/testing/tiers.mjs";
 
@@ -43,10 +45,14 @@ const isQuick = CURRENT_TIER === "quick";
 const apart = APART.filter((file) => !isQuick || QUICK_FILES.includes(file));
 const together = isQuick ? QUICK_FILES : [ALL];
 
-const finished: string[] = JSON.parse(process.env[FINISHED_VARIABLE] ?? "[]");
+const elsewhere = process.argv.slice(2).find((argument) => ownPartsOf(relative(".", argument).replaceAll(sep, "/")));
+if (elsewhere !== undefined) throw new Error(`${elsewhere} needs further programs: run npm test -- ${elsewhere}`);
+
+/** In CI, other runs of vitest have these files. */
+const RUN_SEPARATELY = [...QUICK_FILES, ...Object.keys(CI_LIST).map((path) => path.replace(/\/$/, "/**"))];
 
 const exclude = [
-  ...finished,
+  ...(CURRENT_TIER === "ci" ? RUN_SEPARATELY : []),
   ...configDefaults.exclude,
   ...Object.values(OWN_SUITES).map((directory) => `${directory}/**`),
   ...(includes(CURRENT_TIER, "long") ? [] : LONG_FILES),
@@ -74,6 +80,7 @@ class Sequencer extends BaseSequencer {
 
 export default defineConfig({
   test: {
+    globalSetup: "tests/support/fresh-core.ts",
     // What was transformed is kept in node_modules/ for the next run.
     experimental: { fsModuleCache: true },
     // Some tests wait for sockets and disks: one more than there are cores uses the time.

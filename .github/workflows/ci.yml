@@ -5,13 +5,18 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: "43 3 * * 0"
+    - cron: "43 3 * * *"
   workflow_dispatch:
   # A release waits for all jobs. They see the event of its tag, which is a push.
   workflow_call:
 
 permissions:
   contents: read
+
+# A new push cancels the run of the push before it.
+concurrency:
+  group: ci-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
 
 jobs:
   portable:
@@ -30,28 +35,43 @@ jobs:
           node-version: ${{ matrix.node }}
       - run: npm test -- --portable
 
-  # Together, these jobs run the parts of .ci/run that the job above does not. Once a week, they run the last tier.
-  long:
+  listed:
+    runs-on: ubuntu-latest
+    # The job below explains this container.
+    container:
+      image: rust:1-bookworm
+      options: --init --privileged --tmpfs /dev/shm:rw,exec,size=6g
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: bash .ci/run
+
+  # Together with the portable tier, these jobs are `npm run test:all`. They run nightly, on request, and for a tag.
+  all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     strategy:
       fail-fast: false
       matrix:
         include:
-          - { parts: firmware vitest --shard=1/3, weekly: spec }
-          - { parts: firmware vitest --shard=2/3, weekly: spec }
-          - { parts: firmware vitest --shard=3/3, weekly: spec }
-          - { parts: firmware firmware-c fuzz-targets guide upgrade }
-          - { parts: campaign, weekly: etcd kubernetes windows frameworks }
-          # The part `runtimes` starts the newer releases of Node from the oldest.
-          - { parts: runtimes package reference explorer, weekly: wine arm64 power-cuts, node: 20 }
+          - { parts: firmware spec vitest --shard=1/3, node: 26 }
+          - { parts: firmware spec vitest --shard=2/3, node: 26 }
+          - { parts: firmware spec vitest --shard=3/3, node: 26 }
+          - { parts: wamr firmware firmware-c fuzz-targets guide upgrade }
+          - { parts: campaign etcd kubernetes windows frameworks tsc }
+          - { parts: runtimes package reference explorer wine arm64 power-cuts }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container:
       image: rust:1-bookworm
       # Some tests create namespaces, which needs privileges. The tests keep their files in /dev/shm, where Docker's default has only
-      # 64 MiB and forbids programs. The weekly power cuts need the host's loop devices.
-      options: >-
-        --init --privileged --tmpfs /dev/shm:rw,exec,size=6g
-        ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--volume /dev:/dev' || '' }}
+      # 64 MiB and forbids programs. The power cuts need the host's loop devices.
+      options: --init --privileged --tmpfs /dev/shm:rw,exec,size=6g --volume /dev:/dev
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
@@ -63,13 +83,10 @@ jobs:
         run: unshare --user --map-root-user --net --mount true
       - uses: actions/setup-node@v4
         with:
-          # Pushes use the current LTS, and the weekly run uses the oldest Node that is supported.
-          node-version: ${{ matrix.node || ((github.event_name == 'push' || github.event_name == 'pull_request') && 26 || 20) }}
+          # The part `runtimes` starts the newer releases of Node from the oldest.
+          node-version: ${{ matrix.node || 20 }}
       - uses: mamba-org/setup-micromamba@v2
-      - run: npm test -- --long ${{ matrix.parts }}
-        if: github.event_name == 'push' || github.event_name == 'pull_request'
-      - run: npm test -- --all ${{ matrix.parts }} ${{ matrix.weekly }}
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+      - run: npm test -- --all ${{ matrix.parts }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:

@@ -77,7 +77,8 @@ const TASKS = {
     await becomeCli(["cluster", ...args]);
   },
   async cli(args) {
-    if (args.includes("--explore")) await tryExplorer();
+    // `init` packs the clone, and the package has the explorer.
+    if (args.includes("--explore") || args[0] === "init") await tryExplorer();
     // A reader of the guide to Raft may have deleted a rule, and with it the only call of a function (assembly/out-of-line.mjs).
     if (args.includes("--situation") || args.includes("--campaign")) process.env["METALRAFT_WITHOUT_A_RULE"] = "1";
     await becomeCli(args);

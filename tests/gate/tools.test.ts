@@ -12,7 +12,8 @@ import { checkFiles } from "../../host/tools/testing/package-smoke.mjs";
 import { PARTS, readAsPect, sum } from "../../host/tools/testing/parts.mjs";
 import { runSideBySide } from "../../host/tools/testing/schedule.mjs";
 import { conclude, planRun } from "../../host/tools/testing/test.mjs";
-import { finishedFiles, slowestFiles } from "../../host/tools/testing/timings.mjs";
+import { CI_BUDGET, CI_LIST } from "../../host/tools/testing/tiers.mjs";
+import { slowestFiles } from "../../host/tools/testing/timings.mjs";
 import { readVitest } from "../../host/tools/testing/vitest.mjs";
 import { jsonOf, runProcess, temporaryDirectory } from "../support/processes/harness.js";
 
@@ -94,7 +95,7 @@ describe("vitest's report", () => {
     expect(jsonOf(args, await runProcess(args, { script }))).toMatchObject({
       passed: 1,
       failed: 1,
-      files: [{ file: expect.stringMatching(/\/a.test.mjs$/), seconds: expect.any(Number), hasPassedAll: true }],
+      files: [{ file: expect.stringMatching(/\/a.test.mjs$/), seconds: expect.any(Number) }],
       failures: [expect.stringMatching(/^unhandled error during a.test.mjs > adds: Error: stray\n.*a.test.mjs:1/)],
     });
   });
@@ -236,10 +237,10 @@ describe("the end of npm test", () => {
 
 describe("the timings of a run", () => {
   const files = [
-    { file: "tests/gate/gate.test.ts", seconds: 2.4, hasPassedAll: true },
-    { file: "tests/gate/abi.test.ts", seconds: 130, hasPassedAll: false },
-    { file: "tests/core/arena.test.ts", seconds: 7, hasPassedAll: true },
-    { file: "tests/contract/guards.test.ts", seconds: 0.2, hasPassedAll: true },
+    { file: "tests/gate/gate.test.ts", seconds: 2.4 },
+    { file: "tests/gate/abi.test.ts", seconds: 130 },
+    { file: "tests/core/arena.test.ts", seconds: 7 },
+    { file: "tests/contract/guards.test.ts", seconds: 0.2 },
   ].map((file) => ({ ...file, slowTests: [] }));
   const results = [{ name: "vitest", leftOut: undefined, tally: { passed: 9, failed: 0, files }, seconds: 140 }];
 
@@ -248,10 +249,6 @@ describe("the timings of a run", () => {
       "  130 s  tests/gate/abi.test.ts",
       "    7 s  tests/core/arena.test.ts",
     ]);
-  });
-
-  it("spare a later tier only the files that passed whole and depend on no tier or engine", () => {
-    expect(finishedFiles(results)).toEqual(["tests/gate/gate.test.ts"]);
   });
 });
 
@@ -343,10 +340,22 @@ describe("the arguments of npm test", () => {
     expect(partsOf()).toEqual(["build", "vitest", "as-pect"]);
     expect(partsOf("--portable")).toContain("style");
     expect(partsOf("tests/core")).toEqual(["build", "vitest"]);
-    expect(planRun(["tests/core"])).toMatchObject({ tier: "long", selection: ["tests/core"] });
-    expect(planRun(["--long", "--after-quick"])).toMatchObject({ tier: "long", isAfterQuick: true });
+    expect(planRun(["tests/core"]).parts[1]).toMatchObject({ tier: "long", selection: ["tests/core"] });
     expect(() => planRun(["tests/cor"])).toThrow("tests/cor does not exist");
-    expect(() => planRun(["./tests/runtimes/"])).toThrow("npm test -- --long runtimes");
+  });
+
+  it("lead a path of a separate suite to its part", () => {
+    expect(partsOf("./tests/runtimes/")).toEqual(["build", "runtimes"]);
+    expect(partsOf("tests/e2e/upgrade/boards.test.ts")).toEqual(["build", "wamr", "upgrade"]);
+    expect(partsOf("tests/e2e/systems/wine.test.ts")).toEqual(["build", "wine"]);
+  });
+
+  it("give CI the portable tier, and only the listed long tests, within their budget", () => {
+    expect(partsOf("--ci")).toEqual(expect.arrayContaining(["portable", "style", "generated"]));
+    const long = planRun(["--ci"]).parts.filter(({ name, tier }) => tier === "long" && name !== "build");
+    const entries = long.flatMap(({ name, selection }) => (selection.length > 0 ? selection : name));
+    expect(entries.sort()).toEqual(Object.keys(CI_LIST).sort());
+    expect(Object.values(CI_LIST).reduce((total, seconds) => total + seconds)).toBeLessThanOrEqual(CI_BUDGET);
   });
 
   it("name every part in the workflow on GitHub", () => {

@@ -3,7 +3,7 @@
 import { type TestAPI, test } from "vitest";
 import { CURRENT_TIER, includes } from "../../host/tools/testing/tiers.mjs";
 
-/** Whether this run includes the long tests, as CI does. */
+/** Whether this run includes the long tests. */
 export const INCLUDES_LONG_TIER = includes(CURRENT_TIER, "long");
 
 /** Whether this is `npm run test:all`, with further seeds, sizes, engines and runtimes, and the outside counterparts. */

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { ROOT } from "../process.mjs";
 
-/** Set for a run that follows a build. Who starts vitest by hand tests the sources, and needs no build. */
+/** Set for a run that follows a build. Started by hand, vitest tests the sources. */
 export const BUILT_VARIABLE = "METALRAFT_BUILT";
 const SHIPPED = /^(host|sim)[\\/]/;
 

@@ -8,9 +8,11 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
-import { build } from "../build.mjs";
+import { build, buildExplorer } from "../build.mjs";
 import { style } from "../lint/lint.mjs";
-import { progress, runNode } from "../process.mjs";
+import { runNode } from "../process.mjs";
+import { buildEarlierReleases, missing as releasesAreMissing } from "./previous-release.mjs";
+import { OWN_SUITES } from "./tiers.mjs";
 import { runVitest } from "./vitest.mjs";
 
 /** @import { Tier } from "./tiers.mjs" */
@@ -28,12 +30,13 @@ import { runVitest } from "./vitest.mjs";
  * @property {string} title
  * @property {number} cores How many it keeps busy. With 0, it runs beside whatever does.
  * @property {readonly string[]} [after] Parts that it waits for, beside the build.
+ * @property {string} [needs] A part that joins each run of this one, and comes first.
  * @property {readonly string[]} [usesProgramsOf] Parts whose installations it waits for, if the run has them.
  * @property {Tier} tier The first tier that runs it. A run that names it runs it in any case.
  * @property {() => Promise<string | undefined>} [missing] A command line that installs what the part needs and the machine
  *   lacks; undefined when nothing is missing.
  * @property {(tier: Tier, selection: readonly string[]) => Promise<Tally>} run Shows what failed on standard error. The selection
- *   has paths and `--shard` for vitest's main suite.
+ *   has paths and `--shard` for vitest.
  */
 
 /**
@@ -107,11 +110,17 @@ async function browserIsMissing() {
   return missing();
 }
 
-/** @returns {Promise<Tally>} */
-async function runExplorer(/** @type {Tier} */ tier) {
-  const { buildExplorer } = await import("../build.mjs");
-  await buildExplorer();
-  return runVitest(tier, "--config", "tests/sim/explorer/browser/vitest.config.ts");
+/**
+ * Runs a directory that has its own configuration of vitest.
+ * @param {keyof typeof OWN_SUITES} name
+ * @param {(tier: Tier) => Promise<void>} [prepare]
+ * @returns {Part["run"]}
+ */
+function suite(name, prepare) {
+  return async (tier, selection) => {
+    await prepare?.(tier);
+    return runVitest(tier, "--config", `${OWN_SUITES[name]}/vitest.config.ts`, ...selection);
+  };
 }
 
 /**
@@ -155,11 +164,6 @@ async function etcdClientsAreMissing() {
   return together([debian, await missingOfConda("go", ["go"], ["go=1.26"])]);
 }
 
-/** @returns {Promise<Tally>} */
-function runEtcdClients(/** @type {Tier} */ tier) {
-  return runVitest(tier, "--config", "tests/e2e/etcd/vitest.config.ts");
-}
-
 /** Tests of broadcasts build a network of namespaces with it. */
 async function ipTool() {
   const { responds } = await import("../packages.mjs");
@@ -182,10 +186,11 @@ async function frameworksAreMissing() {
   return together([await missingFrameworks(), await browserIsMissing()]);
 }
 
-async function firmwareIsMissing() {
+/** @param {readonly import("../firmware.mjs").Image[]} [images] */
+async function firmwareIsMissing(images) {
   const { missing } = await import("../firmware.mjs");
   const { missingOf } = await import("../packages.mjs");
-  return together([await missing(), await missingOf([await ipTool()])]);
+  return together([await missing(images), await missingOf([await ipTool()])]);
 }
 
 /** @param {readonly import("../firmware.mjs").Image[]} [images] */
@@ -195,43 +200,19 @@ async function compileFirmware(images) {
   return sum(outcomes.map(({ name, ok, output }) => verdict(ok, `${name}:\n${output}`)));
 }
 
-/** The firmware that stands for the guide's boards. */
-async function guideImages() {
+/** The firmware that stands for a board in most tests. */
+async function boardImages() {
   const { IMAGES } = await import("../firmware.mjs");
   return IMAGES.filter(({ name }) => name === "posix-fast");
 }
 
 async function guideToolsAreMissing() {
   const { responds, missingOf } = await import("../packages.mjs");
-  const { missing } = await import("../firmware.mjs");
-  const debian = await missingOf([
+  return missingOf([
     ...(await etcdTools()),
-    await ipTool(),
     { name: "curl", isThere: () => responds("curl"), packages: ["curl"] },
     { name: "script", isThere: () => responds("script"), packages: ["bsdutils"] },
   ]);
-  return together([debian, await missing(await guideImages())]);
-}
-
-async function upgradeIsMissing() {
-  const { missing } = await import("../firmware.mjs");
-  const { missing: releaseIsMissing } = await import("./previous-release.mjs");
-  return together([await missing(await guideImages()), await releaseIsMissing()]);
-}
-
-/** @returns {Promise<Tally>} */
-async function runUpgrade(/** @type {Tier} */ tier) {
-  const { buildEarlierReleases } = await import("./previous-release.mjs");
-  await buildEarlierReleases(tier);
-  return runWithBoards(tier, "tests/e2e/upgrade/vitest.config.ts");
-}
-
-/** @returns {Promise<Tally>} */
-async function runWithBoards(/** @type {Tier} */ tier, /** @type {string} */ config) {
-  const { buildFirmware } = await import("../firmware.mjs");
-  const failed = (await buildFirmware(await guideImages())).find(({ ok }) => !ok);
-  if (failed !== undefined) return verdict(false, failed.output);
-  return runVitest(tier, "--config", config);
 }
 
 /** @returns {Promise<Tally>} */
@@ -264,26 +245,9 @@ async function checkSpecification() {
 }
 
 /** How many seeds the campaign runs. The largest number reaches every rare path. */
-const CAMPAIGN_RUNS = { unchanged: 50, long: 300, all: 6000 };
-/** The sources that decide what a seed of the campaign does. */
-const CAMPAIGN_INPUTS = [
-  "assembly",
-  "asconfig.json",
-  ...["base", "campaign", "checkers", "cli", "core-world", "engines", "trace"].map((name) => `sim/${name}`),
-  ...["base", "core", "session", "traits", "transport/requests"].map((name) => `host/${name}`),
-];
+const CAMPAIGN_RUNS = { long: 150, all: 6000 };
 /** Bound on the campaign, in minutes, against hanging: its seeds are the same however long they take. */
 const CAMPAIGN_MINUTES = 30;
-
-/** The previous release has passed the last tier, so its seeds need no repeating while the inputs stay the same. */
-async function campaignRuns(/** @type {Tier} */ tier) {
-  if (tier === "all") return CAMPAIGN_RUNS.all;
-  const { unchangedSince } = await import("./previous-release.mjs");
-  const release = await unchangedSince(CAMPAIGN_INPUTS);
-  if (release === undefined) return CAMPAIGN_RUNS.long;
-  progress(`campaign: only ${CAMPAIGN_RUNS.unchanged} seeds, because its inputs are unchanged since ${release}`);
-  return CAMPAIGN_RUNS.unchanged;
-}
 
 /**
  * The same seeds on every machine. A broken rule fails it, and in the last tier so does a rare path that no seed reaches.
@@ -292,7 +256,7 @@ async function campaignRuns(/** @type {Tier} */ tier) {
 async function runCampaign(/** @type {Tier} */ tier) {
   const directory = mkdtempSync(join(tmpdir(), "metalraft-campaign-"));
   try {
-    const runs = await campaignRuns(tier);
+    const runs = tier === "all" ? CAMPAIGN_RUNS.all : CAMPAIGN_RUNS.long;
     const bounds = ["--seed", "1", "--runs", `${runs}`, "--minutes", `${CAMPAIGN_MINUTES}`, "--jobs", "2"];
     const campaign = ["sim", "--campaign", ...bounds, "--out", directory];
     const { status, output } = await runNode("dist/host/cli/main.js", campaign, { capture: true });
@@ -310,11 +274,15 @@ async function runPackageSmoke() {
   return sum(checks.map(({ name, problem }) => verdict(problem === undefined, `${name}: ${problem}`)));
 }
 
-/** @returns {Promise<Tally>} */
-async function writeReference() {
-  const { status, output } = await runNode("node_modules/typedoc/bin/typedoc", [], { capture: true });
+/**
+ * A check that passes if a program of a package does.
+ * @param {string} program Below node_modules/.
+ * @returns {Part["run"]}
+ */
+const passes = (program) => async () => {
+  const { status, output } = await runNode(`node_modules/${program}`, [], { capture: true });
   return verdict(status === 0, output);
-}
+};
 
 /**
  * A part with one file of tests/e2e/systems/.
@@ -341,10 +309,19 @@ function systemPart(name, title, missing) {
 export const PARTS = [
   { name: "build", tier: "quick", title: "the core compiles, the types hold", cores: 2, run: compile },
   {
+    name: "wamr",
+    tier: "long",
+    title: "the firmware compiles as a process, with WAMR",
+    cores: 2,
+    missing: async () => firmwareIsMissing(await boardImages()),
+    run: async () => compileFirmware(await boardImages()),
+  },
+  {
     name: "firmware",
     tier: "long",
     title: "the firmware's ports compile",
     cores: 2,
+    after: ["wamr"],
     missing: firmwareIsMissing,
     run: () => compileFirmware(),
   },
@@ -355,7 +332,7 @@ export const PARTS = [
     // It waits most of the time, as the next two parts do. They run one after the other, beside the rest.
     cores: 0,
     missing: browserIsMissing,
-    run: runExplorer,
+    run: suite("explorer", buildExplorer),
   },
   {
     name: "guide",
@@ -363,18 +340,19 @@ export const PARTS = [
     title: "the guide's commands and programs, from its pages",
     cores: 0,
     after: ["firmware", "explorer"],
+    needs: "wamr",
     missing: guideToolsAreMissing,
-    run: (tier) => runWithBoards(tier, "tests/e2e/guide/vitest.config.ts"),
+    run: suite("guide"),
   },
   {
     name: "upgrade",
     tier: "long",
     title: "rolling upgrades from the previous release",
     cores: 0,
-    // It builds the same image as `firmware` and `guide`.
     after: ["firmware", "explorer", "guide"],
-    missing: upgradeIsMissing,
-    run: runUpgrade,
+    needs: "wamr",
+    missing: releasesAreMissing,
+    run: suite("upgrade", buildEarlierReleases),
   },
   {
     name: "spec",
@@ -391,9 +369,9 @@ export const PARTS = [
     title: "unit, contract, simulation and integration tests",
     cores: 2,
     // Tests use the files that these parts build and fetch.
-    after: ["firmware", "spec"],
-    // One test of boards drives Chromium.
-    usesProgramsOf: ["explorer"],
+    after: ["wamr", "firmware", "spec"],
+    // One test of boards drives Chromium, and on Node 20 the tests of SQLite need better-sqlite3.
+    usesProgramsOf: ["explorer", "runtimes"],
     run: (tier, selection) => runVitest(tier, ...selection),
   },
   {
@@ -402,7 +380,7 @@ export const PARTS = [
     title: "the library in other runtimes, and with SQLite",
     cores: 2,
     missing: runtimesAreMissing,
-    run: (tier) => runVitest(tier, "--config", "tests/runtimes/vitest.config.ts"),
+    run: suite("runtimes"),
   },
   {
     name: "campaign",
@@ -417,7 +395,7 @@ export const PARTS = [
     title: "the guide's recipes for Next.js and SvelteKit",
     cores: 2,
     missing: frameworksAreMissing,
-    run: (tier) => runVitest(tier, "--config", "tests/e2e/frameworks/vitest.config.ts"),
+    run: suite("frameworks"),
   },
   {
     name: "kubernetes",
@@ -425,7 +403,7 @@ export const PARTS = [
     title: "the chart on a Kubernetes without machines",
     cores: 1,
     missing: kubernetesIsMissing,
-    run: (tier) => runVitest(tier, "--config", "tests/e2e/kubernetes/vitest.config.ts"),
+    run: suite("kubernetes"),
   },
   {
     name: "etcd",
@@ -433,7 +411,7 @@ export const PARTS = [
     title: "clients of etcd in other languages, and etcd's own answers",
     cores: 1,
     missing: etcdClientsAreMissing,
-    run: runEtcdClients,
+    run: suite("etcd"),
   },
   systemPart("wine", "Node for Windows, under Wine", "missingForWine"),
   systemPart("arm64", "a cluster with a member on arm64, under QEMU", "missingForArm64"),
@@ -445,6 +423,7 @@ export const PARTS = [
     cores: 1,
     run: () => runVitest("quick", "--config", "tests/host/storage/vitest.config.ts"),
   },
+  { name: "tsc", tier: "long", title: "the types hold for editors, too", cores: 1, run: passes("typescript/bin/tsc") },
   { name: "style", tier: "portable", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", tier: "quick", title: "white-box tests of the core", cores: 1, run: runAsPect },
   { name: "package", tier: "long", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
@@ -477,6 +456,6 @@ export const PARTS = [
     tier: "long",
     title: "the library's reference, and the links in it",
     cores: 1,
-    run: writeReference,
+    run: passes("typedoc/bin/typedoc"),
   },
 ];

@@ -1,4 +1,4 @@
-/** Builds earlier releases from this repository's history, for the tests of rolling upgrades, and compares the checkout with them. */
+/** Builds earlier releases from this repository's history, for the tests of rolling upgrades. */
 
 import { existsSync, mkdirSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
@@ -25,21 +25,6 @@ export function earlierReleases(/** @type {string} */ tier) {
 export async function missing() {
   const { status } = await run("git", ["cat-file", "-e", `${RELEASES.at(-1)?.commit}^{commit}`], { capture: true });
   return status === 0 || OTHER !== undefined ? undefined : "git fetch --unshallow";
-}
-
-/**
- * @param {readonly string[]} paths
- * @returns {Promise<string | undefined>} The previous release's name, if git shows that these paths are the same as there.
- */
-export async function unchangedSince(paths) {
-  const { commit = "", name } = RELEASES[0] ?? {};
-  const isSilent = (/** @type {string[]} */ ...args) =>
-    run("git", [...args, "--", ...paths], { capture: true }).then(
-      ({ output, status }) => status === 0 && output === "",
-      () => false,
-    );
-  const isSame = (await isSilent("diff", "--name-only", commit)) && (await isSilent("status", "--porcelain"));
-  return isSame ? name : undefined;
 }
 
 export async function buildEarlierReleases(/** @type {string} */ tier) {

@@ -5,14 +5,14 @@
 
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join, resolve } from "node:path";
+import { relative, resolve, sep } from "node:path";
 import { allowInstalling } from "../packages.mjs";
 import { progress, ROOT } from "../process.mjs";
 import { PARTS, sum } from "./parts.mjs";
 import { skippedOn } from "./platforms.mjs";
 import { runSideBySide } from "./schedule.mjs";
-import { FINISHED_VARIABLE, includes, OWN_SUITES, TIERS } from "./tiers.mjs";
-import { finishedFiles, loadQuickResults, saveResults, slowestFiles, timingsFile } from "./timings.mjs";
+import { CI_LIST, includes, ownPartsOf, TIERS } from "./tiers.mjs";
+import { loadQuickResults, saveResults, slowestFiles, timingsFile } from "./timings.mjs";
 
 /** @import { Part, Tally } from "./parts.mjs" */
 /** @import { Tier } from "./tiers.mjs" */
@@ -20,14 +20,11 @@ import { finishedFiles, loadQuickResults, saveResults, slowestFiles, timingsFile
 /** The part that all others need. */
 const BUILD = "build";
 
-/** With this flag, a run leaves out what the latest run of the quick tier has finished, and includes that run in its summary. */
-const AFTER_QUICK = "--after-quick";
-/** The parts of the quick tier that such a run still needs. */
-const GROWING = [BUILD, "vitest"];
-
 const MORE_TESTS = "more tests: npm test -- DIRECTORY, bash .ci/run, npm run test:all";
 
 /**
+ * @typedef {Part & { selection: readonly string[] }} Planned A part, with the tier and the files of its run.
+ *
  * @typedef {object} Result
  * @property {string} name
  * @property {Tally} tally
@@ -53,14 +50,12 @@ function startInstalling(parts) {
 }
 
 /**
- * @param {Part} part
+ * @param {Planned} part
  * @param {Promise<string | undefined> | undefined} installation
- * @param {Tier} tier
- * @param {readonly string[]} selection
  * @returns {Promise<Result>}
  */
-async function runPart(part, installation, tier, selection) {
-  const { name } = part;
+async function runPart(part, installation) {
+  const { name, selection, tier } = part;
   const begun = performance.now();
   const ended = (/** @type {Tally} */ tally, /** @type {string | undefined} */ leftOut = undefined) => {
     const seconds = Math.round((performance.now() - begun) / 1000);
@@ -79,22 +74,20 @@ async function runPart(part, installation, tier, selection) {
 
 /**
  * Runs the parts. A part takes its cores only once its programs are installed, so other parts run meanwhile.
- * @param {readonly Part[]} parts
- * @param {Tier} tier
- * @param {readonly string[]} selection
+ * @param {readonly Planned[]} parts
  * @returns {Promise<Result[]>}
  */
-async function runParts(parts, tier, selection) {
+async function runParts(parts) {
   const installations = startInstalling(parts.filter(({ missing }) => missing !== undefined));
   /** @type {import("./schedule.mjs").Job<Result | undefined>[]} */
   const jobs = parts.flatMap((part) => {
-    const { cores, name, usesProgramsOf = [] } = part;
+    const { cores, name, needs = BUILD, usesProgramsOf = [] } = part;
     const awaited = [name, ...usesProgramsOf].map((each) => installations.get(each));
     const waitForPrograms = async () => void (await Promise.allSettled(awaited));
-    const after = [`programs of ${name}`, ...(name === BUILD ? [] : [BUILD]), ...(part.after ?? [])];
+    const after = [`programs of ${name}`, ...(name === BUILD ? [] : [needs]), ...(part.after ?? [])];
     return [
       { name: `programs of ${name}`, cores: 0, after: [], run: waitForPrograms },
-      { name, cores, after, run: () => runPart(part, installations.get(name), tier, selection) },
+      { name, cores, after, run: () => runPart(part, installations.get(name)) },
     ];
   });
   const results = await runSideBySide(jobs, availableParallelism());
@@ -111,8 +104,9 @@ function chosenParts(names, tier) {
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined)
     throw new Error(`no part of the tests is called "${unknown}": there are ${known.join(", ")}`);
-  if (names.length > 0) return PARTS.filter(({ name }) => name === BUILD || names.includes(name));
-  return PARTS.filter((part) => includes(tier, part.tier));
+  if (names.length === 0) return PARTS.filter((part) => includes(tier, part.tier));
+  const needed = PARTS.filter(({ name }) => names.includes(name)).map(({ needs }) => needs);
+  return PARTS.filter(({ name }) => [BUILD, ...names, ...needed].includes(name));
 }
 
 /**
@@ -163,28 +157,34 @@ async function announceInstalling(parts) {
 }
 
 /**
- * Reads the arguments of `npm test`: a tier as a flag, names of parts, and paths or `--shard=1/3` for vitest's main suite.
+ * Reads the arguments of `npm test`: a tier as a flag, names of parts, paths, and `--shard=1/3` for the main suite.
  * @param {readonly string[]} args
- * @returns {{ tier: Tier, parts: readonly Part[], selection: readonly string[], isAfterQuick: boolean }}
+ * @returns {{ tier: Tier, parts: readonly Planned[] }}
  */
 export function planRun(args) {
-  const selection = args.filter((argument) => /[\\/]/.test(argument));
-  const flags = [AFTER_QUICK, ...TIERS.map((tier) => `--${tier}`)];
-  const names = args.filter((argument) => !selection.includes(argument) && !flags.includes(argument));
-  const tier = TIERS.findLast((each) => args.includes(`--${each}`)) ?? (selection.length > 0 ? "long" : "quick");
-  for (const path of selection.filter((argument) => !argument.startsWith("--"))) checkPath(path);
-  const parts = chosenParts(selection.length > 0 ? ["vitest", ...names] : names, tier);
-  return { tier, parts, selection, isAfterQuick: args.includes(AFTER_QUICK) };
+  const paths = args.filter((argument) => /[\\/]/.test(argument));
+  const names = args.filter((argument) => !paths.includes(argument) && !TIERS.some((tier) => argument === `--${tier}`));
+  const tier = TIERS.findLast((each) => args.includes(`--${each}`)) ?? (paths.length > 0 ? "long" : "quick");
+  if (tier === "ci" && args.length > 1)
+    throw new Error("--ci takes no other arguments: use --long for a part or a path");
+  const parts = chosenParts([...names, ...paths.flatMap(partsOfPath)], tier).map((part) => ({
+    ...part,
+    tier,
+    selection: paths.filter((path) => partsOfPath(path).includes(part.name)),
+  }));
+  if (tier !== "ci") return { tier, parts };
+  // `npm test` has run the quick parts. Only the main suite has more to do, and the list runs it a second time.
+  const portable = parts.filter(({ name }) => name !== BUILD && name !== "as-pect");
+  const renamed = portable.map((part) => (part.name === "vitest" ? { ...part, name: "portable" } : part));
+  return { tier, parts: [...planRun(["--long", ...Object.keys(CI_LIST)]).parts, ...renamed] };
 }
 
 /** @param {string} path */
-function checkPath(path) {
+function partsOfPath(path) {
   const whole = resolve(ROOT, path);
-  if (!existsSync(whole)) throw new Error(`${path} does not exist: name a directory or a file under tests/`);
-  for (const [name, directory] of Object.entries(OWN_SUITES)) {
-    if (whole.startsWith(join(ROOT, directory)))
-      throw new Error(`the tests in ${directory} need further programs: run npm test -- --long ${name}`);
-  }
+  if (!path.startsWith("--") && !existsSync(whole))
+    throw new Error(`${path} does not exist: name a directory or a file under tests/`);
+  return ownPartsOf(relative(ROOT, whole).replaceAll(sep, "/")) ?? ["vitest"];
 }
 
 /**
@@ -192,17 +192,12 @@ function checkPath(path) {
  * @returns {Promise<boolean>} Whether everything passed and, under CI, nothing was left out.
  */
 export async function test(args) {
-  const { isAfterQuick, parts, selection, tier } = planRun(args);
-  const quick = isAfterQuick ? loadQuickResults() : [];
-  process.env[FINISHED_VARIABLE] = JSON.stringify(finishedFiles(quick));
-  const remaining = parts.filter(({ name }) => GROWING.includes(name) || !quick.some((done) => done.name === name));
+  const { parts, tier } = planRun(args);
+  const quick = tier === "ci" ? loadQuickResults() : [];
   for (const { files, reason } of skippedOn()) progress(`skipped on this system: ${files.join(", ")}: ${reason}`);
   allowInstalling(false);
-  if (includes(tier, "long")) await announceInstalling(remaining);
-  const results = [
-    ...quick.map((result) => ({ ...result, name: `quick ${result.name}` })),
-    ...(await runParts(remaining, tier, selection)),
-  ];
+  if (includes(tier, "ci")) await announceInstalling(parts);
+  const results = [...quick.map((result) => ({ ...result, name: `quick ${result.name}` })), ...(await runParts(parts))];
   saveResults(tier, results);
   if (args.length === 0) progress(MORE_TESTS);
   const slowest = tier === "quick" ? [] : slowestFiles(results);

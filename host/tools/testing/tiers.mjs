@@ -3,30 +3,29 @@
  *
  *   quick      `npm test`                types, the core, the contract, the repository's rules, and a sample of each layer
  *   portable   `npm test -- --portable`  lint, and all other short tests that need only Node
- *   long       `.ci/run`                 at least one test of every behaviour
+ *   ci         `.ci/run`                 the long tests in `CI_LIST`
+ *   long       `npm test -- --long`      all long tests, with few seeds and small sizes
  *   all        `npm run test:all`        further seeds, sizes, engines and runtimes, and the outside counterparts
  */
 
-/** @typedef {"quick" | "portable" | "long" | "all"} Tier */
+/** @typedef {"quick" | "portable" | "ci" | "long" | "all"} Tier */
 
 /** @type {readonly Tier[]} */
-export const TIERS = ["quick", "portable", "long", "all"];
+export const TIERS = ["quick", "portable", "ci", "long", "all"];
 
 /** Tells vitest and the tests the tier of the run. */
 export const TIER_VARIABLE = "METALRAFT_TESTS";
 
-/** The tier of this process of vitest. Started by hand, vitest runs what CI runs. */
+/** The tier of this process of vitest. Started by hand, vitest includes the long tests. */
 export const CURRENT_TIER = process.env[TIER_VARIABLE] ?? "long";
-
-/** Tells vitest's main suite which files to leave out, as a JSON array, because the quick tier has just run them. */
-export const FINISHED_VARIABLE = "METALRAFT_FINISHED";
 
 /** The files of vitest's main suite that the quick tier runs, apart from the long files among them. */
 export const QUICK_FILES = [
   "tests/{smoke,repo}/**/*.test.ts",
   "tests/contract/*.test.ts",
   "tests/core/boundary/*.test.ts",
-  "tests/host/{base,timer,http,session,machine,client,boards}/**/*.test.ts",
+  "tests/host/{base,timer,http,session,machine/bundle,client,boards}/**/*.test.ts",
+  "tests/host/machine/*.test.ts",
   "tests/sim/{checkers,mutants,trace,explorer}/**/*.test.ts",
   "tests/host/storage/wal/commit.test.ts",
   "tests/host/transport/tcp/tcp.test.ts",
@@ -34,6 +33,29 @@ export const QUICK_FILES = [
   "tests/host/replica/{calls,cluster}.test.ts",
   "tests/host/server/api/v1/http.test.ts",
 ];
+
+/** The most that the seconds in {@link CI_LIST} may add up to. To add an entry beyond that, remove another. */
+export const CI_BUDGET = 1500;
+
+/** The parts and paths of the long tier that CI runs, each with about its seconds in build/timings/ci.json. */
+export const CI_LIST = {
+  // Released data and programs
+  "tests/e2e/released/": 0,
+  "tests/e2e/boards/released-data.test.ts": 0,
+  "tests/e2e/library/released-types.long.test.ts": 0,
+  "tests/e2e/upgrade/replicas.test.ts": 0,
+  package: 0,
+  // Storage, nodes and replicas
+  "tests/host/storage/": 0,
+  "tests/host/node/": 0,
+  "tests/runtimes/sqlite-strict.test.ts": 0,
+  "tests/runtimes/sqlite-drizzle.test.ts": 0,
+  "tests/e2e/server/cluster.long.test.ts": 0,
+  // The core, in the simulator and under WAMR
+  campaign: 0,
+  wamr: 0,
+  "tests/contract/": 0,
+};
 
 /** The files of vitest's main suite that run only from the long tier on. */
 export const LONG_FILES = ["tests/**/*.long.test.ts", "tests/{e2e,firmware}/**", "tests/sim/{host-world,real-time}/**"];
@@ -49,6 +71,16 @@ export const OWN_SUITES = {
   upgrade: "tests/e2e/upgrade",
   runtimes: "tests/runtimes",
 };
+
+/**
+ * The parts that run a path outside the main suite.
+ * @param {string} path From the root, with forward slashes.
+ */
+export function ownPartsOf(path) {
+  const [names] = Object.entries(OWN_SUITES).find(([, directory]) => `${path}/`.startsWith(`${directory}/`)) ?? [];
+  const named = names?.split(" ").find((name) => path.endsWith(`/${name}.test.ts`));
+  return named === undefined ? names?.split(" ") : [named];
+}
 
 /**
  * Whether a run includes the tests of a tier.

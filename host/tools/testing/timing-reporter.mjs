@@ -28,7 +28,6 @@ function timingOf(module) {
   return {
     file: relative(ROOT, module.moduleId).replaceAll(sep, "/"),
     seconds: toSeconds(collectDuration + duration),
-    hasPassedAll: module.ok() && tests.every((test) => test.result().state === "passed"),
     slowTests,
   };
 }

@@ -11,14 +11,10 @@ import { ROOT } from "../process.mjs";
  * @typedef {object} FileTiming
  * @property {string} file From the root, with forward slashes.
  * @property {number} seconds Real time, with the file's imports and hooks.
- * @property {boolean} hasPassedAll Whether no test failed or was skipped.
  * @property {readonly { name: string, seconds: number }[]} slowTests Its tests of a second or more.
  */
 
 const SLOWEST_SHOWN = 15;
-
-/** The extent of a file that imports one of these helpers depends on the tier, or on the engines that are built. */
-const EXTENT_IMPORT = /\/support\/(extent|cores)\.js"/;
 
 /** From the root. */
 export const timingsFile = (/** @type {Tier} */ tier) => `build/timings/${tier}.json`;
@@ -36,20 +32,8 @@ export function saveResults(tier, results) {
 /** @returns {readonly Result[]} */
 export function loadQuickResults() {
   const file = join(ROOT, timingsFile("quick"));
-  if (!existsSync(file)) throw new Error("--after-quick continues a run of the quick tier: run npm test first");
+  if (!existsSync(file)) throw new Error("--ci continues a run of the quick tier: run npm test first");
   return JSON.parse(readFileSync(file, "utf8"));
-}
-
-const filesOf = (/** @type {readonly Result[]} */ results) => results.flatMap(({ tally }) => tally.files ?? []);
-
-/**
- * The test files to which a later tier adds nothing.
- * @param {readonly Result[]} results Those of the quick tier.
- */
-export function finishedFiles(results) {
-  return filesOf(results)
-    .filter(({ file, hasPassedAll }) => hasPassedAll && !EXTENT_IMPORT.test(readFileSync(join(ROOT, file), "utf8")))
-    .map(({ file }) => file);
 }
 
 /**
@@ -57,7 +41,8 @@ export function finishedFiles(results) {
  * @param {readonly Result[]} results
  */
 export function slowestFiles(results) {
-  return filesOf(results)
+  return results
+    .flatMap(({ tally }) => tally.files ?? [])
     .sort((one, other) => other.seconds - one.seconds)
     .slice(0, SLOWEST_SHOWN)
     .map(({ file, seconds }) => `${`${Math.round(seconds)}`.padStart(5)} s  ${file}`);
