@@ -100,6 +100,12 @@ export {
   type SimulationResult,
   TINY_CAPACITY,
 } from "./core-world/run.js";
+export {
+  type Read as ScenarioRead,
+  Scenario,
+  type ScenarioOptions,
+  type Start as ScenarioStart,
+} from "./core-world/scenario.js";
 export { type SettingsOptions, settle } from "./core-world/settings.js";
 export { FailingEffect, SimNode } from "./core-world/sim-node.js";
 export { World, type WorldOptions } from "./core-world/world.js";
