@@ -1,6 +1,17 @@
 /** Scripted runs of the core: each step is one line of a test, and logs, messages and roles can be read as text. */
 
-import { EventKind, MemberRole, ReadKind, Role, RoleName, StatusCodeName, TimerKind } from "../../host/core/abi.js";
+import { expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
+import { warnOfUnknownOptions } from "../../host/base/warning.js";
+import {
+  EventKind,
+  MemberRole,
+  PlanLimit,
+  ReadKind,
+  Role,
+  RoleName,
+  StatusCodeName,
+  TimerKind,
+} from "../../host/core/abi.js";
 import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
 import type { Capacity } from "../../host/core/plan.js";
 import { describeMessage, type EntrySpec, encodeEntries, membersOf } from "../base/messages.js";
@@ -22,7 +33,7 @@ const FIRINGS = 3;
 
 /** What a node starts with; entries are written as in the papers' figures. */
 export interface Start extends Omit<NodeSetup, "entries"> {
-  /** Terms of the log's entries, from index 1 on; the payload of each is its own index. */
+  /** Terms of the log's entries, from index 1 on; the payload of each is "index/term". */
   readonly terms?: readonly number[];
   /** Or the entries themselves. */
   readonly log?: readonly EntrySpec[];
@@ -43,11 +54,20 @@ export interface ScenarioOptions {
 /** Capacities for scenarios: small, but enough for every figure. */
 export const CAPACITY: Capacity = { ...TINY_CAPACITY, windowBytes: 4096, uncommittedBytes: 1024, nodes: 9 };
 
-/** Entries with these terms; the payload of each is its index. */
+/** Entries with these terms; the payload of each is "index/term". */
 export function entriesOf(terms: readonly number[]): EntrySpec[] {
   return terms.map((term, i) => ({ term, payload: `${i + 1}/${term}` }));
 }
 
+/**
+ * A cluster in which nothing happens until a step says so. Its nodes have the ids 1, 2, and so on. A step that breaks
+ * one of Raft's rules throws an `InvariantViolation`.
+ * @example
+ * const cluster = new Scenario(new V8Core(), { nodes: 3 });
+ * cluster.elect(1);
+ * cluster.commit(1, "x");
+ * cluster.applied(3); // "2:x"
+ */
 export class Scenario {
   readonly world: World;
   /** Bytes that each link carries in a ms of `live`. */
@@ -62,6 +82,12 @@ export class Scenario {
   #lines: string[] = [];
 
   constructor(core: CoreUnderTest, options: ScenarioOptions) {
+    if (typeof core?.create !== "function")
+      throw new TypeError("a scenario needs a core: write new Scenario(new V8Core(), { nodes: 3 })");
+    expectObject("options", options);
+    warnOfUnknownOptions("Scenario", options, ["nodes", "members", "flags", "capacity", "slowDisks"]);
+    const count = Array.isArray(options.nodes) ? options.nodes.length : options.nodes;
+    expectWhole("the number of nodes", count, 1, PlanLimit.NODES);
     const starts = typeof options.nodes === "number" ? new Array<Start>(options.nodes).fill({}) : options.nodes;
     const members = options.members ?? starts.map((_, i) => ({ id: i + 1 }));
     this.world = new World({
@@ -74,10 +100,24 @@ export class Scenario {
   }
 
   node(id: number): SimNode {
+    expectWhole("the node's id", id, 1, this.world.nodes.length);
     return this.world.node(id);
   }
+  /** The fields of a running node's core, such as `role`, `term` and `commit`. */
   state(id: number): CoreState {
     return this.node(id).core.state;
+  }
+
+  /** Without this check, a step with a wrong id would do nothing, and its test would pass. */
+  #expectNodes(...ids: readonly (number | undefined)[]): void {
+    for (const id of ids) if (id !== undefined) this.node(id);
+  }
+
+  #fire(id: number, timer: keyof typeof TimerKind): void {
+    const node = this.node(id);
+    if (node.deadlines[TimerKind[timer]] === UNARMED)
+      throw new Error(`node ${id} has no ${timer.toLowerCase()} timer running: it is ${this.describe(id)}`);
+    this.world.fire(node, TimerKind[timer]);
   }
 
   // What happens.
@@ -87,7 +127,7 @@ export class Scenario {
     const node = this.node(id);
     for (let i = 0; i < FIRINGS; i++) {
       const lines = this.#lines.length;
-      this.world.fire(node, TimerKind.ELECTION);
+      this.#fire(id, "ELECTION");
       if (node.core.state.role !== Role.FOLLOWER || this.#lines.length > lines) return;
     }
   }
@@ -102,21 +142,23 @@ export class Scenario {
 
   /** Two election timeouts pass on all nodes; no timer fires. */
   forgetLeaders(): void {
-    this.world.advanceAll(2 * CAPACITY.electionTimeout);
+    this.world.advanceAll(2 * Math.max(...this.world.nodes.map(({ plan }) => plan.electionTimeout)));
   }
 
   /** Time passes on one node; no timer fires. */
   advance(id: number, ms: number): void {
+    expectWhole("ms", ms, 0, PlanLimit.NUMBER);
     this.world.advance(this.node(id), ms);
   }
 
   /** The heartbeat timer of a leader fires. */
   heartbeat(id: number): void {
-    this.world.fire(this.node(id), TimerKind.HEARTBEAT);
+    this.#fire(id, "HEARTBEAT");
   }
 
   /** Proposes a text; returns the name of the status code. */
   propose(id: number, text: string): string {
+    if (typeof text !== "string") throw new TypeError(`the command is ${kindOf(text)}: give a string`);
     return statusOf(this.world.propose(this.node(id), new TextEncoder().encode(text)));
   }
 
@@ -129,7 +171,7 @@ export class Scenario {
   deliverAt(from: number, to: number, position: number): string {
     const link = this.world.network.link(from, to);
     const envelope = link.messages[position];
-    if (envelope === undefined) throw new Error(`nothing is under way from ${from} to ${to}`);
+    if (envelope === undefined) throw new Error(`nothing is in flight from ${from} to ${to}`);
     this.#lines.push(describe(envelope));
     return statusOf(this.world.deliver(link, position));
   }
@@ -155,14 +197,16 @@ export class Scenario {
 
   /** Loses all messages in flight, or those on one link. */
   drop(from?: number, to?: number): void {
+    this.#expectNodes(from, to);
     for (const link of this.world.network.links) {
       if ((from !== undefined && link.from !== from) || (to !== undefined && link.to !== to)) continue;
       while (link.messages.length > 0) this.world.drop(link, 0);
     }
   }
 
-  /** Cuts nodes off from all others, in both directions. */
+  /** Cuts nodes off from all others, in both directions. Messages that are already in flight still arrive. */
   isolate(...ids: readonly number[]): void {
+    this.#expectNodes(...ids);
     for (const link of this.world.network.links) {
       if (ids.includes(link.from) !== ids.includes(link.to)) this.world.block(link);
     }
@@ -170,6 +214,7 @@ export class Scenario {
 
   /** Cuts the links from one node to the others, or to some of them. */
   mute(from: number, ...to: readonly number[]): void {
+    this.#expectNodes(from, ...to);
     for (const link of this.world.network.links) {
       if (link.from === from && (to.length === 0 || to.includes(link.to))) this.world.block(link);
     }
@@ -184,12 +229,17 @@ export class Scenario {
   durable(id: number, count?: number): void {
     this.world.makeDurable(this.node(id), count);
   }
+  /** Stops a node at once. Of its writes that are not durable yet, the oldest `keep` survive. */
   crash(id: number, keep = 0): void {
+    if (!this.node(id).isUp) throw new Error(`node ${id} is already down`);
     this.world.crash(this.node(id), keep);
   }
+  /** Starts a crashed node from its disk. */
   restart(id: number): void {
+    if (this.node(id).isUp) throw new Error(`node ${id} is running: crash it first`);
     this.world.restart(this.node(id));
   }
+  /** Lets the next effect of this kind fail on a node. */
   fail(id: number, effect: FailingEffect): void {
     this.world.failNext(this.node(id), effect);
   }
@@ -233,7 +283,7 @@ export class Scenario {
     return read;
   }
 
-  /** Delivers a message that the scenario made; returns the name of the status code. */
+  /** Delivers a message that the test made for `node(id).plan.cluster`; returns the name of the status code. */
   inject(message: Uint8Array): string {
     this.#lines.push(describeMessage(message));
     return statusOf(this.world.inject(message));
@@ -271,8 +321,9 @@ export class Scenario {
     return this.state(id).quiescence !== 0;
   }
 
-  /** "LEADER t2 commit=3". */
+  /** "LEADER t2 commit=3", or "DOWN". */
   describe(id: number): string {
+    if (!this.node(id).isUp) return "DOWN";
     const { role, term, commit, failure } = this.state(id);
     const stopped = failure === 0 ? "" : ` stopped by ${statusOf(failure)}`;
     return `${RoleName[role] ?? role} t${term} commit=${commit}${stopped}`;
@@ -280,6 +331,7 @@ export class Scenario {
 
   /** The messages in flight, in the order of sending; optionally those on one link. */
   inFlight(from?: number, to?: number): string[] {
+    this.#expectNodes(from, to);
     return this.world.network
       .inFlight()
       .filter((envelope) => (from ?? envelope.from) === envelope.from && (to ?? envelope.to) === envelope.to)
@@ -324,21 +376,24 @@ export class Scenario {
       if (oldest === undefined) break;
       this.deliver(oldest.from, oldest.to);
     }
-    if (!holds()) throw new Error("everything is delivered, and it does not hold");
+    if (!holds()) throw new Error("everything is delivered, and the condition does not hold");
   }
 
   /** Several inputs of one node before one flush. */
   batch(id: number, inputs: () => void): void {
     this.world.autoFlush = false;
-    inputs();
-    this.world.autoFlush = true;
+    try {
+      inputs();
+    } finally {
+      this.world.autoFlush = true;
+    }
     this.world.flush(this.node(id));
   }
 
   /** The position of the oldest message on a link whose line contains a text. */
   #find(from: number, to: number, part: string): number {
     const position = this.inFlight(from, to).findIndex((line) => line.includes(part));
-    if (position < 0) throw new Error(`no ${part} is under way from ${from} to ${to}: ${this.inFlight(from, to)}`);
+    if (position < 0) throw new Error(`no ${part} is in flight from ${from} to ${to}: ${this.inFlight(from, to)}`);
     return position;
   }
 
@@ -349,6 +404,7 @@ export class Scenario {
 
   /** Delivers everything between some nodes until nothing is left there. */
   deliverAmong(...ids: readonly number[]): void {
+    this.#expectNodes(...ids);
     for (let i = 0; i < DELIVERIES; i++) {
       const next = this.world.network.inFlight().find(({ from, to }) => ids.includes(from) && ids.includes(to));
       if (next === undefined) return;
@@ -368,10 +424,12 @@ export class Scenario {
   }
 
   /**
-   * True time passes, ms by ms: timers fire when they are due. Messages arrive at once, unless the bandwidth is limited.
-   * Timers of paused nodes do not fire.
+   * Time passes, ms by ms: timers fire when they are due. Messages arrive at once, unless `bandwidth` or `latency` is
+   * set. Timers of paused nodes do not fire.
    */
   live(ms: number, ...paused: readonly number[]): void {
+    expectWhole("ms", ms, 0, PlanLimit.NUMBER);
+    this.#expectNodes(...paused);
     for (let i = 0; i < ms; i++) {
       this.world.advanceAll(1);
       for (const node of this.world.nodes) {
@@ -386,7 +444,7 @@ export class Scenario {
     }
   }
 
-  /** A ms passes on every link. Messages arrive in order, each as soon as its last byte does, and not before its time. */
+  /** A ms passes on every link. Messages arrive in order, each with its last byte, and not before its time. */
   #transmit(): void {
     this.#lived++;
     for (const link of this.world.network.links) {
