@@ -27,6 +27,12 @@ const leadership = async () => (await import("./admin/leadership.js")).leadershi
 export const COMMANDS: readonly Listing[] = [
   {
     group: RUN,
+    name: "init",
+    summary: "create a project: a replicated SQLite application with a server, a live page and tests",
+    load: async () => (await import("./init/init.js")).initCommand(),
+  },
+  {
+    group: RUN,
     name: "cluster",
     summary: "run a durable cluster of three processes on this computer",
     load: async () => (await import("./cluster/cluster.js")).clusterCommand(),

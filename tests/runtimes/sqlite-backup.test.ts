@@ -4,8 +4,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { snippet } from "../e2e/guide/snippets.js";
 import { byExtent } from "../support/extent.js";
-import { compiled, makeProject } from "../support/processes/example.js";
+import { makeProject } from "../support/processes/example.js";
 import { MAIN } from "../support/processes/harness.js";
 import { projectWithPrograms, run } from "./programs.js";
 
@@ -34,7 +35,10 @@ it("inspect shows the tables, and undoes a command", async () => {
     const replica = await startReplica(machine, JSON.parse(process.argv[2]));
     for (const body of process.argv.slice(3)) await replica.commands.push(body);
     await replica.stop();`;
-  writeFileSync(join(directory, "machine.mjs"), compiled("job-queue", "machine"));
+  const machine = `import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore } from "metalraft";
+    export ${snippet("embedding", "sqliteStore")}`;
+  writeFileSync(join(directory, "machine.mjs"), machine);
   writeFileSync(join(directory, "push.mjs"), program);
   const inspect = async (...args: string[]) =>
     JSON.parse(await node(MAIN, "inspect", ...args, "--machine", "machine.mjs", "--json"));

@@ -6,38 +6,13 @@ import { expect, it } from "vitest";
 import { NEWEST_DIRECTORY, RUNTIMES, RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { snippet } from "../e2e/guide/snippets.js";
 import { byExtent, INCLUDES_ALL_TIER } from "../support/extent.js";
-import { compiled, makeProject, ROOT } from "../support/processes/example.js";
-import { ExampleCluster } from "../support/processes/example-cluster.js";
+import { makeProject, ROOT } from "../support/processes/example.js";
 import { runCli } from "../support/processes/harness.js";
 import { freePort } from "../support/processes/ports.js";
 import { projectWithPrograms, run } from "./programs.js";
 
 const installed = (...names: string[]) =>
   Object.fromEntries(names.map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)]));
-
-it("the job queue hands out each job once, although its leader is killed", async () => {
-  const cluster = await ExampleCluster.start("job-queue", installed("better-sqlite3"));
-  const { leader, one, other } = await cluster.roles();
-  expect(await cluster.type(leader, "push water the plants")).toBe("pushed 1");
-  const inFlight = cluster.type(one, "push feed the cat");
-  await cluster.end(leader, "SIGKILL");
-  expect(await inFlight).toBe("pushed 2");
-  expect(await cluster.type(other, "take")).toBe('took {"id":1,"body":"water the plants"}');
-  cluster.start(leader);
-  expect(await cluster.type(leader, "take")).toBe('took {"id":2,"body":"feed the cat"}');
-  expect(await cluster.type(one, "take")).toBe('took "nothing"');
-  expect(await cluster.type(one, "done 1")).toBe("done");
-  expect(await cluster.type(leader, "count")).toBe("1 jobs");
-});
-
-it("the job queue passes its simulation", async () => {
-  const directory = makeProject(installed("better-sqlite3"));
-  for (const file of ["machine", "machine.test"]) {
-    writeFileSync(join(directory, `${file}.mjs`), compiled("job-queue", file));
-  }
-  const report = await run(directory, process.execPath, ["--test", "--test-reporter=tap", "machine.test.mjs"]);
-  expect(report).toMatch(/^# pass 1$/m);
-});
 
 it.each([
   { program: process.execPath, driver: "better-sqlite3", imported: "Database" },
@@ -129,7 +104,9 @@ it("inspect migrates a directory of 0.2.0 by the rules of an upgraded cluster", 
 
 it("the examples of replicas are right by the types of the package", async () => {
   const directory = makeProject({
-    ...installed("better-sqlite3", "@types/better-sqlite3", "drizzle-orm"),
+    ...installed("better-sqlite3", "@types/better-sqlite3", "@types/express", "drizzle-orm"),
+    esbuild: join(ROOT, "node_modules/esbuild"),
+    valibot: join(ROOT, "node_modules/valibot"),
     "@types/node": join(ROOT, "node_modules/@types/node"),
   });
   cpSync(join(ROOT, "docs/examples"), join(directory, "examples"), { recursive: true });

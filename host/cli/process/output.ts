@@ -1,6 +1,8 @@
 /** A command's output: results on standard output, progress and errors on standard error. */
 
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { codeOf, describeUncaughtFileError, reasonOf } from "../../base/fs-errors.js";
 import { sentence, UsageError } from "../../base/usage-error.js";
 
@@ -44,14 +46,14 @@ export function survivePipes(): void {
 /** package.json, relative to host/cli/ of the sources and to dist/host/cli/ of the package. */
 const MANIFESTS = ["../../../package.json", "../../../../package.json"];
 
+/** The root of the clone, or of the installed package. */
+export function packageDirectory(): string {
+  const manifest = MANIFESTS.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync);
+  if (manifest === undefined) throw new Error("package.json of metalraft is missing: install the package again");
+  return dirname(manifest);
+}
+
 /** The version of this package. */
 export function packageVersion(): string {
-  for (const path of MANIFESTS) {
-    try {
-      return JSON.parse(readFileSync(new URL(path, import.meta.url), "utf8")).version;
-    } catch (error) {
-      if (codeOf(error) !== "ENOENT") throw error;
-    }
-  }
-  throw new Error("package.json of metalraft is missing: install the package again");
+  return JSON.parse(readFileSync(join(packageDirectory(), "package.json"), "utf8")).version;
 }

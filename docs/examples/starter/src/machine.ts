@@ -1,0 +1,67 @@
+// The replicated state, and the commands that change it. Every member runs every command, so a command may use only
+// the database and its arguments: no Date.now(), Math.random(), process.env or network.
+import Sqlite, { type Database } from "better-sqlite3";
+import { defineDurableMachine, sqliteStore } from "metalraft/replica";
+import * as v from "valibot";
+import { migrations } from "./migrations.ts";
+
+// On an older Node, the driver would crash without a message.
+if (Number(process.versions.napi) < 10) throw new Error("better-sqlite3 13 needs Node 22.14 or newer: upgrade Node");
+
+export type Booking = { id: number; name: string; seats: number };
+export type Message = { id: number; text: string; attempts: number };
+
+const SEATS = 20;
+const Positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
+const Name = v.pipe(v.string(), v.trim(), v.nonEmpty("Enter a name"), v.maxLength(80));
+
+export const freeSeats = (db: Database) =>
+  SEATS - Number(db.prepare("SELECT total(seats) FROM bookings").pluck().get());
+
+function migrate(db: Database, fromVersion: number) {
+  for (const sql of migrations.slice(fromVersion)) db.exec(sql);
+}
+
+export const machine = defineDurableMachine({
+  name: "app", // Data directories and backups belong to this name.
+  version: migrations.length,
+  ...sqliteStore((file) => new Sqlite(file)),
+  atomic: true, // A command that throws changes nothing.
+  strict: true, // The members compare their schemas and rows.
+  initial: (db) => migrate(db, 0),
+  migrate,
+  inputs: {
+    book: v.object({ name: Name, seats: v.pipe(Positive, v.maxValue(8)) }),
+    cancel: v.object({ id: Positive }),
+    sent: v.object({ id: Positive }),
+    notSent: v.object({ id: Positive }),
+    unsent: v.object({ now: v.number(), limit: Positive }),
+  },
+  commands: {
+    book(db, { name, seats }, { now }) {
+      if (seats > freeSeats(db)) throw new Error("Not enough seats are free");
+      const { lastInsertRowid } = db.prepare("INSERT INTO bookings (name, seats) VALUES (?, ?)").run(name, seats);
+      db.prepare("INSERT INTO outbox (text, due) VALUES (?, ?)").run(`${name} has booked for ${seats}`, now);
+      return { id: Number(lastInsertRowid) };
+    },
+    cancel(db, { id }) {
+      return db.prepare("DELETE FROM bookings WHERE id = ?").run(id).changes > 0;
+    },
+    sent: (db, { id }) => void db.prepare("DELETE FROM outbox WHERE id = ?").run(id),
+    notSent(db, { id }, { now }) {
+      // The pause doubles, from a second to about an hour.
+      const sql = "UPDATE outbox SET due = ? + (1000 << min(attempts, 12)), attempts = attempts + 1 WHERE id = ?";
+      db.prepare(sql).run(now, id);
+    },
+  },
+  queries: {
+    overview: (db) => ({
+      free: freeSeats(db),
+      bookings: db.prepare<[], Booking>("SELECT * FROM bookings ORDER BY id").all(),
+    }),
+    unsent: (db, { now, limit }) =>
+      db.prepare<number[], Message>("SELECT * FROM outbox WHERE due <= ? ORDER BY due, id LIMIT ?").all(now, limit),
+  },
+});
+
+export const outboxCalls = { pending: "unsent", done: "sent", failed: "notSent" } as const;

@@ -1,0 +1,9 @@
+// To change the schema, append a migration. Never edit or reorder those that have been deployed.
+export const migrations = [
+  // AUTOINCREMENT never reuses an id, which the outbox relies on.
+  `CREATE TABLE bookings (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, seats INTEGER NOT NULL);
+   CREATE TABLE outbox (
+     id INTEGER PRIMARY KEY AUTOINCREMENT, text TEXT NOT NULL, due INTEGER NOT NULL, attempts INTEGER NOT NULL DEFAULT 0
+   );
+   CREATE INDEX outbox_due ON outbox (due);`,
+];

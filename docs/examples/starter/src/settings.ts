@@ -1,0 +1,42 @@
+// The server's settings come from its environment. README.md lists the variables.
+const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = process.env;
+const { PORT = "3000", WEBHOOK } = process.env;
+
+function parseMembers(text: string) {
+  const members: Record<string, string> = {};
+  for (const entry of text.split(",")) {
+    const [, id, address] = /^(\d+)=(\S+)$/.exec(entry.trim()) ?? [];
+    if (!id || id in members) throw new Error(`MEMBERS has "${entry}": list each id once, as 1=host:port,2=host:port`);
+    members[id] = address;
+  }
+  return members;
+}
+
+// Otherwise, a member whose MEMBERS is missing would become a cluster of its own.
+if (ID && !MEMBERS && !JOIN && !ADDRESS) throw new Error("ID is for a member of a cluster: also set MEMBERS or JOIN");
+const [, host, port] = /^\[?(.+?)]?:(\d+)$/.exec(HTTP ?? `127.0.0.1:${PORT}`) ?? [];
+if (!port) throw new Error("HTTP must be host:port, and PORT must be a number");
+if (WEBHOOK && !/^https?:\/\/./.test(WEBHOOK)) throw new Error("WEBHOOK must begin with https:// or http://");
+const development = process.argv.includes("--development");
+
+export const settings = {
+  development,
+  page: development ? "dist/dev-page" : "dist/page",
+  http: { host, port: Number(port) },
+  url: `http://${HTTP ?? `${host}:${port}`}/`,
+  admin: { listen: ADMIN ?? "127.0.0.1:8201", adminToken: ADMIN_TOKEN },
+  webhook: WEBHOOK,
+  replica: {
+    development,
+    bundle: "dist/machine",
+    id: ID ? Number(ID) : undefined,
+    data: DATA ?? (development ? "data/dev" : "data/start"),
+    members: MEMBERS === undefined ? undefined : parseMembers(MEMBERS),
+    address: ADDRESS,
+    listen: LISTEN,
+    tls: TLS,
+    join: JOIN,
+    replaces: REPLACES ? Number(REPLACES) : undefined,
+    restore: RESTORE,
+  },
+};

@@ -1,0 +1,43 @@
+/** `metalraft init`: writes a new project, which consists of the starter and a copy of this package. */
+
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { Command } from "#included/commander";
+import { shellWord } from "../../base/text.js";
+import { packageDirectory, say, tell, UsageError } from "../process/output.js";
+import { packCopy } from "./pack.js";
+import { starterFiles } from "./starter.js";
+
+const EXAMPLES = `
+Example:
+  metalraft init my-app
+
+The project has a SQLite machine, a server with an outbox, a live page and tests. It gets a copy of this package in
+vendor/, so it also installs on other computers. The command needs npm, but no network.`;
+
+export function initCommand(): Command {
+  return new Command("init")
+    .argument("<directory>", "a new or empty directory")
+    .addHelpText("after", EXAMPLES)
+    .action(runInit);
+}
+
+async function runInit(directory: string): Promise<void> {
+  if (directory === "") throw new UsageError("the directory's name is empty: give one such as my-app");
+  const target = resolve(directory);
+  mkdirSync(target, { recursive: true });
+  const [existing] = readdirSync(target);
+  if (existing !== undefined)
+    throw new UsageError(`"${directory}" is not empty, as it holds "${existing}": give a new or empty directory`);
+
+  tell("packing MetalRaft for the project (npm pack)");
+  const root = packageDirectory();
+  const { bytes, name } = await packCopy(root);
+  const archive = `vendor/${name}`;
+  const files = starterFiles(root, { name: basename(target), archive, nodeApi: Number(process.versions["napi"]) });
+  for (const [path, content] of [...files, [archive, bytes] as const]) {
+    mkdirSync(dirname(join(target, path)), { recursive: true });
+    writeFileSync(join(target, path), content, { flag: "wx" });
+  }
+  say(`Created ${target}. To run it:\n\n  cd ${shellWord(directory)}\n  npm install\n  npm run dev`);
+}

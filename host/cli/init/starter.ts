@@ -1,0 +1,43 @@
+/** The files of a new project: those of the starter, with its name, its copy of this package and its SQLite driver. */
+
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join, sep } from "node:path";
+
+const STARTER = "docs/examples/starter";
+/** The starter has better-sqlite3 13, which comes compiled but needs this version of Node-API, from Node 22.14 on. */
+const MIN_NODE_API = 10;
+/** The release for an older Node. Its install script downloads or compiles the driver. */
+const OLDER_DRIVER = "12.6.2";
+/** The starter's check of that version, with its comment. */
+const NODE_API_CHECK = /^\/\/.*\r?\n.*process\.versions\.napi.*\s+/m;
+
+export interface Project {
+  /** The name of its directory. */
+  readonly name: string;
+  /** The path of the packed package within the project. */
+  readonly archive: string;
+  readonly nodeApi: number;
+}
+
+/** @returns the files' texts, by their paths within the project */
+export function starterFiles(root: string, { archive, name, nodeApi }: Project): Map<string, string> {
+  const read = (path: string) => readFileSync(join(root, STARTER, path), "utf8");
+  const files = new Map<string, string>();
+  for (const path of readdirSync(join(root, STARTER), { recursive: true, encoding: "utf8" })) {
+    // npm would not pack .gitignore and .npmrc, so the starter spells them with an underscore.
+    if (statSync(join(root, STARTER, path)).isFile())
+      files.set(path.replace(/^_/, ".").replaceAll(sep, "/"), read(path));
+  }
+  const manifest = JSON.parse(read("package.json"));
+  const words = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["app"];
+  manifest.name = words.join("-");
+  manifest.dependencies.metalraft = `file:${archive}`;
+  if (nodeApi < MIN_NODE_API) {
+    manifest.engines.node = ">=20";
+    manifest.dependencies["better-sqlite3"] = OLDER_DRIVER;
+    manifest.allowScripts = { "better-sqlite3": true, esbuild: true };
+    files.delete(".npmrc");
+    files.set("src/machine.ts", read("src/machine.ts").replace(NODE_API_CHECK, ""));
+  }
+  return files.set("package.json", `${JSON.stringify(manifest, undefined, 2)}\n`);
+}
