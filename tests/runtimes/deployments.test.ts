@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
-import { block, Hosts, IDS } from "../e2e/guide/hosts.js";
+import { BUNDLE, block, Hosts, IDS } from "../e2e/guide/hosts.js";
 import { Reader } from "../e2e/guide/reader.js";
 import { MAIN } from "../support/processes/harness.js";
 
@@ -74,7 +74,7 @@ it("a good release, a crashing one and a failing migration show in exit statuses
     write("migrations/meta/_journal.json", JSON.stringify({ entries }));
     for (const [at, sql] of migrations.entries()) write(`migrations/${at}.sql`, sql);
     write("machine.mjs", machineOf(name, prelude));
-    return reader.type(`${block("metalraft bundle").trim()} --include migrations`);
+    return reader.type(`${BUNDLE} --include migrations`);
   };
   const restartAll = async () => {
     for (const id of IDS) await hosts.restart(id);
@@ -102,7 +102,7 @@ it("a good release, a crashing one and a failing migration show in exit statuses
     expect(await reader.type(rollout)).toContain(active);
   };
   await build("crashing", { prelude: CRASH });
-  await hosts.type(3, "systemctl restart bank");
+  await hosts.type(3, "systemctl restart app");
   expect(await hosts.service(3).ended).toMatchObject({ code: 7 });
   expect(await reader.typeFailing(`${rollout} --timeout 1`)).toContain("member 3 does not respond");
   await rollBack([3]);

@@ -2,9 +2,11 @@
 
 import { chmodSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { transformSync } from "esbuild";
 import { expect, onTestFinished } from "vitest";
 import { type Client, connect } from "../../../host/client/replica/index.js";
 import type { Machine } from "../../../host/machine/machine.js";
+import { ROOT } from "../../support/processes/example.js";
 import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
 import type { Reader } from "./reader.js";
 import { snippet } from "./snippets.js";
@@ -15,6 +17,23 @@ export const IDS = [1, 2, 3];
 export const block = (phrase: string) => snippet("operating-replicas", phrase);
 export const settingsOf = (ini: string): Record<string, string> =>
   Object.fromEntries([...ini.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
+
+export const BUNDLE = "metalraft bundle machine.mjs --out dist/machine";
+
+/** A server for the tests' own machines, with the settings of the starter. */
+const SERVER = `
+  import { createServer } from "node:http";
+  import { callHandler, startReplica } from "metalraft/replica";
+  import { serveReplica } from "metalraft/server";
+  import { bank } from "./machine.mjs";
+  ${readFileSync(join(ROOT, "docs/examples/starter/src/settings.ts"), "utf8")}
+  const replica = await startReplica(bank, settings.replica);
+  createServer(callHandler(replica, { prefix: "/api", calls: true }).node).listen(settings.http);
+  await serveReplica(replica, settings.admin);
+  process.on("SIGTERM", () => replica.stop().then(() => process.exit()));`;
+
+/** The guide's environment file, for another of the three members. */
+export const environmentOf = (id: number) => block("ID=2").replace(/(?<=ID=|HTTP=10\.0\.0\.)2/g, `${id}`);
 
 export class Hosts {
   readonly #services = new Map<number, CliProcess>();
@@ -27,20 +46,19 @@ export class Hosts {
     private readonly node: readonly string[] = [process.execPath],
   ) {}
 
-  /** Installs the guide's server and settings, without TLS, and starts one member after the other. */
-  async install(server = block("process.env")): Promise<void> {
+  /** Installs a server and the guide's settings, without TLS, and starts the members. */
+  async install(): Promise<void> {
     const { reader } = this;
     chmodSync(this.#data, 0o777);
-    reader.write("server.mjs", server);
+    reader.write("server.mjs", transformSync(SERVER, { loader: "ts" }).code);
     for (const file of ["", "server.mjs"]) chmodSync(join(reader.directory, file), 0o755);
     for (const id of IDS) {
-      const settings = block("ID=2")
-        .replace(/(?<=ID=|10\.0\.0\.)2/g, `${id}`)
-        .replace("/var/lib/bank", join(this.#data, `${id}`))
-        .replace(id === 1 ? /^(TLS|JOIN).*/gm : /^TLS.*/m, "");
+      const settings = environmentOf(id)
+        .replace("/var/lib/app", join(this.#data, `${id}`))
+        .replace(/^TLS.*/m, "");
       reader.write(`env-${id}`, await reader.localized(`${settings}ADMIN=127.0.0.1:820${id}\n`));
-      await this.restart(id);
     }
+    await Promise.all(IDS.map((id) => this.restart(id)));
   }
 
   /** The process that a host has started last. */
@@ -52,9 +70,9 @@ export class Hosts {
   async type(id: number, lines: string): Promise<string> {
     let output = "";
     for (const line of lines.trim().split("\n")) {
-      if (line === "systemctl kill --signal=SIGKILL bank") await this.#stop(id, "SIGKILL");
-      else if (line === "systemctl restart bank") await this.#stop(id, "SIGTERM").then(() => this.#start(id));
-      else output = await this.reader.type(line.replace("/etc/bank/env", `env-${id}`).replace(":8201", `:820${id}`));
+      if (line === "systemctl kill --signal=SIGKILL app") await this.#stop(id, "SIGKILL");
+      else if (line === "systemctl restart app") await this.#stop(id, "SIGTERM").then(() => this.#start(id));
+      else output = await this.reader.type(line.replace("/etc/app/env", `env-${id}`).replace(":8201", `:820${id}`));
     }
     return output;
   }

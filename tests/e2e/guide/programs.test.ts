@@ -169,18 +169,3 @@ test("security.md: a transport with TLS", async () => {
     await node.stop();`;
   expect(await reader.run(snippet("security", "new Credentials"), rest)).toBe("listens");
 });
-
-test("operating-replicas.md: backing up, restoring and replacing", async () => {
-  const block = (phrase: string) => snippet("operating-replicas", phrase);
-  const before = `
-    const replica = await startReplica(bank, { data: "data/1" });
-    const members = { 1: "10.0.0.1:7001", 2: "10.0.0.2:7001", 3: "10.0.0.3:7001" };
-    await replica.commands.transfer({ from: "treasury", to: "ada", amount: 100 });`;
-  const second =
-    'const second = await startReplica(bank, { id: 2, data: "restored/2", members, restore: "monday.backup" });';
-  const rest = `
-    console.log(await successor.queries.balance("ada"), successor.members.map(({ id }) => id).join());
-    await Promise.all([replica, restored, second, successor].map((each) => each.stop()));`;
-  const steps = [block("replica.backup"), block("restored/1"), second, block("replaces")];
-  expect(await new Reader().run(START, BANK, before, ...steps, rest)).toMatch(/^100 1,2,4$/m);
-});

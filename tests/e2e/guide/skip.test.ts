@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { compiled } from "../../support/processes/example.js";
 import { eventually } from "../../support/processes/harness.js";
-import { block, Hosts, IDS } from "./hosts.js";
+import { BUNDLE, block, Hosts, IDS } from "./hosts.js";
 import { Reader } from "./reader.js";
 import { shapeOf } from "./snippets.js";
 
@@ -21,7 +21,7 @@ test("operating-replicas.md: a command that blocks every member is turned off, a
   const hosts = new Hosts(reader);
   const build = (fault: string) => {
     reader.write("machine.mjs", compiled("bank", "machine").replace("const balance", `${fault} $&`));
-    return reader.type(block("metalraft bundle"));
+    return reader.type(BUNDLE);
   };
   await build(FAULT);
   await hosts.install();
@@ -44,7 +44,7 @@ test("operating-replicas.md: a command that blocks every member is turned off, a
   await eventually("the correction", () => pay("mallory").catch(() => undefined));
 
   // After a kill, a member replays the skipped calls without the variable.
-  await hosts.type(1, "sed -i /METALRAFT_SKIP/d /etc/bank/env\nsystemctl kill --signal=SIGKILL bank");
+  await hosts.type(1, "sed -i /METALRAFT_SKIP/d /etc/app/env\nsystemctl kill --signal=SIGKILL app");
   await hosts.restart(1);
   for (const id of IDS) expect(await (await hosts.connect<Bank>(id)).queries.balance("treasury")).toBe(998);
 });
