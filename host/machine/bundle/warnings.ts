@@ -7,15 +7,18 @@ import { existsSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import type * as Esbuild from "esbuild";
+import { shortList } from "../../base/short-list.js";
 import { shellWord } from "../../base/text.js";
 import { packageNameOf } from "./packages.js";
 import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
+import { type Read, ReadFinder, readsInSql, type Section } from "./reads.js";
 
 /** esbuild renames each `require` that it cannot follow. A call with a literal loads an optional package that is not installed. */
 const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
 const COMPUTED_IMPORT = /(?<![\w$.#"'`]|async )import\((?!"[^"]*"[,)]|[^()]*\) \{)/;
 const OWN_DIRECTORY = /\b__meta\d*\.(url|dirname|filename|resolve)\b/;
 const ENVIRONMENT = /(?:process\w*|__meta\d*|Bun)\.env\b(?:\??\.(\w+)|\["(\w+)"\])?|\benv\b[^=\n]*\} = process;/g;
+const MAX_LINES = 5;
 
 export interface Warning {
   /** Set if the remedy is to leave the package outside, or if the script finds packages only within the project. */
@@ -28,6 +31,7 @@ export interface Warning {
 export interface BuiltCode {
   readonly root: string;
   readonly code: string;
+  readonly sourceMap: string;
   /** By their paths within the root. */
   readonly modules: Esbuild.Metafile["inputs"];
   /** The absolute paths of the included files. */
@@ -40,12 +44,19 @@ export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): P
   // A migrator imports included scripts by their paths, which works.
   const isComputed = (code: string) =>
     COMPUTED_REQUIRE.test(code) || (scripts.length === 0 && COMPUTED_IMPORT.test(code));
-  const parts = splitCode(built);
+  const sections = splitCode(built);
+  const codeOf = (path: string) => (sections.get(path) ?? []).map(({ code }) => code).join("");
+  const finder = new ReadFinder(built.sourceMap);
+  const readsOf = (path: string) => (sections.get(path) ?? []).flatMap((section) => [...finder.inCode(section)]);
   const own = Object.keys(modules).filter((path) => isOwnSource(root, path));
   const warnings = [
-    ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, parts.get(path) ?? "", isComputed)]),
+    ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, codeOf(path), isComputed)]),
+    ...own.flatMap((path) => describeReads(path, readsOf(path))),
+    ...included
+      .filter((file) => /\.sql$/i.test(file))
+      .flatMap((file) => describeReads(pathIn(root, file), readsInSql(readFileSync(file, "utf8")))),
     ...[...dependenciesOf(modules, own)].flatMap(([name, paths]) =>
-      checkPackage(name, [...paths].map((path) => parts.get(path)).join("\n"), isComputed),
+      checkPackage(name, [...paths].map(codeOf).join("\n"), isComputed),
     ),
     ...(await checkScripts(esbuild, root, scripts)),
   ];
@@ -57,15 +68,26 @@ export function isOwnSource(root: string, path: string): boolean {
 }
 
 /** The built code of each module. esbuild starts it with a comment that has the module's path. */
-function splitCode({ code, modules }: BuiltCode): Map<string, string> {
-  const parts = new Map<string, string>();
+function splitCode({ code, modules }: BuiltCode): Map<string, Section[]> {
+  const sections = new Map<string, Section[]>();
   let path = "";
-  for (const part of code.split(/^\/\/ /m)) {
-    const heading = part.slice(0, part.indexOf("\n"));
+  let firstLine = 0;
+  for (const part of code.split(/^(?=\/\/ )/m)) {
+    const heading = part.slice("// ".length, part.indexOf("\n"));
     if (Object.hasOwn(modules, heading)) path = heading;
-    parts.set(path, (parts.get(path) ?? "") + part);
+    sections.set(path, [...(sections.get(path) ?? []), { path, code: part, firstLine }]);
+    firstLine += part.split("\n").length - 1;
   }
-  return parts;
+  return sections;
+}
+
+/** One warning for each function in a file. Allowing it hides neither other functions nor other files. */
+function describeReads(path: string, reads: readonly Read[]): Warning[] {
+  return [...new Map(reads.map(({ advice, name }) => [name, advice]))].map(([name, advice]) => {
+    const lines = new Set(reads.flatMap((read) => (read.name === name ? (read.line ?? []) : [])));
+    const place = lines.size === 0 ? path : `${path}:${shortList([...lines], ", ", MAX_LINES)}`;
+    return { subject: `${path}:${name.replace(/^.* |[()']/g, "")}`, message: `${place} uses ${name}, ${advice}` };
+  });
 }
 
 /** Each package that the application imports, with all modules that it reaches. With pnpm, only such a package can stay outside. */
@@ -105,7 +127,11 @@ function checkSource({ included, root }: BuiltCode, path: string): Warning[] {
     subject: name,
     message: `${path} defines the error class ${name}. The bundle has its own copy of it, so instanceof fails outside the machine: compare the error's code`,
   }));
-  const located = text.split("\n").filter((line) => USES_LOCATION.test(line));
+  const lines = text.split("\n");
+  const variables = lines.flatMap((line) => (USES_LOCATION.test(line) && /\bconst (\w+) =/.exec(line)?.[1]) || []);
+  const located = lines.filter(
+    (line) => USES_LOCATION.test(line) || variables.some((name) => line.includes(`(${name},`)),
+  );
   const files = [...located.join().matchAll(/["'`}]\/?([\w./-]+)["'`]/g)]
     .flatMap(([, name = ""]) => [resolve(root, dirname(path), name), resolve(root, path, name)].find(existsSync) ?? [])
     .filter((file) => ![join(root, path), ...included].some((each) => holds(file, each)))
