@@ -65,6 +65,10 @@ async function runBundle(entry: string, flags: Flags): Promise<void> {
     const added = `the check passed only after the build had added ${externalFlags(movedOutside)}`;
     warnings.push(`${added}. Members need those packages installed. To silence this warning, give the same flags`);
   }
+  if ("openFailure" in report) {
+    const hint = "Members will fail unless they can open it. To silence this warning, add --no-initial";
+    warnings.push(`initial() is not checked, because no database can be opened here: ${report.openFailure}. ${hint}`);
+  }
   for (const warning of warnings) tell(`warning: ${warning}`);
   if ("failure" in report) throw new UsageError(`${entry} does not run as a bundle: ${explain(report, build)}`);
   const { isWasm, name, version } = report;
@@ -108,7 +112,13 @@ async function buildAndCheck(entry: string, flags: Flags) {
   };
   const first = await attempt([]);
   const suspects = suspectsOf(first.build).filter((name) => !allow.includes(name));
-  return "failure" in first.report && suspects.length > 0 ? attempt(suspects) : first;
+  if (hasPassed(first.report) || suspects.length === 0) return first;
+  const second = await attempt(suspects);
+  return "openFailure" in first.report && "openFailure" in second.report ? first : second;
+}
+
+function hasPassed(report: CheckReport): boolean {
+  return !("failure" in report || "openFailure" in report);
 }
 
 /** Runs the bundle as a member will: from a copy outside the project, with the external packages of the project. */

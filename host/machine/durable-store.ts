@@ -155,6 +155,7 @@ class OpenReads {
 export async function initialColumnsOf<Store>(
   definition: Definition<Store>,
   parent: StoreEnvironment["directory"] | undefined,
+  onOpened?: () => void,
 ): Promise<Columns | undefined> {
   if (definition.initial === undefined) return undefined;
   let columns: Columns | undefined;
@@ -162,6 +163,7 @@ export async function initialColumnsOf<Store>(
     const environment = { id: 1, directory };
     const store = storeOf(definition, await definition.open(environment), environment);
     try {
+      onOpened?.();
       await store.rehearse?.(async (db) => {
         await definition.initial?.(db as Store);
         columns = columnsOf(db as SqliteDatabase);

@@ -81,7 +81,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     isAtomic: checkAtomic(definition),
     strict,
     digest,
-    initialColumns: (directory) => initialColumnsOf(definition, directory),
+    initialColumns: (directory, onOpened) => initialColumnsOf(definition, directory, onOpened),
     async openStore({ directory, hasLog, id, isTransient, notice }) {
       const environment = { id, directory: await directory(), hasLog, isTransient, notice };
       return storeOf(definition, await definition.open(environment), environment, newestDigestOf(machine));

@@ -147,8 +147,11 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
    * @returns the state from then on
    */
   initial?(state: State): MaybePromise<State>;
-  /** The tables and columns that `initial` makes in a scratch database. Undefined if the store is not SQLite. */
-  initialColumns?(directory?: StoreEnvironment["directory"]): Promise<Columns | undefined>;
+  /**
+   * The tables and columns that `initial` makes in a scratch database. Undefined if the store is not SQLite.
+   * @param onOpened is called when that database is open, before `initial` runs
+   */
+  initialColumns?(directory?: StoreEnvironment["directory"], onOpened?: () => void): Promise<Columns | undefined>;
   /** Turns the state of an older version into one of this version. */
   migrate?(state: unknown, fromVersion: number): MaybePromise<State>;
   openStore(environment: StoreEnvironment): MaybePromise<StateStore<State>>;

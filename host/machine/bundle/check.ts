@@ -1,12 +1,15 @@
 /** The process in which `metalraft bundle` runs a new bundle as a member will. Its one argument is a {@link CheckRequest} as JSON. */
 
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { codeOf, describeError } from "../../base/fs-errors.js";
+import type { Machine } from "../machine.js";
 import { BundleError } from "./format.js";
 import { loadBundle } from "./load.js";
 
 /** The time in which a worker thread or a timer of the bundle can still fail the check. */
 const GRACE_MS = 2000;
+/** A driver without its binary lists every path that it has tried. */
+const MAX_REASON_LENGTH = 200;
 
 export interface CheckRequest {
   readonly bundle: string;
@@ -17,8 +20,9 @@ export interface CheckRequest {
   readonly report: string;
 }
 
+/** `openFailure` says why the database could not be opened. Members may have the driver or the file that it needs. */
 export type CheckReport =
-  | { readonly name: string; readonly version: number; readonly isWasm: boolean }
+  | { readonly name: string; readonly version: number; readonly isWasm: boolean; readonly openFailure?: string }
   | { readonly failure: string; readonly code?: string | undefined; readonly isOfInitial?: boolean };
 
 const { application, bundle, report, scratch }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
@@ -46,6 +50,32 @@ function settled(workers: readonly Promise<unknown>[]): Promise<unknown> {
   });
 }
 
+/** @returns the report for a bundle that has loaded */
+async function tryInitial(machine: Machine): Promise<CheckReport> {
+  const { codeDigest, fingerprint, name, version } = machine;
+  const passed = { name, version, isWasm: (fingerprint ?? codeDigest) !== undefined };
+  if (scratch === undefined) return passed;
+  let isOpening = false;
+  const beforeOpening = async () => {
+    isOpening = true;
+    // A driver that was built for another Node may crash.
+    writeFileSync(report, JSON.stringify({ ...passed, openFailure: "the process ends or hangs while it opens" }));
+    return scratch;
+  };
+  const afterOpening = () => {
+    isOpening = false;
+    rmSync(report);
+  };
+  try {
+    await machine.initialColumns?.(beforeOpening, afterOpening);
+    return passed;
+  } catch (error) {
+    if (!isOpening) fail(error, true);
+    afterOpening();
+    return { ...passed, openFailure: describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ") };
+  }
+}
+
 const workers: Promise<unknown>[] = [];
 process.on("uncaughtException", (error) => fail(error));
 process.on("worker", (worker) => {
@@ -53,10 +83,8 @@ process.on("worker", (worker) => {
   workers.push(new Promise((resolve) => worker.once("online", resolve).once("exit", resolve)));
 });
 
-const machine = await loadBundle(bundle, { application }).catch(fail);
-if (scratch !== undefined) await machine.initialColumns?.(async () => scratch).catch((error) => fail(error, true));
+const result = await tryInitial(await loadBundle(bundle, { application }).catch(fail));
 // Node announces a new worker thread in a later tick.
 await new Promise(setImmediate);
 await settled(workers);
-const { codeDigest, fingerprint, name, version } = machine;
-finish({ name, version, isWasm: (fingerprint ?? codeDigest) !== undefined });
+finish(result);

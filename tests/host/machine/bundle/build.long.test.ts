@@ -209,3 +209,17 @@ it("the reference's machine builds without a warning, and its server logs and se
   expect(await project.run("bundle", "machine.js", "--out", "out")).toMatchObject({ code: 0, stderr: "" });
   expect(project.node("main.js")).toMatch(/command: 'lend', result: 240/);
 });
+
+it.each([
+  ['throw new Error("no driver", { cause: "no binary" })', "no driver: no binary"],
+  ["process.exit(7)", "the process ends"],
+])("only warns if the database cannot be opened: %s", async (open, reason) => {
+  const project = new Project().write({
+    "src/machine.ts": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
+      const store = sqliteStore(() => { ${open}; });
+      export const jobs = defineDurableMachine({ name: "jobs", ...store, initial() {}, commands: { run() {} } });`,
+  });
+  const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
+  expect(await build()).toMatchObject({ code: 0, stderr: expect.stringContaining(`can be opened here: ${reason}`) });
+  expect(await build("--no-initial")).toMatchObject({ code: 0, stderr: "" });
+});
