@@ -7,12 +7,24 @@ import { CheckedFileSystem } from "../storage/fs/checked-file-system.js";
 import type { FileSystem } from "../storage/fs/file-system.js";
 import { NodeFileSystem } from "../storage/fs/node-file-system.js";
 import { SnapshotFile } from "../storage/snapshot/file.js";
-import { BLOCK_BYTES, BLOCK_STRIDE, blockChecksum, CHECKSUM_BYTES, encodeHeader } from "../storage/snapshot/format.js";
+import {
+  BLOCK_BYTES,
+  BLOCK_STRIDE,
+  blockChecksum,
+  CHECKSUM_BYTES,
+  encodeHeader,
+  hasSnapshotMagic,
+} from "../storage/snapshot/format.js";
 import type { SnapshotInfo } from "../storage/snapshot/store.js";
 import { FileWriter } from "../storage/snapshot/writer.js";
 import type { EntryPosition } from "../traits/machine.js";
 import { DamageError, StorageError } from "../traits/storage.js";
 import { type BackupOwner, decodeLabel } from "./backup-label.js";
+
+const SQLITE_MAGIC = "SQLite format 3\0";
+const IMPORT_HINT =
+  "To import it into a new cluster of replicas, copy it to machine/state.db in one member's empty data directory, " +
+  "and start that member first, without restore";
 
 /** @returns why a backup cannot be written under this name; undefined if it can */
 export function checkBackupName(file: string): string | undefined {
@@ -90,7 +102,7 @@ export function openBackup(
   owner: BackupOwner | undefined,
   fileSystem: FileSystem = new NodeFileSystem(),
 ): SnapshotFile {
-  const backup = openFile(new CheckedFileSystem(fileSystem), file);
+  const backup = openAnyBackup(file, fileSystem);
   try {
     const start = new Uint8Array(BLOCK_BYTES);
     const found = decodeLabel(start.subarray(0, backup.read(0, start)), file);
@@ -103,14 +115,29 @@ export function openBackup(
   }
 }
 
-function openFile(fileSystem: FileSystem, file: string): SnapshotFile {
+/** Whether a file begins like a backup, or like something that is easily taken for one. */
+export function resemblesBackup(file: string): boolean {
+  const start = startOf(new CheckedFileSystem(new NodeFileSystem()), file);
+  return hasSnapshotMagic(start) || isSqlite(start) || decodeLabel(start, file) !== undefined;
+}
+
+/** Like {@link openBackup}, for a backup of any owner. */
+export function openAnyBackup(file: string, fileSystem: FileSystem = new NodeFileSystem()): SnapshotFile {
+  const checked = new CheckedFileSystem(fileSystem);
   try {
-    return SnapshotFile.open(fileSystem, file);
+    return SnapshotFile.open(checked, file);
   } catch (error) {
-    if (!(error instanceof DamageError) || decodeLabel(startOf(fileSystem, file), file) === undefined) throw error;
+    if (!(error instanceof DamageError)) throw error;
+    const start = startOf(checked, file);
+    if (isSqlite(start)) throw new StorageError(`${file} is a SQLite database, and not a backup. ${IMPORT_HINT}`, file);
+    if (decodeLabel(start, file) === undefined) throw error;
     const reason = `${file} is the stream that GET /v1/backup sends to metalraft backup, without the header and checksums of a backup`;
     throw new StorageError(`${reason}: take a new one with metalraft backup FILE, or with replica.backup()`, file);
   }
+}
+
+function isSqlite(start: Uint8Array): boolean {
+  return new TextDecoder().decode(start.subarray(0, SQLITE_MAGIC.length)) === SQLITE_MAGIC;
 }
 
 function startOf(fileSystem: FileSystem, name: string): Uint8Array {

@@ -1,4 +1,4 @@
-/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. directory.ts inspects a data directory. */
+/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. Backups and directories have their own files. */
 
 import { existsSync, statSync } from "node:fs";
 import { Command } from "#included/commander";
@@ -11,6 +11,7 @@ import { compileCore } from "../../core/module.js";
 import { planBytes } from "../../core/node.js";
 import { type Capacity, MICRO_CAPACITY, SERVER_CAPACITY } from "../../core/plan.js";
 import { wasmFile } from "../../core/wasm-file.js";
+import { resemblesBackup } from "../../member/backup-file.js";
 import { wholeNumber } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import type { DirectoryFlags } from "./directory.js";
@@ -19,13 +20,14 @@ const EXAMPLES = `
 Examples:
   metalraft inspect                  the core of this package
   metalraft inspect other.wasm --json
+  metalraft inspect monday.backup    check a backup, and show whose state it holds
   metalraft inspect data/1           the record and commands of a stopped replica, server or board member
   metalraft inspect data/1 --machine bank.mjs                      also outcomes and state; a new version is migrated
   metalraft inspect data/1 --machine bank.mjs --until 41 --backup before.backup
 
 A directory is never changed. Exit status 1: an outcome differs from the recorded one, the replay or the migration fails,
 the SQLite database lacks a table or column of previous or of a strict machine,
-or the module contains something that a core must not.`;
+the backup is damaged, or the module contains something that a core must not.`;
 
 /** The size of an arena for a plan's capacities. */
 interface PlanReport extends Capacity {
@@ -40,7 +42,7 @@ const PLANS = { server: SERVER_CAPACITY, micro: MICRO_CAPACITY } as const;
 
 export function inspectCommand(): Command {
   return new Command("inspect")
-    .argument("[file]", "a member's data directory, or a .wasm file (default: the core of this package)")
+    .argument("[file]", "a member's data directory, a backup, or a .wasm file (default: the core of this package)")
     .option("--machine <file>", "replay the log with a bundle, the machine that a module exports, or a .wasm machine")
     .option("--from <index>", "list the commands from this index on (default: the last ones)", logIndex)
     .option("--until <index>", "stop after this index (default: the end of the log)", logIndex)
@@ -55,6 +57,8 @@ async function runInspect(file: string | undefined, flags: DirectoryFlags): Prom
   if (file !== undefined && existsSync(file) && statSync(file).isDirectory())
     return (await import("./directory.js")).inspectDirectory(file, flags);
   const flag = Object.keys(flags).find((name) => name !== "json");
+  if (file !== undefined && existsSync(file) && statSync(file).isFile() && resemblesBackup(file))
+    return (await import("./backup.js")).inspectBackup(file, flags.json === true, flag);
   if (flag !== undefined)
     throw new UsageError(`--${flag} needs a data directory${file === undefined ? "" : `, and ${file} is none`}`);
   inspectCore(file, flags);
@@ -77,7 +81,7 @@ function inspect(bytes: Uint8Array<ArrayBuffer>, file: string): ModuleInspection
   try {
     return inspectModule(bytes);
   } catch (error) {
-    throw new UsageError(`${file} cannot be inspected: ${reasonOf(error)}`);
+    throw new UsageError(`${file} cannot be inspected: ${reasonOf(error)}. It does not begin like a backup either`);
   }
 }
 

@@ -23,9 +23,10 @@ import { NO_CODE } from "../state/bundles.js";
 import { ClusterVersion } from "../state/cluster-version.js";
 import type { SavedVersions } from "../state/versions.js";
 
-/** The fields of a snapshot's head (state/interpreter.ts) that a restore changes. */
+/** The fields of a snapshot's head (state/interpreter.ts) that a restore changes, or `inspect` shows. */
 interface Head {
   readonly format: number;
+  readonly time: number;
   readonly versions: SavedVersions;
   readonly skipRules?: readonly unknown[];
 }
@@ -84,19 +85,26 @@ async function lastIndexOf({ storage }: ReplicaParts): Promise<number> {
   return lastIndex;
 }
 
-async function write(parts: ReplicaParts, backup: BackupContents, machine: Machine): Promise<void> {
-  const { members, record, snapshots, storage } = parts;
-  const { index, term } = backup.info;
+/** @returns the head, a reader of all that follows it, and the checksum of the backup's start */
+export async function readHead(backup: BackupContents) {
   const pieces = backup.pieces();
   const first: Uint8Array = pieces.next().value ?? new Uint8Array(0);
   const state = splitImage(first.subarray(decodeLabel(first, backup.name)?.bytes))?.machine;
   if (state === undefined) throw new StorageError(`${backup.name} is no backup of a replica`, backup.name);
+  const checksum = portableCrc32c(first);
+  const reader = new ByteReader(copies(state, pieces));
+  return { checksum, head: decodeData(await reader.value()) as Head, reader };
+}
+
+async function write(parts: ReplicaParts, backup: BackupContents, machine: Machine): Promise<void> {
+  const { members, record, snapshots, storage } = parts;
+  const { index, term } = backup.info;
+  const { checksum, head: saved, reader } = await readHead(backup);
   if ((record.facts.restoredIndex ?? index) !== index)
     throw new StorageError(`${snapshots.place} holds a part of another backup than ${backup.name}: empty it`);
-  const identity = identityOf(parts, first, term);
-  const reader = new ByteReader(copies(state, pieces));
+  const identity = identityOf(parts, checksum, term);
   // A member that gets this snapshot from a peer must not take the old identity from it.
-  const fields = { ...withoutCode(decodeData(await reader.value()) as Head, machine), identity };
+  const fields = { ...withoutCode(saved, machine), identity };
   const head = new FieldWriter();
   head.value(encodeData(fields));
   await record.update({ restoredIndex: index, intactIndex: index });
@@ -133,9 +141,9 @@ async function* copies(first: Uint8Array, rest: Iterable<Uint8Array>): AsyncGene
   for (const piece of rest) yield piece.slice();
 }
 
-/** @param start of the backup, which holds its index, its time and the old identity */
-function identityOf({ members, runtime }: ReplicaParts, start: Uint8Array, term: number): bigint {
+/** @param checksum of the backup's start, which holds its index, its time and the old identity */
+function identityOf({ members, runtime }: ReplicaParts, checksum: number, term: number): bigint {
   if (members.length === 1) return drawIdentity((length) => Uint8Array.from({ length }, () => runtime.random() * 256));
-  const origin = `${portableCrc32c(start)} ${term} ${members.map(({ id }) => id)}`;
+  const origin = `${checksum} ${term} ${members.map(({ id }) => id)}`;
   return provisionalIdentity(portableCrc32c(new TextEncoder().encode(origin)));
 }

@@ -36,6 +36,10 @@ export const DIGEST_BYTES = 32;
 /** "MRS1" read as a little-endian u32. The last byte names this layout. */
 const MAGIC = 0x3153524d;
 
+export function hasSnapshotMagic(start: Uint8Array): boolean {
+  return start.length >= 4 && new DataView(start.buffer, start.byteOffset).getUint32(0, true) === MAGIC;
+}
+
 /** Length of the file of an image. */
 export function fileBytes(imageBytes: number): number {
   return SNAPSHOT_HEADER_BYTES + imageBytes + CHECKSUM_BYTES * Math.ceil(imageBytes / BLOCK_BYTES);

@@ -20,6 +20,7 @@ import { ignorePauses, until } from "../../../support/clocks.js";
 import { longTest } from "../../../support/extent.js";
 import { runCli, temporaryDirectory } from "../../../support/processes/harness.js";
 import { freePort } from "../../../support/processes/ports.js";
+import { complaintOf, responseOf } from "../../cli/complaint.js";
 import { identified } from "../identified.js";
 import { durableJournal, journal, ledgers } from "../machines.js";
 
@@ -186,6 +187,27 @@ describe("a replica's backup", () => {
     await expect(alone.backup(path("other"), { timeout: 30 })).rejects.toThrow("needs a majority");
     expect(alone.unreadyReason).toBe("no leader is known");
     expect(readdirSync(root).sort()).toEqual(["backup", "old"]);
+  });
+
+  it("is checked to its end by inspect, which says how to read it", async () => {
+    const replica = await start(journal, { data: path("old") });
+    for (let i = 0; i < 40; i++) await replica.commands.add("x".repeat(60_000));
+    await replica.backup(path("backup"));
+    const inspect = ["inspect", path("backup")];
+    const facts = { machine: journal.name, version: 1, time: expect.stringMatching(/^2.*Z$/), checksums: "correct" };
+    expect(JSON.parse(await responseOf([...inspect, "--json"]))).toMatchObject(facts);
+    expect(await responseOf(inspect)).toMatch(/backup of a replica.*restore: /s);
+    expect(await complaintOf([...inspect, "--query", "all"])).toMatch(/is a backup.*restore: /s);
+    const bytes = readFileSync(path("backup"));
+    writeFileSync(path("backup"), bytes.fill("?", bytes.length - 1));
+    expect(await complaintOf(inspect)).toContain("is damaged at byte");
+  });
+
+  it("is told from a SQLite file", async () => {
+    writeFileSync(path("old.db"), "SQLite format 3".padEnd(4096, "\0"));
+    const hint = /is a SQLite database.*machine\/state\.db/;
+    await expect(start(journal, { data: path("new"), restore: path("old.db") })).rejects.toThrow(hint);
+    expect(await complaintOf(["inspect", path("old.db")])).toMatch(hint);
   });
 
   it("leaves nothing behind if it is damaged or cut short", async () => {
