@@ -40,6 +40,9 @@ const STRANGE_AUTHORITY = /^(UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|(DEPTH_ZERO_)?SE
 /** HTTP statuses after which a request may be tried again. */
 const UNAVAILABLE = 503;
 
+/** The start of the problem of a node that has neither answered nor refused the connection. */
+export const TIMED_OUT = "no answer within";
+
 export interface AdminRequest {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   readonly path: string;
@@ -312,7 +315,7 @@ function overNewConnection(node: SocketAddress, request: HttpRequest, timeoutMs:
       response.once("error", reject);
       response.once("end", () => resolve({ status: response.statusCode ?? 0, text }));
     });
-    const timer = setTimeout(() => asked.destroy(new Error(`no answer within ${Math.ceil(timeoutMs)} ms`)), timeoutMs);
+    const timer = setTimeout(() => asked.destroy(new Error(`${TIMED_OUT} ${Math.ceil(timeoutMs)} ms`)), timeoutMs);
     asked.once("close", () => clearTimeout(timer));
     void opened.then(() => (sent = true));
     asked.once("error", (error) => reject(sent ? error : new UnsentError(error.message, { cause: error })));

@@ -1,7 +1,6 @@
 /** `metalraft resync`: has the replicas that differ from one member copy its state, and waits until they have. */
 
 import { Command } from "#included/commander";
-import * as v from "#included/valibot";
 import { MEMBER_STATUS_PREFIX, RESYNC_PATH, resyncBegunSchema, STATUS_PATH } from "../../client/admin-body.js";
 import { AdminClient, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
 import { describePlatforms } from "../../replica/cluster/platforms.js";
@@ -11,6 +10,7 @@ import { askLine } from "../flags/ask-line.js";
 import { nodeId } from "../flags/flags.js";
 import { say, sayJson, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
+import { type Program, statusSchema } from "./status-body.js";
 
 const EXAMPLES = `
 Example:
@@ -23,22 +23,6 @@ Exit status 0: all members are ready, and none is known to differ.`;
 
 /** A member that loads a large state may be silent for a moment. */
 const MAX_SILENCE_MS = 5000;
-
-const statusSchema = v.looseObject({
-  members: v.array(v.looseObject({ id: v.number() })),
-  /** Whether its state differs from a majority's. */
-  corrupt: v.optional(v.boolean()),
-  /** Only replicas have one. */
-  program: v.optional(
-    v.looseObject({
-      platform: v.optional(v.object({ runtime: v.string(), processor: v.string(), database: v.optional(v.string()) })),
-      resync: v.optional(v.looseObject({ number: v.number(), unsaved: v.array(v.number()) })),
-      unreadyReason: v.optional(v.string()),
-      seesDifference: v.optional(v.boolean()),
-    }),
-  ),
-});
-type Program = v.InferOutput<typeof statusSchema>["program"];
 
 interface ResyncFlags extends AdminFlags {
   readonly from: number;
@@ -111,7 +95,7 @@ async function untilMended(client: AdminClient, ids: readonly number[], number: 
     const replies = await Promise.all(
       ids.map((id) => client.send({ method: "GET", path: MEMBER_STATUS_PREFIX + id }, timeout)),
     );
-    const programs = new Map<number, Program>();
+    const programs = new Map<number, Program | undefined>();
     for (const [at, reply] of replies.entries())
       if (reply.kind === "done") programs.set(ids[at] as number, parseBody(statusSchema, reply.body).program);
     const isAllUp = programs.size === ids.length;
@@ -128,7 +112,7 @@ async function untilMended(client: AdminClient, ids: readonly number[], number: 
 }
 
 /** @param isAllUp the alarm goes on while a member that differs is down */
-function checkMended(id: number, program: Program, number: number, isAllUp: boolean): string | undefined {
+function checkMended(id: number, program: Program | undefined, number: number, isAllUp: boolean): string | undefined {
   if (program?.resync === undefined) return "it runs an earlier release of metalraft: upgrade it";
   if (program.resync.number < number) return "it has not heard of the resync yet";
   if (program.unreadyReason !== undefined) return program.unreadyReason;

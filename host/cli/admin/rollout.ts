@@ -1,16 +1,16 @@
 /** `metalraft rollout`: waits until a bundle is active on all members, so that a deployment learns whether its release runs. */
 
 import { Command } from "#included/commander";
-import * as v from "#included/valibot";
 import { reasonOf } from "../../base/fs-errors.js";
 import { escapeControls } from "../../base/text.js";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
-import { AdminClient, failureOf, parseBody } from "../../client/admin-client.js";
+import { AdminClient, failureOf, parseBody, TIMED_OUT } from "../../client/admin-client.js";
 import { readBundle } from "../../machine/bundle/format.js";
 import { Retrier } from "../../server/desired-state/reconcile.js";
-import { say, sayJson, tell, UsageError } from "../process/output.js";
+import { say, sayJson, sentence, tell, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
-import { describeSkipped, skippedSchema } from "./skipped-handlers.js";
+import { describeSkipped } from "./skipped-handlers.js";
+import { type Program, type StatusResponse, statusSchema } from "./status-body.js";
 
 const EXAMPLES = `
 Example:
@@ -23,30 +23,13 @@ Exit status 1: the bundle is refused, its migration fails, or the time is over.`
 /** Each request gets this long, even just before the deadline, so that the last error names the real obstacle. */
 const REQUEST_TIMEOUT_MS = 5000;
 
-const statusSchema = v.object({
-  id: v.number(),
-  running: v.optional(v.boolean()),
-  members: v.optional(v.array(v.object({ id: v.number() })), []),
-  /** Only replicas have one. */
-  program: v.optional(
-    v.object({
-      bundle: v.optional(v.string()),
-      activeBundle: v.optional(v.string()),
-      bundleRefusal: v.optional(v.string()),
-      fault: v.optional(v.string()),
-      unreadyReason: v.optional(v.string()),
-      seesDifference: v.optional(v.boolean()),
-      /** Members of 0.6.0 leave out the following. */
-      standing: v.optional(v.string()),
-      activationFailure: v.optional(v.string()),
-      skipped: v.optional(skippedSchema),
-    }),
-  ),
-});
-type Status = v.InferOutput<typeof statusSchema>;
+const LONG_MIGRATION_HINT =
+  "A member does not respond while it runs a long migration. In that case, repeat this command with a higher --timeout";
+
+type Release = Omit<Program, "platform" | "resync">;
 
 /** By member, its program; undefined if the member is down. */
-type Programs = ReadonlyMap<number, Status["program"]>;
+type Programs = ReadonlyMap<number, Release | undefined>;
 
 export function rolloutCommand(): Command {
   const command = new Command("rollout").argument("<bundle>", "the directory that metalraft bundle has written");
@@ -71,7 +54,10 @@ async function untilActive(client: AdminClient, digest: string, attempts: Retrie
     const programs = await askAll(client);
     const obstacle = typeof programs === "string" ? programs : checkRollout(digest, programs);
     if (obstacle === undefined) return programs as Programs;
-    await attempts.wait(obstacle);
+    const mayMigrate =
+      typeof programs === "string" ||
+      [...programs.values()].every((each) => each === undefined || each.bundle === digest);
+    await attempts.wait(mayMigrate ? `${sentence(obstacle)} ${LONG_MIGRATION_HINT}` : obstacle, obstacle);
     attempts.remaining();
   }
 }
@@ -91,11 +77,12 @@ async function askAll(client: AdminClient): Promise<Programs | string> {
 }
 
 /** @returns the status, or why there is none at the moment, as during a restart */
-async function askStatus(client: AdminClient, path: string): Promise<Status | string> {
+async function askStatus(client: AdminClient, path: string): Promise<StatusResponse | string> {
   const reply = await client.send({ method: "GET", path }, REQUEST_TIMEOUT_MS);
   if (reply.kind === "done") return parseBody(statusSchema, reply.body);
   if (reply.kind === "refused" && reply.status < 500) throw failureOf(reply);
-  return failureOf(reply).message;
+  const isBusy = reply.kind === "silent" && reply.reason.includes(TIMED_OUT);
+  return isBusy ? reply.problems.join("; ") : failureOf(reply).message;
 }
 
 /**
@@ -121,7 +108,7 @@ export function checkRollout(digest: string, programs: Programs): string | undef
   return [`all members have bundle ${digest}, but it is not active yet`, ...new Set(hints)].join("; ");
 }
 
-function checkMember(id: number, program: Status["program"], digest: string): string | undefined {
+function checkMember(id: number, program: Release | undefined, digest: string): string | undefined {
   if (program === undefined) return `member ${id} does not respond`;
   const { bundle, standing, unreadyReason } = program;
   if (bundle !== digest) return `member ${id} has ${bundle === undefined ? "no bundle" : `bundle ${bundle}`}`;

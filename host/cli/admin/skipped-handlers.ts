@@ -1,16 +1,12 @@
 /** The handlers that METALRAFT_SKIP has turned off, as `status` and `rollout` name them. */
 
-import * as v from "#included/valibot";
 import { nameNodes } from "./member-text.js";
-
-export const skippedSchema = v.pipe(v.array(v.object({ kind: v.string(), name: v.string() })), v.readonly());
-
-interface Program {
-  readonly skipped?: v.InferOutput<typeof skippedSchema> | undefined;
-}
+import type { Program } from "./status-body.js";
 
 /** One line for each handler. */
-export function describeSkipped(programs: Iterable<readonly [id: number, program: Program | undefined]>): string[] {
+export function describeSkipped(
+  programs: Iterable<readonly [id: number, program: Pick<Program, "skipped"> | undefined]>,
+): string[] {
   const members = new Map<string, number[]>();
   for (const [id, program] of programs) {
     for (const { kind, name } of program?.skipped ?? []) {

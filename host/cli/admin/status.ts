@@ -4,15 +4,15 @@ import { Command } from "#included/commander";
 import * as v from "#included/valibot";
 import { escapeControls } from "../../base/text.js";
 import { MEMBER_STATUS_PREFIX, STATUS_PATH } from "../../client/admin-body.js";
-import { AdminClient, type AdminReply, askNode, failureOf, parseBody } from "../../client/admin-client.js";
-import { RESYNC_HINT } from "../../replica/context.js";
+import { AdminClient, type AdminReply, askNode, failureOf, parseBody, TIMED_OUT } from "../../client/admin-client.js";
 import { NO_CODE } from "../../replica/state/bundles.js";
 import { TransportError } from "../../traits/transport.js";
 import { parseAddress, type SocketAddress } from "../../transport/address.js";
-import { say, sayJson } from "../process/output.js";
+import { say, sayJson, UsageError } from "../process/output.js";
 import { type AdminFlags, addAdminFlags, nodesOf } from "./flags.js";
 import { columns, nameNodes } from "./member-text.js";
-import { describeSkipped, skippedSchema } from "./skipped-handlers.js";
+import { describeSkipped } from "./skipped-handlers.js";
+import { type MemberStatus, memberStatusSchema, type StatusResponse, statusSchema } from "./status-body.js";
 
 const EXAMPLES = `
 Example:
@@ -21,54 +21,16 @@ Example:
 The command asks this node for the members, and each member for its status. Exit status 0:
 a majority of the voters agrees on the leader, which can be reached.`;
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const statusSchema = v.looseObject({
-  cluster: v.string(),
-  identity: v.optional(v.string()),
-  /** Only replicas have one. */
-  machine: v.optional(v.string()),
-  program: v.optional(
-    v.looseObject({
-      version: count,
-      activeVersion: count,
-      previous: v.string(),
-      fault: v.optional(v.string()),
-      bundle: v.optional(v.string()),
-      activeBundle: v.optional(v.string()),
-      bundleRefusal: v.optional(v.string()),
-      seesDifference: v.optional(v.boolean()),
-      standing: v.optional(v.string()),
-      activationFailure: v.optional(v.string()),
-      skipped: v.optional(skippedSchema),
-    }),
-  ),
-  id: count,
-  role: v.string(),
-  term: count,
-  leader: count,
-  commit: count,
-  applied: count,
-  lastIndex: count,
-  snapshotIndex: v.optional(count),
-  core: v.string(),
-  running: v.optional(v.boolean()),
-  diskDamaged: v.optional(v.boolean()),
-  corrupt: v.optional(v.boolean()),
-  /** The index of the configuration that has the members. */
-  configurationIndex: v.optional(count),
-  members: v.array(v.looseObject({ id: count, role: v.string(), http: v.nullable(v.string()) })),
-});
-type StatusResponse = v.InferOutput<typeof statusSchema>;
-/** A board does not list the members. */
-const boardSchema = v.omit(statusSchema, ["members"]);
-type BoardResponse = v.InferOutput<typeof boardSchema>;
+const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a node whose state is right';
+const SILENT = "it does not answer";
+const BLOCKED_HINT = "a handler may be blocking it: its standard error then names the handler and the remedy";
 
 /** A member, and the result of asking it. */
 interface Asked {
   readonly id: number;
   readonly voter: boolean;
   readonly http: string | null;
-  readonly status: StatusResponse | BoardResponse | undefined;
+  readonly status: MemberStatus | undefined;
   /** Why there is no status. */
   readonly problem: string | undefined;
   /** It answered, and that is what it said. */
@@ -86,6 +48,8 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   const timeoutMs = flags.timeout * 1000;
   const client = new AdminClient(nodesOf(flags));
   const first = await client.send({ method: "GET", path: STATUS_PATH }, timeoutMs);
+  if (first.kind === "silent" && first.reason.includes(TIMED_OUT))
+    throw new UsageError(`${first.reason}. If this is a replica that runs, ${BLOCKED_HINT}`, "no answer");
   if (first.kind !== "done") throw failureOf(first);
   const answered = parseBody(statusSchema, first.body);
   const { asked, seen } = await askAll(answered, client, timeoutMs);
@@ -93,15 +57,13 @@ async function runStatus(flags: AdminFlags): Promise<void> {
   const lost = asked.find((member) => member.id === leader && isLost(member));
   if (flags.json === true) sayJson(report(seen, asked, leader));
   else {
-    for (const line of [...table(seen, asked, leader), ...standingText(asked)]) say(line);
+    for (const line of [...table(seen, asked, leader), ...differenceText(asked), ...standingText(asked)]) say(line);
     const isListed = seen.members.some(({ id }) => id === answered.id);
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
     }
-    const statuses = asked.map(({ status }) => status);
-    // Without a majority of equal states, no single member counts as wrong.
-    if (statuses.some((each) => each?.program?.seesDifference) && !statuses.some((each) => each?.corrupt))
-      say(`the members differ, and their notices say why: ${RESYNC_HINT}`);
+    for (const { id, problem } of seen.machine === undefined ? [] : asked)
+      if (problem === SILENT) say(`node ${id} does not answer. If its process runs, ${BLOCKED_HINT}`);
     for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);
     const skipped = describeSkipped(asked.map(({ id, status }) => [id, status?.program]));
     for (const line of [...failureText(asked), ...skipped]) say(escapeControls(line));
@@ -145,7 +107,7 @@ function isLost({ http, isRefused, status }: Asked): boolean {
   return http !== null && status === undefined && isRefused !== true;
 }
 
-function awaitsRepair({ diskDamaged, running }: BoardResponse): boolean {
+function awaitsRepair({ diskDamaged, running }: MemberStatus): boolean {
   return diskDamaged === true && running === false;
 }
 
@@ -155,11 +117,26 @@ function healthText(status: Asked["status"]): string[] {
   const damage = awaitsRepair(status)
     ? `node ${id} has a damaged disk, and takes no part until that is repaired: its log names the members or entries that it needs`
     : `node ${id} has a damaged disk, and repairs it`;
-  if (program?.fault !== undefined) return [program.fault];
+  if (program?.fault !== undefined) return [withNodeName(program.fault)];
   const remedy = program === undefined ? "replace it" : RESYNC_HINT;
   return [
     ...(diskDamaged === true ? [damage] : []),
     ...(corrupt === true ? [`node ${id} serves no reads, because its state differs from the others': ${remedy}`] : []),
+  ];
+}
+
+/** A replica calls itself "member 3". Here it is "node 3", as in the table and in the lines that scripts read. */
+function withNodeName(reason: string): string {
+  return reason.replace(/^(on )?member(?= \d)/, "$1node");
+}
+
+/** Without a majority of equal states, no single member counts as wrong. */
+function differenceText(asked: readonly Asked[]): string[] {
+  if (!asked.some(({ status }) => status?.program?.seesDifference) || asked.some(({ status }) => status?.corrupt))
+    return [];
+  return [
+    `the nodes differ, and their notices say why: ${RESYNC_HINT}`,
+    "the cluster cannot tell which node is wrong, so the standings do not show it",
   ];
 }
 
@@ -184,7 +161,7 @@ function bundleText(asked: readonly Asked[], leader: number): string[] | undefin
 /** For replicas: why a release is not activated. Members repeat the reasons that they hear from each other. */
 function failureText(asked: readonly Asked[]): string[] {
   const reasons = asked.flatMap(({ status }) => [status?.program?.bundleRefusal, status?.program?.activationFailure]);
-  return [...new Set(reasons)].filter((reason) => reason !== undefined);
+  return [...new Set(reasons)].filter((reason) => reason !== undefined).map(withNodeName);
 }
 
 /** For replicas: a line of its own, because scripts read the columns of the table. */
@@ -251,16 +228,15 @@ async function askMember(
 
 function unanswered(reply: Exclude<AdminReply, { kind: "done" }>): Told {
   const isRefused = reply.kind === "refused";
-  return { status: undefined, problem: isRefused ? failureOf(reply).message : "it does not answer", isRefused };
+  return { status: undefined, problem: isRefused ? failureOf(reply).message : SILENT, isRefused };
 }
 
 /** A member without HTTP may be a board or a replica, which the given nodes can ask. */
 async function askThrough(client: AdminClient, path: string, timeoutMs: number): Promise<Told> {
   const reply = await client.send({ method: "GET", path }, timeoutMs);
-  if (reply.kind === "done") return { status: parseBody(boardSchema, reply.body), problem: undefined };
+  if (reply.kind === "done") return { status: parseBody(memberStatusSchema, reply.body), problem: undefined };
   const error = reply.kind === "refused" ? reply.body.error : undefined;
-  if (error === "unreachable board" || error === "unreachable member")
-    return { status: undefined, problem: "it does not answer" };
+  if (error === "unreachable board" || error === "unreachable member") return { status: undefined, problem: SILENT };
   // Only nodes of a cluster with boards know this path.
   if (error === undefined || error === "not found") {
     return { status: undefined, problem: "its HTTP address is not known" };
@@ -293,10 +269,11 @@ function table(seen: StatusResponse, asked: readonly Asked[], leader: number): s
   const unled = errors.some(({ voter }) => voter)
     ? "too few voters say who leads"
     : "no majority of the voters knows a leader";
+  const httpHeading = asked.some(({ http }) => http !== null) ? "http" : "";
   const led = leader === 0 ? unled : `node ${leader} leads`;
   return [
     `${seen.machine === undefined ? `cluster ${seen.cluster}` : `machine "${seen.machine}"`}: ${led}`,
-    ...columns([["node", "role", "term", "commit", "applied", "last", "snapshot", "http"], ...rows]),
+    ...columns([["node", "role", "term", "commit", "applied", "last", "snapshot", httpHeading], ...rows]),
     ...errors.map(({ id, problem }) => `node ${id} refuses: ${problem}`),
   ];
 }

@@ -51,7 +51,7 @@ test("rollout ends when the bundle is active everywhere, and fails as soon as on
 });
 
 /** Each request for node 1's own status takes the next step, and the last one stays. A number is the HTTP status of an error. */
-async function play(...steps: (readonly ProgramView[] | number | "hang up")[]): Promise<string[]> {
+async function play(...steps: (readonly (ProgramView | "silent")[] | number | "hang up")[]): Promise<string[]> {
   let at = -1;
   const server = createServer(({ url = "" }, response) => {
     if (url === "/v1/status") at = Math.min(at + 1, steps.length - 1);
@@ -60,6 +60,8 @@ async function play(...steps: (readonly ProgramView[] | number | "hang up")[]): 
     if (typeof step === "number")
       return void response.writeHead(step).end(JSON.stringify({ error: "no", message: "not now", definite: true }));
     const id = Number(url.split("/")[3] ?? 1);
+    const unreachable = { error: "unreachable member", message: "", definite: true };
+    if (step[id - 1] === "silent") return void response.writeHead(504).end(JSON.stringify(unreachable));
     const members = step.map((_, place) => ({ id: place + 1, role: "voter", http: null }));
     const indexes = { term: 1, leader: 1, commit: 1, applied: 1, lastIndex: 1 };
     const node = { cluster: "0x1", machine: "shop", role: "FOLLOWER", core: "", ...indexes };
@@ -117,4 +119,17 @@ test("status shows the standings, each reason against a release once, and the ha
     'METALRAFT_SKIP has turned off timer "expire" on node 1: deploy a corrected bundle',
     "",
   ]);
+});
+
+test("a silent member may be migrating, or blocked by a handler", async () => {
+  const node = await play([WAITING, WAITING, "silent"]);
+  expect(await complaintOf([...rollout(), ...node, "--timeout", "1"])).toMatch(/not done .* a higher --timeout\n$/);
+  expect(await responseOf(["status", ...node])).toMatch(/node 3 does not answer.*its standard error/);
+});
+
+test("status explains a difference before the standings, speaks of nodes, and has no empty column", async () => {
+  const differing = { ...DONE, seesDifference: true };
+  const shown = await responseOf(["status", ...(await play([differing, { ...differing, fault: "member 2 lags" }]))]);
+  expect(shown).toMatch(/the nodes differ.*\n.*cannot tell which.*\nstandings: .*\nnode 2 lags\n/);
+  expect(shown).not.toMatch(/http|member/);
 });

@@ -1,0 +1,57 @@
+/** The response to `GET /v1/status`, as `status`, `rollout` and `resync` read it. Earlier releases lack some fields. */
+
+import * as v from "#included/valibot";
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const text = v.optional(v.string());
+const flag = v.optional(v.boolean());
+
+const programSchema = v.object({
+  version: count,
+  activeVersion: count,
+  previous: v.string(),
+  bundle: text,
+  activeBundle: text,
+  bundleRefusal: text,
+  activationFailure: text,
+  standing: text,
+  fault: text,
+  unreadyReason: text,
+  seesDifference: flag,
+  skipped: v.optional(v.pipe(v.array(v.object({ kind: v.string(), name: v.string() })), v.readonly())),
+  platform: v.optional(v.looseObject({ runtime: v.string(), processor: v.string(), database: text })),
+  resync: v.optional(v.looseObject({ number: count, unsaved: v.array(count) })),
+});
+export type Program = v.InferOutput<typeof programSchema>;
+
+/** A member's own status. Unknown fields are kept, because `status --json` prints them. */
+export const memberStatusSchema = v.looseObject({
+  cluster: v.string(),
+  identity: text,
+  /** Only replicas have a machine and a program. */
+  machine: text,
+  program: v.optional(v.looseObject(programSchema.entries)),
+  id: count,
+  role: v.string(),
+  term: count,
+  leader: count,
+  commit: count,
+  applied: count,
+  lastIndex: count,
+  snapshotIndex: v.optional(count),
+  core: v.string(),
+  running: flag,
+  diskDamaged: flag,
+  /** Whether its state differs from a majority's. */
+  corrupt: flag,
+  /** The index of the configuration that has the members. */
+  configurationIndex: v.optional(count),
+});
+export type MemberStatus = v.InferOutput<typeof memberStatusSchema>;
+
+/** Every member but a board also lists the members. */
+export const statusSchema = v.looseObject({
+  ...memberStatusSchema.entries,
+  members: v.array(v.looseObject({ id: count, role: v.string(), http: v.nullable(v.string()) })),
+});
+export type StatusResponse = v.InferOutput<typeof statusSchema>;
