@@ -27,6 +27,8 @@ const SHARES_PER_RUN = 5;
 const SOLO_TIME_RATIO = { few: 3, many: 0.5 };
 /** About a twentieth of a usual search. */
 const MIN_SOLO_COMMANDS = { inMemory: 10_000, wasm: 1500, sqlite: 1000, durable: 200 };
+/** A slow ORM leaves SQLite about a thousand commands, which is too few with or without an upgrade. */
+const MIN_SQLITE_COMMANDS_IF_CUT_SHORT = 2000;
 /** With an upgrade, most of the time goes to comparisons, so a usual search has so many times fewer commands. */
 const UPGRADE_SLOWDOWN = 4;
 
@@ -83,7 +85,8 @@ export class Search {
     const budget = { ...this.#shares(EARLY_SHARES), ...(isRepeat && { cost: SHARE.cost }) };
     const failure = await this.#runSolos(seed, budget, summary);
     if ((!isRepeat || summary.isSoloCutShort) && generated.some(({ kind }) => kind === "command"))
-      coverage.minSoloCommands = this.#minSoloCommands() / (isRepeat ? EARLY_SHARES : 1);
+      coverage.minSoloCommands =
+        this.#minSoloCommands(summary.isSoloCutShort && !isRepeat) / (isRepeat ? EARLY_SHARES : 1);
     return failure;
   }
 
@@ -107,7 +110,8 @@ export class Search {
     return run > 1 ? { cost: Number.POSITIVE_INFINITY, ms: ratio * this.#lastClusterMs } : undefined;
   }
 
-  #minSoloCommands(): number {
+  #minSoloCommands(isCutShort: boolean): number {
+    if (isCutShort && this.#solo.isSqlite) return MIN_SQLITE_COMMANDS_IF_CUT_SHORT;
     const { machine, previous } = this.simulation;
     const inMemory = "program" in machine ? "wasm" : "inMemory";
     const kind = this.#solo.isSqlite ? "sqlite" : machine.isDurable === true ? "durable" : inMemory;

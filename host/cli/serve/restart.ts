@@ -28,7 +28,7 @@ export function identify(flags: IdentityFlags, said?: NodeRecord) {
   if (said === undefined && missing.length > 0) {
     const why = hasLog(data)
       ? `${data} holds a node's log, but node.json, which names the node, is missing or empty. Restore it, or repeat all flags of the first start`
-      : `no node has run in ${data} that they could be taken from`;
+      : `no node has run in ${data} yet, so it has no saved settings`;
     throw new UsageError(`${missing.join(" and ")} must be given: ${why}`);
   }
   // The settings of one transport do not apply to another.

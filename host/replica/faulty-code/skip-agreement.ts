@@ -127,8 +127,18 @@ export class SkipAgreement implements PeerSubscriber {
     for (const value of interpreter.versions.hasBundles ? interpreter.rules.values : []) {
       const entry = entryIn(value);
       if (entry !== undefined && interpreter.verdictOn(...entry) !== "off")
-        this.#ignore(value, "that command has finished, or is not in this cluster's log. Remove the value");
+        this.#ignore(value, this.#explainIgnored(...entry));
     }
+  }
+
+  #explainIgnored(index: number, seedLow: number): string {
+    const { interpreter } = this.context;
+    const { journal } = interpreter;
+    if (interpreter.hasOutcome({ seedLow }, index) || journal.find({ seedLow }, index) !== undefined)
+      return "that command has finished. Remove the value";
+    if (index > interpreter.index || journal.covers(index))
+      return "this cluster has no such command. The value is mistyped or from another cluster: copy it from the log";
+    return `it has passed index ${index}, and has no record of a command there. Check the value, or remove it`;
   }
 
   get #isResyncing(): boolean {

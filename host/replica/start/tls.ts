@@ -58,6 +58,8 @@ function withOwnCertificate(inputs: CredentialFiles<PemInput>): CredentialFiles<
 function filesIn(directory: string, id: NodeId): CredentialFiles {
   expectPath("tls", directory, "give a directory, or { ca, cert, key }");
   const holder = [`node-${id}`, "nodes"].map((name) => join(directory, name)).find((stem) => existsSync(`${stem}.pem`));
+  if (holder === undefined && directory.trim() === "")
+    throw new TransportError("tls is an empty string: give the directory of the certificates, or leave the option out");
   if (holder === undefined)
     throw new TransportError(
       `tls: ${directory} has neither node-${id}.pem nor nodes.pem: write them with metalraft certs`,

@@ -96,6 +96,12 @@ export class OutcomeJournal {
     return tagAt(this.#view, at) === tagOf(entry, index) ? this.#view.getInt32(at, true) : undefined;
   }
 
+  /** Whether some command at this index has a record. A member has none for old commands, or those of a snapshot. */
+  covers(index: number): boolean {
+    const at = this.#offsetOf(index);
+    return index <= this.last && index > this.last - SLOTS && this.#view.getBigInt64(at) !== 0n;
+  }
+
   /**
    * @param isStored false for code that stands in for the active version: its outcomes must not keep that version's own code from starting
    * @throws {ChangedOutcomeError}

@@ -212,7 +212,7 @@ function read(file: string): string {
 function certificatesOf(file: string, text: string): readonly [X509Certificate, ...X509Certificate[]] {
   const [first, ...others] = certificatesIn(text);
   if (first !== undefined) return [first, ...others];
-  throw new TransportError(`${file} holds no certificate in PEM: it begins with -----BEGIN CERTIFICATE-----`);
+  throw new TransportError(`${file} holds no certificate in PEM: it must begin with -----BEGIN CERTIFICATE-----`);
 }
 
 /** @throws {TransportError} unless the first certificate of a file is valid now */

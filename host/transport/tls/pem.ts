@@ -44,7 +44,7 @@ export function keyIn(file: string, text: string): KeyObject {
   } catch (error) {
     const problem = ENCRYPTED.test(text)
       ? `the key in ${file} is encrypted, and there is nobody to ask for its passphrase: write it without one (openssl pkey -in ... -out ...)`
-      : `${file} holds no private key in PEM: it begins with -----BEGIN PRIVATE KEY-----`;
+      : `${file} holds no private key in PEM: it must begin with -----BEGIN PRIVATE KEY-----`;
     throw new TransportError(problem, { cause: error });
   }
 }

@@ -20,8 +20,8 @@ const HINTS: Readonly<Record<Aspect, string>> = {
   clock: "use context.now, or pass the time in the input",
   random: "use context.random(), or pass the value in the input",
   process: "pass the value in the input",
-  timeZone: "use UTC, or name a time zone",
-  locale: "name a locale",
+  timeZone: "use UTC, or pass the local time in the input",
+  locale: "leave the formatting to the caller, or name a locale in a query",
   rowOrder: "add an ORDER BY that leaves no ties",
 };
 

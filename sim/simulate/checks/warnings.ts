@@ -27,9 +27,9 @@ export function warningsOf(coverage: Coverage, summary: SimulationSummary): Warn
   for (const [name, { refused, succeeded }] of Object.entries(summary.outcomes)) {
     const total = refused + succeeded;
     const enough = Math.min(Math.floor(total * RARE.perCall), summary.soloRuns * RARE.perRun);
-    const text = `"${name}" succeeded in only ${succeeded} of ${total} calls, so it is hardly tested`;
+    const text = `"${name}" succeeded in ${succeeded === 0 ? "none" : `only ${succeeded}`} of ${total} calls`;
     if (succeeded < enough && refusals.has(name) && !calls.has(name))
-      add("rarely-succeeded", `${text}: ${explainRefusals(name)}`);
+      add("rarely-succeeded", `${text}, so it is hardly tested: ${explainRefusals(name)}`);
   }
   for (const [name, part] of parts) {
     const { refused = 0, succeeded = 1 } = summary.outcomes[name] ?? {};

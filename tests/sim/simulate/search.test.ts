@@ -107,7 +107,7 @@ describe("warnings", () => {
     const rare = await warningsOf(
       simulate(lottery, { ...BRIEF, generate: { take: () => 1 }, examples: [[{ name: "take", input: 0 }]] }),
     );
-    expect(rare).toEqual([expect.stringMatching(/^"take" succeeded in only 0 of \d+ calls/)]);
+    expect(rare).toEqual([expect.stringMatching(/^"take" succeeded in none of \d+ calls/)]);
     const once = defineMachine({
       name: "once",
       initial: () => ({ calls: 0 }),

@@ -280,3 +280,17 @@ it("without bundles, the variable only causes a notice", async () => {
   expect(await cluster.add(1, "runs")).toBe("runs");
   expect(cluster.told).toMatch(/ignores "add@3.4" in METALRAFT_SKIP, because it needs the option bundle/);
 });
+
+it.each([
+  ["has finished", (value: string) => value],
+  ["is mistyped", (value: string) => value.slice(0, -1)],
+  ["is mistyped", (value: string) => value.replace("@", "@99")],
+])("the notice of an ignored value says that it %s", async (reason, type) => {
+  const cluster = new Shop(1);
+  const machine = cluster.release(FAULTY, slowly);
+  await cluster.stall(machine);
+  await cluster.sleep(2000);
+  await cluster.restart(machine, cluster.advice.map(type), 1);
+  await cluster.sleep(2 * STALL_MS);
+  expect(/ignores "add@.*/.exec(cluster.told)?.[0].match(/has finished|is mistyped/g)).toEqual([reason]);
+});

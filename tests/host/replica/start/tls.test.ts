@@ -109,3 +109,7 @@ it("no error shows a key that was given in the wrong place or form", async () =>
   }
   expect(() => new KeyFile("ab".repeat(32))).toThrow(/^the key file names no file/);
 });
+
+it("an empty variable as tls is named", async () => {
+  await expect(start("")).rejects.toThrow("tls is an empty string");
+});
