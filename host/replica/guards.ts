@@ -3,7 +3,7 @@
 import { CATCHING_UP, STATE_DIFFERS } from "../member/readiness.js";
 import { ApplyLag } from "./cluster/apply-lag.js";
 import { ClusterClock } from "./cluster/cluster-clock.js";
-import { handOverIfUnfit } from "./cluster/hand-over.js";
+import { HandOver } from "./cluster/hand-over.js";
 import { PeerMonitor, type PeerMonitorOptions } from "./cluster/peer-monitor.js";
 import type { ProgramStatus } from "./cluster/peer-status.js";
 import { Platforms, platformOf } from "./cluster/platforms.js";
@@ -69,6 +69,7 @@ export class ProgramGuards {
   readonly #replacement: StateReplacement;
   readonly #options: GuardsOptions;
   readonly #lag: ApplyLag;
+  readonly #handOver: HandOver;
   readonly #platforms: Platforms;
   readonly #skips: SkipExchange;
   readonly #context: ProgramContext;
@@ -84,6 +85,7 @@ export class ProgramGuards {
     this.#clock = new ClusterClock(context);
     this.#options = options;
     this.#lag = new ApplyLag(context, monitor);
+    this.#handOver = new HandOver(context, monitor);
     this.#platforms = platforms;
     this.monitor = monitor;
     this.#replacement = replacement;
@@ -125,7 +127,8 @@ export class ProgramGuards {
   open(): void {
     for (const part of [this.#skips, this.agreement, this.previous, this.schema, this.rehearsals, this.#replacement])
       part.open();
-    this.monitor.open([this.#clock, this.#platforms, this.#skips, this.agreement, this.resync, this.edits]);
+    const { agreement, edits, monitor, resync } = this;
+    monitor.open([this.#clock, this.#platforms, this.#skips, agreement, resync, edits, this.#handOver]);
   }
 
   /** Runs in the machine's queue, before the first entry. A wrong state is replaced anyway, so its replay needs no preparation. */
@@ -178,7 +181,7 @@ export class ProgramGuards {
   check(): void {
     this.previous.check();
     this.resync.check();
-    handOverIfUnfit(this.#context, this.monitor);
+    this.#handOver.check();
     this.#options.onChecked();
   }
 
@@ -213,6 +216,7 @@ export class ProgramGuards {
     const { interpreter, node, queue, record } = this.#context;
     return {
       standing: this.standing().name,
+      handedOverIn: this.#handOver.handedOverIn,
       appliedIndex: queue.appliedIndex(node.status.applied),
       ...this.agreement.status(),
       release: this.#release,

@@ -21,7 +21,7 @@ export interface Rights {
   readonly isReady: boolean;
   /** Whether it does the work of a leader for as long as it has that role: commands, timers, activations and `whileLeader`. */
   readonly leads: boolean;
-  /** As the leader, it hands over to a voter with this standing, or a better one. */
+  /** As the leader, it hands over to a voter with this standing, or a better one. cluster/hand-over.ts limits that. */
   readonly handsOverTo: StandingName | undefined;
   /** Its response to a peer that asks for its state. */
   readonly sendsState: "now" | "later" | "never";

@@ -53,6 +53,8 @@ export interface ProgramStatus {
   /** The values of its METALRAFT_SKIP, and by "INDEX.SEED" its verdict on each request that it knows. */
   readonly skipValues?: readonly string[];
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;
+  /** The latest term in which it has begun a hand-over because it was stalled or behind. Release 0.7.0 omits it. */
+  readonly handedOverIn?: number | undefined;
 }
 
 /** Slots of the journal of outcomes, with their hash. */

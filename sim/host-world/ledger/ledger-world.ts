@@ -97,7 +97,10 @@ export class LedgerWorld extends ReplicaWorld implements LedgerContext {
 
   #programOf(process: MemberProcess): Program {
     const host = this.hosts[process.id - 1] as LedgerHost;
-    const started = (replica: RunningReplica) => this.#standings.watchEntries(host, replica, process.isAlive);
+    const started = (replica: RunningReplica) => {
+      this.#standings.watchEntries(host, replica, process.isAlive);
+      this.#standings.watchHandOvers(host, replica);
+    };
     const program = { ...host.program(process), started };
     if (!this.settings.faults.has("skip")) return program;
     const crash = () => process.isAlive() && host.end("kill");

@@ -14,7 +14,7 @@ import { type LedgerContext, type LedgerHost, memberOf } from "./host.js";
 import { plainLedger } from "./machine.js";
 import { FatalCommands } from "./skips.js";
 import { Split } from "./splits.js";
-import { slowDown } from "./standings.js";
+import { slowDown, stallLeaders } from "./standings.js";
 
 /** ms between two looks. */
 const POLL_MS = 100;
@@ -119,7 +119,8 @@ export class LedgerOperator extends ReplicaOperator {
 
   /** The handlers of a machine in memory cannot wait. */
   stall(): void {
-    if (this.world.settings.replicas.isDurable) this.#run("a slow member", (random) => slowDown(this.world, random));
+    if (this.world.settings.replicas.isDurable)
+      this.#run("a slow member", (random) => (random.oneIn(3) ? stallLeaders : slowDown)(this.world, random));
   }
 
   skip(): void {

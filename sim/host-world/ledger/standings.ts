@@ -10,6 +10,8 @@ import { type Defect, STALL_MS } from "./faulty-handlers.js";
 import type { LedgerContext, LedgerHost } from "./host.js";
 
 const HANDS_OVER: readonly StandingName[] = ["wrong", "copying", "stalled", "behind"];
+/** The leader's own work may cause these, so their hand-overs are limited. */
+const MAY_TRAVEL: readonly StandingName[] = ["stalled", "behind"];
 const SENDS_NO_STATE: readonly StandingName[] = ["wrong", "copying", "stalled"];
 /** ms within which a leader hands over, while nothing is in its way. */
 const HAND_OVER_MS = 2500;
@@ -28,6 +30,12 @@ interface Period {
 
 export class Standings {
   readonly #periods = new WeakMap<RunningReplica, Period>();
+  /** By the term that it begins, the leader that has made a limited hand-over. */
+  readonly #handOvers = new Map<number, RunningReplica>();
+  /** Those that have led such a term. A run is shorter than their ten minutes. */
+  readonly #successors = new WeakSet<RunningReplica>();
+  /** Since when, in ms, a leader has been in touch with a member whose status tells it to keep the lead. */
+  readonly #warnedSince = new WeakMap<RunningReplica, number>();
 
   constructor(private readonly world: LedgerContext) {}
 
@@ -52,6 +60,22 @@ export class Standings {
     node.propose = (bytes, ...rest) => propose(checked(bytes), ...rest);
   }
 
+  /** Checks each hand-over. The operator's transfers name no successor. */
+  watchHandOvers(host: LedgerHost, replica: RunningReplica): void {
+    const { node, operations } = replica;
+    const transfer = node.transfer.bind(node);
+    node.transfer = (successor) => {
+      const { name } = operations.standing;
+      if (successor && MAY_TRAVEL.includes(name) && host.up === replica) {
+        const { milliseconds: now, settings } = this.world;
+        const hasHeard = now > (this.#warnedSince.get(replica) ?? now) + HAND_OVER_MS && !settings.faults.has("drop");
+        if (hasHeard) this.#violate(host, name, "passes on a fault that may follow the lead");
+        this.#handOvers.set(node.term + 1, replica);
+      }
+      return transfer(successor);
+    };
+  }
+
   #check(host: LedgerHost, replica: RunningReplica): void {
     const { milliseconds: now } = this.world;
     const { name } = replica.operations.standing;
@@ -66,10 +90,24 @@ export class Standings {
     const waitsSince = Math.max(host.handlers?.waiting?.since ?? now, host.resumesAt);
     if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name))
       this.#violate(host, name, "has a handler that does not finish");
-    const clings = HANDS_OVER.includes(name) && replica.isLeader && this.#canHandOver(host, replica);
+    const canHandOver = replica.isLeader && this.#canHandOver(host, replica);
+    const mayKeep = this.#trackHold(replica, canHandOver) && MAY_TRAVEL.includes(name);
+    const clings = HANDS_OVER.includes(name) && canHandOver && !mayKeep;
     period.clingsSince = clings ? (period.clingsSince ?? now) : undefined;
     if (now > (period.clingsSince ?? now) + HAND_OVER_MS)
       this.#violate(host, name, "stays the leader beside a sound voter");
+  }
+
+  /** @returns whether the replica has a reason to keep the lead although it is stalled or behind */
+  #trackHold(replica: RunningReplica, isInTouch: boolean): boolean {
+    const predecessor = replica.isLeader ? this.#handOvers.get(replica.node.term) : undefined;
+    if (predecessor !== undefined) this.#successors.add(replica);
+    const warns = ({ up }: LedgerHost) =>
+      up !== undefined && up !== replica && (up === predecessor || this.#periods.get(up)?.name === "stalled");
+    const isWarned = isInTouch && this.world.members.some(warns);
+    if (!isWarned) this.#warnedSince.delete(replica);
+    else if (!this.#warnedSince.has(replica)) this.#warnedSince.set(replica, this.world.milliseconds);
+    return isWarned || this.#successors.has(replica);
   }
 
   /** Whether all voters run and can be reached, all disks keep up, and a voter is sound. */
@@ -123,4 +161,27 @@ export async function slowDown(world: LedgerContext, random: Rng): Promise<void>
   }
   await world.sleep(end - world.milliseconds);
   world.defects.delete(defect);
+}
+
+/** Each leader in turn runs a query that stalls, for a moment or to the end. At times, a follower has stalled first. */
+export async function stallLeaders(world: LedgerContext, random: Rng): Promise<void> {
+  const rounds = 3;
+  const end = world.milliseconds + rounds * STALLED_MS;
+  const isBrief = random.oneIn(2);
+  const beginsOnFollower = random.oneIn(2);
+  const stallsUntil = new Map<number, number>();
+  const defect: Defect = ({ host, name }) => {
+    const rest = (stallsUntil.get(host.id) ?? 0) - world.milliseconds;
+    return name === "items" && rest > 0 ? rest : undefined;
+  };
+  world.faults.count("stall", () => "a query stalls on each leader");
+  world.defects.add(defect);
+  for (let round = 0; round < rounds; round++) {
+    const host = world.members.find(({ up }) => up?.isLeader === (round > 0 || !beginsOnFollower));
+    if (host !== undefined) stallsUntil.set(host.id, isBrief ? world.milliseconds + 3 * STALL_MS : end);
+    void world.within(STALL_MS, async () => host?.up?.queries["items"]?.());
+    await world.sleep(STALLED_MS);
+  }
+  world.defects.delete(defect);
+  world.probe("stalls that follow the lead");
 }

@@ -4,6 +4,7 @@ import type { Rights, StandingName } from "../../../host/replica/standing.js";
 import type { HostMutant } from "../mutant.js";
 
 const TABLE = "host/replica/standing.ts";
+const HAND_OVER = "host/replica/cluster/hand-over.ts";
 const LAG = "host/replica/cluster/apply-lag.ts";
 const AFTER_THE_TABLE = "export interface Standing extends";
 const TESTED = { replicas: true, tests: ["tests/host/replica/standing.test.ts"] } as const;
@@ -43,10 +44,46 @@ export const STANDING_MUTANTS: readonly HostMutant[] = [
   {
     name: "replica-standing-of-the-successor-ignored",
     rule: "A leader prefers a sound successor.",
-    file: "host/replica/cluster/hand-over.ts",
+    file: HAND_OVER,
     text: "other.rank - one.rank",
     instead: "0",
     title: "prefers a sound successor",
+    ...TESTED,
+  },
+  {
+    name: "replica-hold-ignores-a-stalled-member",
+    rule: "A stalled or slow leader keeps the lead while another member is stalled.",
+    file: HAND_OVER,
+    text: "STALL_REPORT_TIMEOUTS * electionTimeout",
+    instead: "0",
+    title: "beside a stalled member",
+    ...TESTED,
+  },
+  {
+    name: "replica-hold-ignores-a-hand-over",
+    rule: "The successor of a stalled or slow leader keeps the lead.",
+    file: HAND_OVER,
+    text: "this.#hold(SUCCESSOR_HOLD_MS)",
+    instead: "this.#hold(0)",
+    title: "for ten minutes",
+    ...TESTED,
+  },
+  {
+    name: "replica-hold-never-ends",
+    rule: "A successor may hand over again after ten minutes.",
+    file: HAND_OVER,
+    text: "this.#inheritedTerm === node.term",
+    instead: "false",
+    title: "for ten minutes",
+    ...TESTED,
+  },
+  {
+    name: "replica-hold-binds-a-wrong-leader",
+    rule: "A leader whose state is unusable always hands over.",
+    file: HAND_OVER,
+    text: "leads && runtime.now()",
+    instead: "runtime.now()",
+    title: "beside a stalled member",
     ...TESTED,
   },
   {

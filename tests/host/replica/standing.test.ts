@@ -2,6 +2,7 @@
 
 import { expect, it, vi } from "vitest";
 import { decodeData, encodeData } from "../../../host/machine/codec.js";
+import { SUCCESSOR_HOLD_MS } from "../../../host/replica/cluster/hand-over.js";
 import type { RunningReplica } from "../../../host/replica/replica.js";
 import { type Reasons, type StandingName, standingOf } from "../../../host/replica/standing.js";
 import { STALL_MS } from "../../../host/replica/state/stall-monitor.js";
@@ -45,7 +46,7 @@ it.each<[StandingName, boolean, boolean, StandingName | "nobody", string]>([
   let successor = "nobody";
   for (const offer of ["copying", "stalled", "behind", "sound"] as const) {
     impose(other, offer);
-    await cluster.sleep(600);
+    await cluster.sleep(1500);
     if (successor === "nobody" && leader.node.term > term) successor = offer;
   }
   expect([isReady, appends, successor, typeof state === "string" ? state : "sent"]).toEqual(expected);
@@ -72,6 +73,55 @@ it("a leader with a stalled query hands over, and timers go on", async () => {
   await cluster.settle(replicas[1].commands.add("set", { key: "k" }));
   await cluster.sleep(1000);
   expect(await cluster.settle(replicas[2].queries.lines())).toHaveLength(2);
+});
+
+it("work that hangs on each leader leaves a member that serves", async () => {
+  const cluster = new VirtualCluster(3);
+  const replicas = await cluster.startAll(shop(ledgers()), () => ({ stallTimeout: 1000 }));
+  for (const each of replicas) void each.whileLeader(() => each.queries.hang().catch(() => undefined));
+  await cluster.sleep(8000);
+  const served = replicas.filter(({ isReady }) => isReady).map(({ commands }) => commands.add("served"));
+  expect(await cluster.settle(Promise.all(served))).toEqual(["served"]);
+});
+
+it.each<[StandingName, boolean]>([
+  ["stalled", true],
+  ["behind", true],
+  ["wrong", false],
+])("beside a stalled member, a %s leader keeps the lead: %s", async (name, keeps) => {
+  const cluster = new VirtualCluster(3);
+  const [leader, stalled] = await cluster.startAll(shop(ledgers()));
+  impose(stalled, "stalled");
+  await cluster.sleep(500);
+  impose(leader, name);
+  await cluster.sleep(2000);
+  // The first polls that fail do not end the hold, but a member that stays away does.
+  cluster.isolated.add(stalled.id);
+  await cluster.sleep(700);
+  expect(leader.isLeader).toBe(keeps);
+  await cluster.sleep(2000);
+  expect(leader.isLeader).toBe(false);
+});
+
+it.each<[StandingName, boolean]>([
+  ["stalled", true],
+  ["behind", true],
+  ["copying", false],
+])("the successor of a %s leader keeps the lead for ten minutes: %s", async (name, keeps) => {
+  const cluster = new VirtualCluster(3);
+  let skipped = 0;
+  vi.spyOn(cluster.runtime, "now").mockImplementation(() => performance.now() + skipped);
+  const replicas = await cluster.startAll(shop(ledgers()));
+  impose(replicas[0], name);
+  await cluster.sleep(1000);
+  const successor = cluster.member(replicas[0].leader);
+  impose(replicas[0], "sound");
+  impose(successor, "behind");
+  skipped = SUCCESSOR_HOLD_MS - 5000;
+  await cluster.sleep(3000);
+  expect(successor.isLeader).toBe(keeps);
+  await cluster.sleep(3000);
+  expect(successor.isLeader).toBe(false);
 });
 
 it("no command enters the log behind one that hangs everywhere", async () => {

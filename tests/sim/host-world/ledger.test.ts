@@ -76,7 +76,10 @@ describe("a world of replicas", () => {
   });
 
   it.each([
-    ["stall:10", ["standing: stalled", "standing: behind", "requests for a state refused"]],
+    [
+      "stall:10",
+      ["standing: stalled", "standing: behind", "requests for a state refused", "stalls that follow the lead"],
+    ],
     [
       "bad-release:30,kill,snapshot",
       [
