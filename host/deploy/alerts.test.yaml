@@ -234,3 +234,18 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m, kind: command, name: pay }
             exp_annotations: { summary: "METALRAFT_SKIP still turns off the command handler pay of m." }
+  - name: an empty member founds a second cluster, and another job is restored from a backup
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_cluster_identity{job="m", instance="a", identity="1"}', values: "1x2 stale" }
+      - { series: 'metalraft_cluster_identity{job="m", instance="a", identity="2"}', values: "_x3 1x5" }
+      - { series: 'metalraft_cluster_identity{job="m", instance="b", identity="1"}', values: "1x8" }
+      - { series: 'metalraft_cluster_identity{job="n", instance="c", identity="3"}', values: "1x2 stale" }
+      - { series: 'metalraft_cluster_identity{job="n", instance="c", identity="4"}', values: "_x3 1x5" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: MetalraftTwoClusters, exp_alerts: [] }
+      - eval_time: 5m
+        alertname: MetalraftTwoClusters
+        exp_alerts:
+          - exp_labels: { severity: critical, job: m }
+            exp_annotations: { summary: "The members of m form 2 clusters. One may have started without its data." }

@@ -11,6 +11,8 @@ export interface MemberNotice {
     | "removed"
     /** This empty member has reached a cluster that does not list it. It waits, and founds none. */
     | "cluster-exists"
+    /** This member has peers, but its settings would found a cluster if its directory were empty. */
+    | "join-missing"
     /** Among boards: no leader adds this member. It goes on asking. */
     | "join-failed"
     /** The list of initial members names some that the cluster does not have. */
@@ -49,6 +51,16 @@ export function removalNotice(id: NodeId): MemberNotice {
   return {
     kind: "removed",
     message: `member ${id} was removed from its cluster, and can return only under a new id with an empty directory`,
+  };
+}
+
+/** @param remedy the change of the settings */
+export function founderNotice(id: NodeId, remedy: string): MemberNotice {
+  return {
+    kind: "join-missing",
+    message:
+      `member ${id} has peers, but its settings name none. If it ever starts with an empty directory, as when its ` +
+      `volume is not mounted, it founds a second cluster and acknowledges writes that the others lack: ${remedy}`,
   };
 }
 

@@ -124,6 +124,7 @@ export class HttpServer {
     this.#metrics = new Metrics({
       ...sources,
       directory,
+      identity: options.identity,
       health: () => node.health,
       report: () => node.report(),
       store: storeStats,

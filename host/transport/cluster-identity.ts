@@ -54,6 +54,17 @@ export function isIdentityMismatch(reason: string | undefined): boolean {
   return reason?.includes(OTHER_IDENTITY) === true;
 }
 
+/** Adds the likely causes and their remedies to a reason of {@link checkCluster}. */
+export function withClusterHint(reason: string): string {
+  if (!isIdentityMismatch(reason)) return `${reason}: check the addresses of the peers, and the cluster's name`;
+  return (
+    `${reason}. A member that starts with an empty directory and without join founds a second cluster. ` +
+    "To save the commands that such a member has acknowledged, end it with kill -9, list them with " +
+    '"metalraft inspect DIRECTORY --from 1 --json", and send them to the first cluster. ' +
+    "Other causes are a wrong address, and a member from before a restore or a recovery"
+  );
+}
+
 /** Whether two nodes may belong to one cluster. */
 export function identitiesMatch(one: bigint, other: bigint): boolean {
   if (one === NO_IDENTITY || other === NO_IDENTITY) return true;

@@ -2,6 +2,7 @@
 
 import type { Logger } from "#included/pino";
 import { identifyAs, userHeaders } from "../../client/admin-client.js";
+import { founderNotice } from "../../member/notices.js";
 import { type ServerConfig, tuningOf } from "../../server/config.js";
 import { Server } from "../../server/server.js";
 import type { SocketAddress } from "../../transport/address.js";
@@ -15,6 +16,7 @@ import { openLog } from "./log.js";
 import { report } from "./serve-report.js";
 
 const STARTER_GONE = "the process that started this one is gone";
+const FOUNDER_REMEDY = "start it without --bootstrap and --member from now on";
 /** ms after which a process whose node has stopped is ended. */
 const EXIT_GRACE_MS = 500;
 
@@ -91,6 +93,8 @@ export interface ServedOptions
   readonly listen: SocketAddress;
   readonly join: readonly SocketAddress[];
   readonly anonymousClients?: boolean;
+  /** Whether the flags would found a cluster of one on an empty directory. */
+  readonly foundsAlone?: boolean;
 }
 
 function configOf(options: ServedOptions, log: Logger): ServerConfig {
@@ -132,7 +136,13 @@ export async function serveUntilStopped(
 ): Promise<Server | undefined> {
   const cancel = new AbortController();
   const onLeader = (leader: number, term: number) => report({ kind: "leader", leader, term });
-  const onMembers = (ids: readonly number[]) => report({ kind: "members", members: [...ids] });
+  let warning = options.foundsAlone === true ? founderNotice(options.id, FOUNDER_REMEDY) : undefined;
+  const onMembers = (ids: readonly number[]) => {
+    report({ kind: "members", members: [...ids] });
+    if (warning === undefined || ids.length < 2) return;
+    log.warn({ event: warning.kind }, warning.message);
+    warning = undefined;
+  };
   const tracing = await openTracing(options, options, log);
   const node = new Server({ ...configOf(options, log), tracing, signal: cancel.signal, onLeader, onMembers });
   if (node.credentials !== undefined) identifyAs(node.credentials);

@@ -151,7 +151,8 @@ async function runServe({ join: joins, transport, ...given }: ServeFlags, comman
       );
     }
     const listed = flags.member ?? plan.members;
-    const node = await serveUntilStopped(context, { ...flags, ...plan, listed, boards });
+    const foundsAlone = flags.bootstrap === true || flags.member?.length === 1;
+    const node = await serveUntilStopped(context, { ...flags, ...plan, listed, boards, foundsAlone });
     if (flags.json === true && node !== undefined) sayJson(node.status);
   });
 }

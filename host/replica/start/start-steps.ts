@@ -2,10 +2,11 @@
 
 import { reasonOf } from "../../base/fs-errors.js";
 import type { MemberLifecycle, StartHooks } from "../../member/lifecycle.js";
+import { founderNotice } from "../../member/notices.js";
 import { LostDataError } from "../../member/roster.js";
 import { StoppedError } from "../../node/errors.js";
 import type { Leadership } from "../cluster/leadership.js";
-import type { MemberChanges } from "../cluster/membership.js";
+import type { Member, MemberChanges } from "../cluster/membership.js";
 import type { SkippingTimers } from "../cluster/skipping-timers.js";
 import type { ProgramContext } from "../context.js";
 import type { Events } from "../events.js";
@@ -61,6 +62,7 @@ export class StartSteps implements StartHooks {
     this.options.lone.check();
     this.context.phases.loaded();
     this.options.onLoaded();
+    this.#monitorFounder();
   }
 
   /** Resolves when calls may be made: with `join` as a voter, alone as the leader, and otherwise without waiting for a leader. */
@@ -74,6 +76,20 @@ export class StartSteps implements StartHooks {
 
   get #isAlone(): boolean {
     return this.options.lone.isAlone;
+  }
+
+  /** An empty directory cannot tell a lost volume from a first start, so only the settings can guard a founder. */
+  #monitorFounder(): void {
+    const { id, node, notices } = this.context;
+    const { events, parts } = this.options;
+    if (parts.join !== undefined || parts.members.length > 1 || parts.disk === undefined) return;
+    const check = (members: readonly Member[]) => {
+      const peer = members.find((member) => member.id !== id);
+      if (peer === undefined) return;
+      const remedy = `restart it with join: "${peer.address}" and its own address, and without members or restore`;
+      notices.once(founderNotice(id, remedy), "founder");
+    };
+    events.on("members", check, node.members());
   }
 
   async #joinCluster(join: NonNullable<ReplicaParts["join"]>): Promise<void> {

@@ -9,6 +9,7 @@ import { RoleName } from "../../core/abi.js";
 import type { HttpErrorName } from "../../http/http-error.js";
 import type { NodeHealth, NodeReport, NodeStatus } from "../../node/raft-node.js";
 import type { WalStats } from "../../storage/wal/wal.js";
+import { formatCluster, isFinal, NO_IDENTITY } from "../../transport/cluster-identity.js";
 import type { TransportStats } from "../../transport/stats.js";
 import type { TcpStats } from "../../transport/tcp/context.js";
 import type { TracerStats } from "../net/tracer.js";
@@ -17,6 +18,8 @@ import type { TracerStats } from "../net/tracer.js";
 export interface MetricSources {
   status(): NodeStatus;
   health(): NodeHealth;
+  /** The identity of the cluster, as far as the node knows it. */
+  readonly identity?: (() => bigint) | undefined;
   /** Replicas also compare the outcomes of their commands. */
   seesDifference?(): boolean;
   transport(): Partial<TransportStats>;
@@ -128,6 +131,17 @@ export class Metrics {
       collect() {
         const { role } = sources.status();
         for (const name of Object.values(RoleName)) this.set({ role: name }, name === role ? 1 : 0);
+      },
+    });
+    new Gauge({
+      name: "metalraft_cluster_identity",
+      help: "1, with the identity of the cluster, once the node knows it.",
+      labelNames: ["identity"],
+      registers,
+      collect() {
+        const identity = sources.identity?.() ?? NO_IDENTITY;
+        this.reset();
+        if (isFinal(identity)) this.set({ identity: formatCluster(identity) }, 1);
       },
     });
     const { core } = sources.status();

@@ -8,7 +8,7 @@
  */
 
 import type { Socket } from "node:net";
-import { checkCluster, NO_IDENTITY } from "../cluster-identity.js";
+import { checkCluster, NO_IDENTITY, withClusterHint } from "../cluster-identity.js";
 import type { NoticeKind } from "../notice.js";
 import type { TcpContext } from "./context.js";
 import { encodeFrame, FRAME_KIND, FrameDecoder } from "./frame.js";
@@ -177,7 +177,7 @@ export class Connection implements Ranked {
     if (this.#state === "open") this.#unansweredPings = 0;
     const foreign = this.#checkIdentity();
     if (foreign !== undefined) {
-      this.#end({ kind: "refused", reason: `the node there ${foreign}` });
+      this.#end({ kind: "refused", reason: `the node there ${withClusterHint(foreign)}` });
       return;
     }
     const error = this.#decoder.push(chunk);

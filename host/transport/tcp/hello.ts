@@ -17,7 +17,7 @@
  */
 
 import type { NodeId } from "../../traits/transport.js";
-import { checkCluster, NO_IDENTITY } from "../cluster-identity.js";
+import { checkCluster, NO_IDENTITY, withClusterHint } from "../cluster-identity.js";
 
 export { formatCluster, otherCluster } from "../cluster-identity.js";
 
@@ -86,7 +86,7 @@ export function checkHello(own: Identity, payload: Uint8Array, ownIdentity = NO_
   const cluster = view.getBigUint64(8, true);
   const identity = isIdentified ? view.getBigUint64(HELLO_BYTES, true) : NO_IDENTITY;
   const foreign = checkCluster({ cluster: own.cluster, identity: ownIdentity }, { cluster, identity });
-  if (foreign !== undefined) return `${foreign}: check the addresses of the peers, and the cluster's name`;
+  if (foreign !== undefined) return withClusterHint(foreign);
   if (sender === 0) return "says it is node 0; ids begin at 1";
   const incarnation = view.getBigUint64(16, true);
   if (sender === own.sender && incarnation === own.incarnation) return ITSELF;

@@ -17,6 +17,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No node of {{ $labels.job }} answers Prometheus.
+      # Identities also show two clusters that never connect to each other.
+      - alert: MetalraftTwoClusters
+        expr: count by (namespace, job) (count by (namespace, job, identity) (metalraft_cluster_identity)) > 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The members of {{ $labels.job }} form {{ $value }} clusters. One may have started without its data.
       - alert: MetalraftMemberSilent
         expr: metalraft_raft_follower_silence_seconds > 60
         for: 2m
