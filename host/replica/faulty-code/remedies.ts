@@ -17,7 +17,11 @@ export interface RemedyOptions {
 /** A clause that follows "If it does not finish, ". The variable comes last, so that it can be copied to the end of the line. */
 export function remedyFor(handler: Handler, options: RemedyOptions): string {
   const restart = "correct it, and restart the member";
-  if ("version" in handler || handler.kind === "schema") return restart;
+  if ("version" in handler)
+    return handler.activation === undefined || options.directory === undefined
+      ? restart
+      : undoActivation(handler.activation, options.directory);
+  if (handler.kind === "schema") return restart;
   const { bundle, kind, name } = handler;
   const turnOff = (place: string) => {
     const values = new Set([...options.values, skipValueOf(kind, name, place)]);
@@ -30,4 +34,14 @@ export function remedyFor(handler: Handler, options: RemedyOptions): string {
   if (bundle !== undefined) return turnOff(`${index}.${seed}`);
   if (directory === undefined) return restart;
   return `stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
+}
+
+/** The log names the faulty bundle, so every start would run its migration again, whatever release it has. */
+function undoActivation(index: number, directory: string): string {
+  return (
+    `and no other member has got past its activation at index ${index}, kill all members. Then run this command, ` +
+    "where BUNDLE is the previous or a corrected bundle, and start all members with that bundle, empty directories " +
+    `and the option restore: metalraft inspect ${shellWord(directory)} --machine BUNDLE --until ${index - 1} ` +
+    "--backup before.backup"
+  );
 }

@@ -68,7 +68,7 @@ export class StuckHandlers implements StallListener {
 
   #remedy(handler: Handler, placeholders?: Pick<RemedyOptions, "index" | "seed">): string {
     const { values } = this.context.interpreter.rules;
-    return `If it does not finish, ${remedyFor(handler, { values, directory: this.file?.directory, ...placeholders })}`;
+    return remedyFor(handler, { values, directory: this.file?.directory, ...placeholders });
   }
 
   #abandon(): void {
@@ -82,7 +82,7 @@ export class StuckHandlers implements StallListener {
     if (handler.kind === "command") void file?.note({ index: handler.index, name: handler.name });
     context.notice({
       kind: "handler-stalled",
-      message: `${this.fault}, and all calls wait for it. ${CAUSE}. ${this.#remedy(handler)}`,
+      message: `${this.fault}, and all calls wait for it. ${CAUSE}. If it does not finish, ${this.#remedy(handler)}`,
     });
     if (this.#phase === "stopping") this.#abandon();
   }

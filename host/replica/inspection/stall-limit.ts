@@ -30,8 +30,7 @@ export async function limitStalls<Result>(
   const stalls: StallMonitor = new StallMonitor(
     { after, now: () => performance.now() },
     {
-      advise: ({ kind }) =>
-        `If it does not finish, press Ctrl-C${kind === "command" ? ", and give --until with the index before it" : ""}`,
+      advise: ({ kind }) => `press Ctrl-C${kind === "command" ? ", and give --until with the index before it" : ""}`,
       stalled(handler) {
         tell(stalls.describe(handler));
         if (handler.kind !== "migrate") cancel = after(MAX_STALL_MS, () => giveUp("has not finished within a minute"));

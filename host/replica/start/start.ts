@@ -94,7 +94,7 @@ export interface Platform extends Pick<ReplicaParts, "writeBackup"> {
   prepareRestore?(file: string, machine: Machine, directory: string | undefined): ReplicaParts["restore"];
   /** Checks a bundle, before anything is written. */
   prepareBundle?(directory: string, machine: Machine): Promise<OpenBundles>;
-  openWatchdog?(limitMs: number): ReplicaParts["watchdog"];
+  openWatchdog?(limitMs: number, directory: string | undefined): ReplicaParts["watchdog"];
   connect(request: ConnectionRequest): Promise<Connection>;
 }
 
@@ -158,7 +158,9 @@ async function assemble(
   const restore = restoreOf(platform, program, options);
   const openBundles = await bundleOf(platform, program, options);
   const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
-  const watchdog = platform.openWatchdog?.(stallTimeout);
+  const watchdog = platform.openWatchdog?.(stallTimeout, data);
+  if (watchdog?.lastNote !== undefined)
+    events.notice({ kind: "handler-interrupted", message: `on member ${id}, ${watchdog.lastNote}` });
   const watching = { events, runtime: PROCESS_RUNTIME, stallTimeout, watchdog };
   const release = (error: unknown): never => {
     watchdog?.close();

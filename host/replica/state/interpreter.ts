@@ -476,7 +476,11 @@ export class Interpreter {
     // The store may call it again.
     const activate = () => {
       revert();
-      return this.versions.activate(activation, changesState && !keepsStore);
+      return this.versions.activate(
+        activation,
+        changesState && !keepsStore,
+        index > this.journal.last ? index : undefined,
+      );
     };
     const fail = (error: unknown) => {
       const isOfInitial = before.version === 0 && this.#options.store.durability?.isFatal(error) === false;

@@ -23,7 +23,12 @@ export type Handler =
       readonly bundle: string | undefined;
     }
   | { readonly kind: "query" | "due" | "schema"; readonly name: string; readonly bundle?: string | undefined }
-  | { readonly kind: "initial" | "migrate"; readonly version: number };
+  | {
+      readonly kind: "initial" | "migrate";
+      readonly version: number;
+      /** The index of the entry that ties a migration to its bundle. Undefined in a rehearsal, or once it has finished. */
+      readonly activation?: number | undefined;
+    };
 
 /** In a text of the watchdog, these stand for the index and the seed of the running command. */
 export const INDEX = "\x01";
@@ -31,8 +36,13 @@ export const SEED = "\x02";
 
 /** A replica's end of the watchdog. */
 export interface Watchdog {
-  /** @returns the number of the text */
-  register(text: string): number;
+  /** The note of the handler during which the last run has ended. */
+  readonly lastNote?: string | undefined;
+  /**
+   * @param note for the next start, if the process ends while the text is shown
+   * @returns the number of the text
+   */
+  register(text: string, note: string | undefined): number;
   /** @param text is printed if nothing else is shown in time; 0 while no handler runs */
   show(text: number, index: number, seed: number): void;
   close(): void;
@@ -53,7 +63,7 @@ export interface StallSettings {
 }
 
 export interface StallListener {
-  /** The remedy for a handler that blocks the process, with {@link INDEX} and {@link SEED}. It must depend on nothing but the handler. */
+  /** The remedy for a handler that blocks the process, as a clause with {@link INDEX} and {@link SEED}. It must depend on nothing but the handler. */
   advise?(handler: Handler): string;
   stalled(handler: Handler): void;
   /** A stalled handler has finished after all. */
@@ -169,9 +179,14 @@ export class StallMonitor {
     const name = "name" in handler ? handler.name : "";
     const known = this.#texts.get(name) ?? [];
     for (const each of known) if (hasSameText(each.handler, handler)) return each.text;
-    const advice = this.listener.advise?.(handler) ?? "If it does not finish, correct it, and kill this process";
+    const advice = this.listener.advise?.(handler) ?? "correct it, and kill this process";
+    const named = nameHandler(handler, INDEX);
     const text = watchdog.register(
-      `metalraft: ${nameHandler(handler, INDEX)} has blocked this process for ${this.limit / 1000} s.\n${advice}\n`,
+      `metalraft: ${named} has blocked this process for ${this.limit / 1000} s.\nIf it does not finish, ${advice}\n`,
+      // faulty-code/replay-tracer.ts finds commands, and knows whether they may be skipped.
+      handler.kind === "command"
+        ? undefined
+        : `the last run ended during ${named}, which may loop or exhaust the heap. If that happens again, ${advice}`,
     );
     this.#texts.set(name, [{ handler, text }, ...known]);
     return text;
@@ -181,7 +196,7 @@ export class StallMonitor {
 /** For two handlers of the same name. */
 function hasSameText(one: Handler, other: Handler): boolean {
   if (one.kind !== other.kind) return false;
-  if ("version" in one || "version" in other) return nameHandler(one) === nameHandler(other);
+  if ("version" in one || "version" in other) return JSON.stringify(one) === JSON.stringify(other);
   return one.bundle === other.bundle && maySkip(one) === maySkip(other);
 }
 

@@ -312,8 +312,11 @@ export class Versions {
     return { version, commands, needsPrevious, ...digestField(codeDigest), ...bundleField(bundle) };
   }
 
-  /** @param changesState false if the store already holds the effect of this entry */
-  activate(activation: Activation, changesState: boolean): MaybePromise<void> {
+  /**
+   * @param changesState false if the store already holds the effect of this entry
+   * @param index that of the entry; undefined if later commands are known to have run
+   */
+  activate(activation: Activation, changesState: boolean, index?: number): MaybePromise<void> {
     const { commands, needsPrevious, version } = activation;
     const [before, from] = [this.#version, this.#machine];
     if (version < before) return;
@@ -332,7 +335,7 @@ export class Versions {
     if (!changesState) return;
     if (before === 0)
       return this.#change((state) => this.run({ kind: "initial", version }, () => to.initial?.(state)) ?? state);
-    return this.#migrate(from.version);
+    return this.#migrate(from.version, bundle === undefined ? undefined : index);
   }
 
   /** @returns a function that makes the present version the active one again */
@@ -427,21 +430,22 @@ export class Versions {
   }
 
   /** Runs the migrations from a version up to the code that runs. */
-  #migrate(from: number): MaybePromise<void> {
-    return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version));
+  #migrate(from: number, activation?: number): MaybePromise<void> {
+    return this.#change((state) => this.#migrated(this.#machines, state, from, this.#machine.version, activation));
   }
 
   /** @returns the migrated state, or a promise of it */
-  #migrated(chain: readonly Machine[], state: unknown, from: number, to: number): unknown {
+  #migrated(chain: readonly Machine[], state: unknown, from: number, to: number, activation?: number): unknown {
     const next = chain.findLast(({ version }) => version > from && version <= to);
     if (next === undefined) return state;
-    const proceed = (migrated: unknown) => this.#migrated(chain, migrated, next.version, to);
+    const proceed = (migrated: unknown) => this.#migrated(chain, migrated, next.version, to, activation);
     const fail = (error: unknown) => {
       throw new MigrationError(next.name, next.version, error);
     };
     let migrated: unknown;
     try {
-      migrated = this.run({ kind: "migrate", version: next.version }, () => next.migrate?.(state, from)) ?? state;
+      const handler = { kind: "migrate", version: next.version, activation } as const;
+      migrated = this.run(handler, () => next.migrate?.(state, from)) ?? state;
     } catch (error) {
       fail(error);
     }

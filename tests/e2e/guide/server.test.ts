@@ -47,6 +47,8 @@ test("operations.md: growing, a disaster, traces, and a restored backup", async 
   const reader = new Reader();
   await reader.type(...commands("operations", "--bootstrap"), `metalraft put kept yes ${NODE_1}`);
   expect(await reader.type(...commands("operations", "metalraft members"))).toMatch(/^2\b.*voter/m);
+  expect(reader.servers.map(({ output }) => output.includes("join-missing"))).toEqual([true, false]);
+  expect(await reader.type("curl -s http://10.0.0.1:8101/metrics")).toContain("metalraft_cluster_identity{");
   await reader.stopServers();
 
   const [look = ""] = commands("operations", "node 1 has term");

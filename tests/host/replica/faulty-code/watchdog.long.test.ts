@@ -1,6 +1,6 @@
 /** The watchdog, in a real process. Each handler blocks until the test has read its name, so nothing depends on the computer's speed. */
 
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { EXAMPLE_TIMEOUT, makeProject } from "../../../support/processes/example.js";
@@ -18,7 +18,8 @@ const PROGRAM = `
   }
   // Node's permission model also forbids fdatasync.
   const data = process.permission ? undefined : "data";
-  const start = (machine, data) => startReplica(machine, { data, stallTimeout: 100, timeout: Infinity, onNotice() {} });
+  const onNotice = ({ kind, message }) => kind === "handler-interrupted" && console.error(message);
+  const start = (machine, data) => startReplica(machine, { data, stallTimeout: 100, timeout: Infinity, onNotice });
   const shop = {
     name: "shop",
     initial: () => ({ isArmed: false }),
@@ -49,6 +50,7 @@ const PROGRAM = `
   console.log(...results, await durable.commands.late());
   await durable.stop();`;
 
+const HANDLERS = ["initial", "query", "schema", "command", "due", "migrate", "late"];
 const RESTART = "correct it, and restart the member";
 const REPORTS = [
   ['query "search"', RESTART],
@@ -60,8 +62,7 @@ const REPORTS = [
   ['command "late" at index \\d+', RESTART],
 ];
 
-function startProgram(args: readonly string[], flags: readonly string[] = []): CliProcess {
-  const cwd = makeProject();
+function startProgram(args: readonly string[], flags: readonly string[] = [], cwd = makeProject()): CliProcess {
   writeFileSync(join(cwd, "main.mjs"), PROGRAM);
   return new CliProcess(args, { cwd, input: true, node: [process.execPath, ...flags], script: "main.mjs" });
 }
@@ -78,9 +79,28 @@ it("names each kind of handler that blocks, aborts none, and keeps no process al
   expect([await program.ended, program.stdout]).toEqual([{ code: 0, signal: null }, "query command late\n"]);
 });
 
+it.for([
+  ["query", 'query "search"'],
+  ["due", "due.expire"],
+] as const)("the next start names the %s that was running", { timeout: EXAMPLE_TIMEOUT }, async ([kind, name]) => {
+  const cwd = makeProject();
+  const note = join(cwd, "data/blocked");
+  const first = startProgram(
+    HANDLERS.filter((each) => each !== kind),
+    [],
+    cwd,
+  );
+  await eventually("a note", () => (existsSync(note) && readFileSync(note, "utf8").includes(name)) || undefined);
+  first.kill("SIGKILL");
+  await first.ended;
+  const second = startProgram(HANDLERS, [], cwd);
+  await second.ended;
+  expect(second.stderr).toMatch(new RegExp(`the last run ended during ${name}.*${RESTART}`));
+  expect(existsSync(note)).toBe(false);
+});
+
 it("leaves a replica working where no thread can be started", { timeout: EXAMPLE_TIMEOUT }, async () => {
   const model = process.allowedNodeEnvironmentFlags.has("--permission") ? "--permission" : "--experimental-permission";
-  const handlers = ["initial", "query", "schema", "command", "due", "migrate", "late"];
-  const program = startProgram(handlers, [model, "--allow-fs-read=*"]);
+  const program = startProgram(HANDLERS, [model, "--allow-fs-read=*"]);
   expect([await program.ended, program.stdout]).toEqual([{ code: 0, signal: null }, "query command late\n"]);
 });

@@ -1,0 +1,29 @@
+/** The watchdog's thread and its note. watchdog.long.test.ts blocks real processes. */
+
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { expect, it } from "vitest";
+import { openWatchdog } from "../../../../host/replica/faulty-code/watchdog.js";
+import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";
+
+const HOUR_MS = 3_600_000;
+
+it("keeps a note only while its handler runs, and ends its thread with the last replica", async () => {
+  const directory = temporaryDirectory();
+  const notes = (count: number) =>
+    eventually(`${count} notes`, () => readdirSync(directory).length === count || undefined);
+  const started = once(process, "worker");
+  const [first, last] = [openWatchdog(HOUR_MS), openWatchdog(HOUR_MS, directory)];
+  const [thread] = await started;
+  const ended = once(thread, "exit");
+  first?.close();
+  first?.close();
+  const text = last?.register("text", "note") ?? 0;
+  for (const shown of [text, 0, text]) {
+    last?.show(shown, 0, 0);
+    await notes(shown === 0 ? 0 : 1);
+  }
+  last?.close();
+  await ended;
+  expect(readdirSync(directory)).toEqual([]);
+});
