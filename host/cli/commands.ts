@@ -15,63 +15,166 @@ interface Listing {
   readonly load: () => Promise<Command | readonly Command[]>;
 }
 
-const RUN = "Run nodes:";
-const KEYS = "Use the keys of a running cluster:";
-const ADMINISTER = "Administer a running cluster:";
-const RECOVER = "When a majority is lost, or all:";
-const LOOK = "Inspect and measure:";
+const REPLICAS = "Replicas of your application:";
+const ADMINISTER = "Administer replicas or key-value servers:";
+const SERVERS = "Run key-value servers:";
+const KEYS = "Use the keys of key-value servers:";
+const BOARDS = "Boards:";
+const TEST = "Simulate and measure:";
 
 const members = async () => (await import("./admin/members.js")).memberCommands();
 const leadership = async () => (await import("./admin/leadership.js")).leadershipCommands();
 
 export const COMMANDS: readonly Listing[] = [
   {
-    group: RUN,
+    group: REPLICAS,
     name: "init",
     summary: "create a project: a replicated SQLite application with a server, a live page and tests",
     load: async () => (await import("./init/init.js")).initCommand(),
   },
   {
-    group: RUN,
-    name: "cluster",
-    summary: "run a durable cluster of three processes on this computer",
-    load: async () => (await import("./cluster/cluster.js")).clusterCommand(),
-  },
-  {
-    group: RUN,
-    name: "serve",
-    summary: "run one node: Raft over TCP, or UDP with boards, the log on disk, the store over HTTP",
-    load: async () => (await import("./serve/serve.js")).serveCommand(),
-  },
-  {
-    group: RUN,
-    name: "pod",
-    summary: "run one node as a pod of a Kubernetes StatefulSet",
-    load: async () => (await import("./pod/pod.js")).podCommand(),
-  },
-  {
-    group: RUN,
-    name: "boards",
-    summary: "run a cluster of three emulated microcontrollers, and a server that shows it",
-    load: async () => (await import("./boards/boards.js")).boardsCommand(),
-  },
-  {
-    group: RUN,
-    name: "machine",
-    summary: "build a state machine as a .wasm file; serve and deploy it among boards",
-    load: async () => (await import("./machine/machine.js")).machineCommand(),
-  },
-  {
-    group: RUN,
+    group: REPLICAS,
     name: "bundle",
     summary: "build a replica's machine with all its imports, so that a release is a rolling restart",
     load: async () => (await import("./bundle.js")).bundleCommand(),
   },
   {
-    group: RUN,
+    group: REPLICAS,
+    name: "rollout",
+    summary: "wait until a bundle is active on all replicas, or say why it is not",
+    load: async () => (await import("./admin/rollout.js")).rolloutCommand(),
+  },
+  {
+    group: REPLICAS,
+    name: "resync",
+    summary: "have the replicas whose state differs from one member's take a copy of it",
+    load: async () => (await import("./admin/resync.js")).resyncCommand(),
+  },
+  {
+    group: REPLICAS,
+    name: "skip",
+    summary: "let a command fail that hangs or crashes every replica",
+    load: async () => (await import("./inspect/skip.js")).skipCommand(),
+  },
+  {
+    group: ADMINISTER,
+    name: "status",
+    summary: "show the status of each member of a running cluster",
+    load: async () => (await import("./admin/status.js")).statusCommand(),
+  },
+  {
+    group: ADMINISTER,
+    name: "members",
+    summary: "list the members of a running cluster, as its leader sees them",
+    load: members,
+  },
+  {
+    group: ADMINISTER,
+    name: "remove",
+    summary: "remove nodes, even the leader, from a running cluster; several at once through a joint configuration",
+    load: members,
+  },
+  {
+    group: ADMINISTER,
+    name: "promote",
+    summary: "make learners voters, once they have caught up",
+    load: members,
+  },
+  {
+    group: ADMINISTER,
+    name: "transfer",
+    summary: "transfer leadership to another node",
+    load: leadership,
+  },
+  {
+    group: ADMINISTER,
+    name: "snapshot",
+    summary: "take a snapshot on one node, and remove the log entries that it covers",
+    load: leadership,
+  },
+  {
+    group: ADMINISTER,
     name: "certs",
     summary: "make certificates, with which nodes and clients speak TLS",
     load: async () => (await import("./admin/certs.js")).certsCommand(),
+  },
+  {
+    group: ADMINISTER,
+    name: "backup",
+    summary: "write the whole state of a running cluster to a file",
+    load: async () => (await import("./admin/backup.js")).backupCommand(),
+  },
+  {
+    group: ADMINISTER,
+    name: "recover",
+    summary: "continue the cluster from a stopped node's directory after a majority is lost for good",
+    load: async () => (await import("./admin/recover.js")).recoverCommand(),
+  },
+  {
+    group: ADMINISTER,
+    name: "inspect",
+    summary: "show a stopped replica's commands and state, check a backup, or describe a compiled core",
+    load: async () => (await import("./inspect/inspect.js")).inspectCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "cluster",
+    summary: "run a durable cluster of three processes on this computer",
+    load: async () => (await import("./cluster/cluster.js")).clusterCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "serve",
+    summary: "run one node: Raft over TCP, or UDP with boards, the log on disk, the store over HTTP",
+    load: async () => (await import("./serve/serve.js")).serveCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "pod",
+    summary: "run one node as a pod of a Kubernetes StatefulSet",
+    load: async () => (await import("./pod/pod.js")).podCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "add",
+    summary: "add nodes to a running cluster, or change the address of one",
+    load: members,
+  },
+  {
+    group: SERVERS,
+    name: "replace",
+    summary: "replace a member, dead or alive, with a new node",
+    load: members,
+  },
+  {
+    group: SERVERS,
+    name: "user",
+    summary: "add and delete users, and give them roles",
+    load: async () => (await import("./users/user.js")).userCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "role",
+    summary: "say which keys the users with a role may read and write",
+    load: async () => (await import("./users/role.js")).roleCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "auth",
+    summary: "have everyone log in, or nobody",
+    load: async () => (await import("./users/auth.js")).authCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "import",
+    summary: "copy the keys and leases of a running etcd into the cluster",
+    load: async () => (await import("./import/import.js")).importCommand(),
+  },
+  {
+    group: SERVERS,
+    name: "restore",
+    summary: "create a new cluster with the state of a backup",
+    load: async () => (await import("./admin/restore.js")).restoreCommand(),
   },
   {
     group: KEYS,
@@ -116,133 +219,31 @@ export const COMMANDS: readonly Listing[] = [
     load: async () => (await import("./keys/lock.js")).lockCommand(),
   },
   {
-    group: ADMINISTER,
-    name: "status",
-    summary: "show the status of each member of a running cluster",
-    load: async () => (await import("./admin/status.js")).statusCommand(),
+    group: BOARDS,
+    name: "boards",
+    summary: "run a cluster of three emulated microcontrollers, and a server that shows it",
+    load: async () => (await import("./boards/boards.js")).boardsCommand(),
   },
   {
-    group: ADMINISTER,
-    name: "members",
-    summary: "list the members of a running cluster, as its leader sees them",
-    load: members,
+    group: BOARDS,
+    name: "machine",
+    summary: "build a state machine as a .wasm file; serve and deploy it among boards",
+    load: async () => (await import("./machine/machine.js")).machineCommand(),
   },
   {
-    group: ADMINISTER,
-    name: "add",
-    summary: "add nodes to a running cluster, or change the address of one",
-    load: members,
-  },
-  {
-    group: ADMINISTER,
-    name: "remove",
-    summary: "remove nodes, even the leader, from a running cluster; several at once through a joint configuration",
-    load: members,
-  },
-  {
-    group: ADMINISTER,
-    name: "replace",
-    summary: "replace a member, dead or alive, with a new node",
-    load: members,
-  },
-  {
-    group: ADMINISTER,
-    name: "promote",
-    summary: "make learners voters, once they have caught up",
-    load: members,
-  },
-  {
-    group: ADMINISTER,
-    name: "transfer",
-    summary: "transfer leadership to another node",
-    load: leadership,
-  },
-  {
-    group: ADMINISTER,
-    name: "snapshot",
-    summary: "take a snapshot on one node, and remove the log entries that it covers",
-    load: leadership,
-  },
-  {
-    group: ADMINISTER,
-    name: "rollout",
-    summary: "wait until a bundle is active on all replicas, or say why it is not",
-    load: async () => (await import("./admin/rollout.js")).rolloutCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "resync",
-    summary: "have the replicas whose state differs from one member's take a copy of it",
-    load: async () => (await import("./admin/resync.js")).resyncCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "user",
-    summary: "add and delete users, and give them roles",
-    load: async () => (await import("./users/user.js")).userCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "role",
-    summary: "say which keys the users with a role may read and write",
-    load: async () => (await import("./users/role.js")).roleCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "auth",
-    summary: "have everyone log in, or nobody",
-    load: async () => (await import("./users/auth.js")).authCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "import",
-    summary: "copy the keys and leases of a running etcd into the cluster",
-    load: async () => (await import("./import/import.js")).importCommand(),
-  },
-  {
-    group: ADMINISTER,
-    name: "backup",
-    summary: "write the whole state of a running cluster to a file",
-    load: async () => (await import("./admin/backup.js")).backupCommand(),
-  },
-  {
-    group: RECOVER,
-    name: "restore",
-    summary: "create a new cluster with the state of a backup",
-    load: async () => (await import("./admin/restore.js")).restoreCommand(),
-  },
-  {
-    group: RECOVER,
-    name: "recover",
-    summary: "continue the cluster from a stopped node's directory after a majority is lost for good",
-    load: async () => (await import("./admin/recover.js")).recoverCommand(),
-  },
-  {
-    group: RECOVER,
-    name: "skip",
-    summary: "let a command fail that hangs or crashes every replica",
-    load: async () => (await import("./inspect/skip.js")).skipCommand(),
-  },
-  {
-    group: LOOK,
+    group: TEST,
     name: "sim",
     summary: "simulate a cluster with faults, and check every rule",
     load: async () => (await import("../../sim/cli/sim.js")).simCommand(),
   },
   {
-    group: LOOK,
+    group: TEST,
     name: "check",
     summary: "search everything that can happen in a small cluster, on the compiled core",
     load: async () => (await import("../../sim/cli/check/check.js")).checkCommand(),
   },
   {
-    group: LOOK,
-    name: "inspect",
-    summary: "show a stopped replica's commands and state, or what a compiled core contains",
-    load: async () => (await import("./inspect/inspect.js")).inspectCommand(),
-  },
-  {
-    group: LOOK,
+    group: TEST,
     name: "bench",
     summary: "measure the core, the simulator, a durable cluster, and its administration",
     load: async () => (await import("./bench/bench.js")).benchCommand(),

@@ -10,9 +10,9 @@ import { packageVersion, sayFailure, sayJson } from "./process/output.js";
 
 const EXAMPLES = `
 Examples:
-  metalraft cluster              a durable three-node cluster on this computer
-  metalraft status               the status of its nodes
-  metalraft inspect              what the core contains
+  metalraft bundle src/machine.ts --out dist/machine
+  metalraft status --node 127.0.0.1:8201
+  metalraft cluster              three key-value servers on this computer
   metalraft sim --seed 1 --nodes 5 --steps 20000
   metalraft help serve           more about one command
 
@@ -23,7 +23,7 @@ means success: what you asked for is done, or what was checked holds.`;
 /** The program, with the flags of the one command that the arguments call. */
 export async function program(args: readonly string[]): Promise<Command> {
   const command = new Command("metalraft")
-    .description("Raft as one small WebAssembly module, with a durable server and a deterministic simulator around it.")
+    .description("Build and operate Raft clusters: replicas of your application's state, key-value servers and boards.")
     .version(packageVersion())
     .addHelpText("after", EXAMPLES)
     .showSuggestionAfterError()

@@ -61,7 +61,7 @@ Those of hosts, all of which are on by default, are ${HOST_FAULTS.join(", ")}.
 The same seed, nodes, steps and faults give the same digest everywhere, if the core is the same; on every engine, too:
 v8 is this process's own, wamr and wamr-classic are WAMR's two interpreters in a process of their own, wasm2c is
 the core translated to C, and rv32, rv32-classic and rv32-wasm2c are the same on an emulated RISC-V microcontroller.
-All but v8 have to be built: node host/tools/firmware.mjs
+All but v8 have to be built in a clone: node host/tools/firmware.mjs
 Exit status 1: a rule was broken, or the answers that clients got are not linearizable; with --campaign, also a run that
 ended with an error, or a rare path that thousands of runs never reached; with --against, the two differ.`;
 
@@ -95,7 +95,7 @@ export function simCommand(): Command {
     .option("--mutant <name>", "in a clone: remove one rule from the core, and show a run that fails for it")
     .option("--situation <name>", "in a clone: draw a situation of docs/guide/raft.md without its rule, and with it")
     .option("--record <file>", "write the run as a trace")
-    .option("--spec-trace <file>", "write the run for host/tools/tlc.mjs --trace, which checks it against docs/spec/")
+    .option("--spec-trace <file>", "write the run for a clone's host/tools/tlc.mjs --trace, which checks it with TLC")
     .option("--shrink <file>", "write the shortest trace that breaks the same rule, if one is broken")
     .option("--trace <file>", "repeat the steps of a trace")
     .option("--diagram", "draw the trace: nodes as columns, time downwards", false)

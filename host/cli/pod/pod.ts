@@ -41,7 +41,7 @@ import {
 } from "./kubernetes.js";
 
 const EXAMPLES = `
-The chart in host/deploy/chart runs this command; docs/guide/kubernetes.md describes it. The first pod creates the cluster once all others
+The Helm chart runs this command; docs/guide/kubernetes.md describes it. The first pod creates the cluster once all others
 have answered that they know of none. Every other pod joins it. A pod that lost its volume comes back as a new node, which replaces
 the old one. The pod asks Kubernetes how many pods there should be, so its service account must be allowed to read the StatefulSet.
 Surplus pods leave the cluster before they stop, and revert a scale-down that would leave no majority.`;
