@@ -107,6 +107,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m }
             exp_annotations: { summary: "m has held 15 elections within 15 minutes." }
+  - name: a release and its rollback move the lead at every restart, of three members and of four
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_raft_term{job="three", instance="a"}', values: "1+1x6 7x10" }
+      - { series: 'metalraft_raft_term{job="four", instance="a"}', values: "1+1x8 9x10" }
+      - { series: 'metalraft_raft_term{job="four", instance="b"}', values: "1+1x8 9x10" }
+      - { series: 'metalraft_raft_term{job="four", instance="c"}', values: "1+1x8 9x10" }
+      - { series: 'metalraft_raft_term{job="four", instance="d"}', values: "1+1x7 stale" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: MetalraftManyElections, exp_alerts: [] }
+  - name: a certificate with 20 days left is renewed, and one with 29 days is left alone
+    interval: 1m
+    input_series:
+      - series: 'metalraft_certificate_expiry_timestamp_seconds{job="m", instance="a", port="raft"}'
+        values: "1728000x10 31536000x10"
+      - series: 'metalraft_certificate_expiry_timestamp_seconds{job="m", instance="a", port="http"}'
+        values: "2505600x20"
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MetalraftCertificateExpiring
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, instance: a, port: raft }
+            exp_annotations: { summary: "The raft certificate of a expires within three weeks, or has expired." }
+      - { eval_time: 15m, alertname: MetalraftCertificateExpiring, exp_alerts: [] }
   - name: a disk that hangs, is slow, and is nearly full
     interval: 1m
     input_series:

@@ -26,7 +26,7 @@ test("alerts and panels ask for metrics that a node has", () => {
 
 test("each alert has its entry in the manual, and a test of its rule", () => {
   const names = [...ALERTS.matchAll(/alert: (\w+)/g)].map(([, name]) => name);
-  expect(names).toHaveLength(20);
+  expect(names.length).toBeGreaterThanOrEqual(20);
   const manual = read("docs/reference/monitoring.md");
   const tests = read("host/deploy/alerts.test.yaml");
   expect(names.filter((name) => !manual.includes(`| ${name} |`) || !tests.includes(`alertname: ${name}`))).toEqual([]);

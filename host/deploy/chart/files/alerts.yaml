@@ -37,8 +37,11 @@ groups:
         annotations:
           summary: Node {{ $labels.member }} lacks {{ $value }} entries.
       # Each election begins a term. A node that starts counts none, and has the term 0 until it has read its log.
+      # A release and its rollback restart each member twice, and each restart may move the lead.
       - alert: MetalraftManyElections
-        expr: max by (namespace, job) (changes((metalraft_raft_term > 0)[15m:15s])) > 3
+        expr: >-
+          max by (namespace, job) (changes((metalraft_raft_term > 0)[15m:15s]))
+          > 2 * clamp_min(max_over_time((count by (namespace, job) (metalraft_raft_term))[15m:15s]), 3)
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has held {{ $value }} elections within 15 minutes."
@@ -101,6 +104,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: METALRAFT_SKIP still turns off the {{ $labels.kind }} handler {{ $labels.name }} of {{ $labels.job }}.
+      # Only replicas have this metric. cert-manager renews 30 days ahead by default, which must not fire the alert.
+      - alert: MetalraftCertificateExpiring
+        expr: metalraft_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.port }} certificate of {{ $labels.instance }} expires within three weeks, or has expired.
       - alert: MetalraftSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(metalraft_wal_sync_duration_seconds_bucket[5m])))
