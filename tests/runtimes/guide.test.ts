@@ -51,10 +51,10 @@ it("users call through nginx, and a live query outlasts a restart", { timeout: E
     const app = express();
     const secret = Buffer.from("${SECRET}");
     ${block('name: "seats"')}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
-  const site = block("proxy_pass")
-    .replace("8080", `${proxy}`)
-    .replace("8201", `${member}`)
-    .replace("8202", `${absent}`);
+  const site = snippet("operating-replicas", "proxy_pass")
+    .replace(/listen 443.*(\s+ssl_.*)+/, `listen 127.0.0.1:${proxy};`)
+    .replace("10.0.0.1:3000", `127.0.0.1:${member}`)
+    .replace(/10\.0\.0\.\d:3000/g, `127.0.0.1:${absent}`);
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
   const settings = `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${site} }`;
   writeFileSync(join(cwd, "member.mjs"), program);

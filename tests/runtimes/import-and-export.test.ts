@@ -1,0 +1,33 @@
+/** docs/guide/data/import-and-export.md, with the durable machine of the embedding guide. */
+
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { Reader } from "../e2e/guide/reader.js";
+import { snippet } from "../e2e/guide/snippets.js";
+
+const block = (phrase: string) => snippet("guide/data/import-and-export", phrase);
+
+it("imported rows reach a report and the copy of a backup, each of them once", async () => {
+  const reader = new Reader({ "better-sqlite3": join(RUNTIMES_DIRECTORY, "node_modules/better-sqlite3") });
+  const head = `import { mkdirSync } from "node:fs";
+    import Database from "better-sqlite3";
+    import { defineDurableMachine, sqliteStore, startReplica } from "metalraft/replica";
+    ${snippet("embedding", "roll back a command that throws")}`;
+  reader.write("report.mjs", head + block("count(*)"));
+  const count = await reader.run(
+    head,
+    `import { execFileSync } from "node:child_process";
+    const source = new Database("old.db");
+    source.exec("PRAGMA journal_mode = WAL; CREATE TABLE jobs (body TEXT); INSERT INTO jobs VALUES ('old')");`,
+    block("old.backup"),
+    'const replica = await startReplica(jobs, { data: "data" }), rows = [{ id: 1, body: "new" }];',
+    block("of rows").repeat(2),
+    'execFileSync(process.execPath, ["report.mjs"], { stdio: "inherit" });',
+    'await replica.backup("monday.backup"); await replica.stop();',
+  );
+  expect(count).toBe("2");
+  expect(await reader.type(block("metalraft inspect"))).toMatch(/machine +jobs\n.*copy\/machine\/state\.db/s);
+  expect(await reader.run(head, block("restore:"))).toBe("[ { body: 'old' }, { body: 'new' } ]");
+  expect(await reader.run(head, block("count(*)").replace("data/", "copy/"))).toBe("2");
+});
