@@ -23,7 +23,7 @@ import { scatterRot } from "./scattered-rot.js";
 import type { NodeSettings } from "./settings.js";
 
 export class NodeWorld extends World implements NodeContext {
-  readonly operator = new Operator(this);
+  readonly operator: Operator = new Operator(this);
   readonly hosts: Host[] = [];
   readonly application: Application;
   /** The cluster that clients know. */

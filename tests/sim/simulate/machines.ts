@@ -141,7 +141,7 @@ export function tally(bug?: "cache is not rebuilt"): Subject {
   const totals = new WeakMap<object, number>();
   const machine = defineMachine({
     name: "tally",
-    initial() {
+    initial: () => {
       const recent: number[] = [];
       return { recent, same: recent };
     },
