@@ -32,6 +32,7 @@ export { StoreAheadError } from "./replica/cluster/store-position.js";
 export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
 export type { ChangeEvent, ChangeEventOf, LeaderEvent, ReplicaEvents } from "./replica/events.js";
 export type { ReplicaNotice, ReplicaNoticeKind } from "./replica/notices.js";
+export type { OutboxContext, OutboxOptions } from "./replica/outbox/options.js";
 export type { ReplicaOptions } from "./replica/start/start.js";
 export { startReplica } from "./replica/start/start-replica.js";
 export type { KeySettings } from "./replica/state/deduplication.js";

@@ -64,6 +64,8 @@ export interface RaftNodeOptions<Result> {
   readonly instance?: CoreInstance;
   /** The node follows another leader (0: none), or leads itself. */
   readonly onLeader?: (leader: NodeId, term: number) => void;
+  /** Wraps each call of `transfer` and `handOver`, so that the leader can finish its own work first. */
+  readonly aroundTransfer?: <Value>(transfer: () => Promise<Value>) => Promise<Value>;
   /** Another configuration took effect, committed or not. */
   readonly onConfiguration?: (configuration: ConfigurationInfo) => void;
   /** Something happened that the node can handle but its operator should know about. Default: a process warning. */

@@ -36,9 +36,11 @@ export type { MemberReport, NodeReport, NodeStatus } from "./status.js";
 export class RaftNode<Result> {
   readonly #engine: Engine<Result>;
   readonly #membership: Membership;
+  readonly #aroundTransfer: NonNullable<RaftNodeOptions<Result>["aroundTransfer"]>;
 
   constructor(options: RaftNodeOptions<Result>) {
     this.#engine = new Engine(options);
+    this.#aroundTransfer = options.aroundTransfer ?? ((transfer) => transfer());
     const timeout = options.changeTimeout ?? DEFAULT_CHANGE_TIMEOUT;
     this.#membership = new Membership(this.#engine, this.#engine.changes, timeout, this.#engine.runtime);
   }
@@ -181,7 +183,7 @@ export class RaftNode<Result> {
    * @throws {NotLeaderError | UnknownNodeError | TransferFailedError | StoppedError}
    */
   transfer(target: NodeId = 0): Promise<NodeId> {
-    return this.#engine.transfers.transfer(target);
+    return this.#aroundTransfer(() => this.#engine.transfers.transfer(target));
   }
 
   /**
@@ -296,7 +298,7 @@ export class RaftNode<Result> {
    * @internal
    */
   handOver(): Promise<NodeId | Error> {
-    return this.#engine.transfers.handOver();
+    return this.#aroundTransfer(() => this.#engine.transfers.handOver());
   }
 
   /** Stops like {@link stop}. With `handOver`, a leader first transfers leadership, if another member can take over in

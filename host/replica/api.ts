@@ -11,6 +11,7 @@ import type { QueryOptions } from "./calls/queries.js";
 import type { LeaderWork } from "./cluster/leadership.js";
 import type { Member } from "./cluster/membership.js";
 import type { ChangeEventOf, Listener, ReplicaEvents } from "./events.js";
+import type { OutboxOptions } from "./outbox/options.js";
 
 /** For each handler, a function that takes its input and resolves with its result. */
 export type Callers<Handlers, Options> = {
@@ -95,12 +96,27 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
   /**
    * Starts the work each time that this replica becomes the leader and has caught up. Resolves when the replica stops or the signal is aborted,
    * and rejects if the work fails before its own signal is aborted.
+   *
+   * Catch errors inside the work. An uncaught one ends this process, and then each next leader that does the same work.
+   * For mail and webhooks, use {@link outbox}.
    * @example
    * await replica.whileLeader(async (signal, token) => {
-   *   for await (const _ of setInterval(1000, undefined, { signal })) await sweep(token);
+   *   for await (const _ of setInterval(1000, undefined, { signal })) await sweep(token).catch(console.error);
    * });
    */
   whileLeader(work: LeaderWork, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /**
+   * While this replica leads, sends each item of the query `pending` at least once, and records the outcome with the
+   * command `done` or `failed`. Call it once on every member. It ends with the replica.
+   * @throws {TypeError | RangeError} for a bad option, or a second outbox on one query
+   * @example
+   * replica.outbox({ pending: "unsent", send: (mail) => post(mail), done: "sent", failed: "notSent" });
+   */
+  outbox<Commands, Queries, Pending extends keyof Queries, Done extends keyof Commands>(
+    // With `C` and `Q` here, a replica would not be assignable to the type of one with fewer commands.
+    this: { readonly commands: Commands; readonly queries: Queries },
+    options: OutboxOptions<Commands, Queries, Pending, Done>,
+  ): void;
   /**
    * Writes a new file with everything that was acknowledged before the call, for the option `restore`. Commands go on meanwhile.
    * `timeout` limits the wait for a leader.
@@ -113,7 +129,7 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    */
   leave(options?: CallOptions): Promise<void>;
   /**
-   * Gives pending commands a moment to complete, hands over the leadership, and stops. It stays a member.
+   * Gives pending commands and outbox items a moment to complete, hands over the leadership, and stops. It stays a member.
    * @example await replica.stop();
    */
   stop(): Promise<void>;

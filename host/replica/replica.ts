@@ -37,6 +37,7 @@ import { ProgramGuards } from "./guards.js";
 import { Operations } from "./operations/operations.js";
 import { PinnedSnapshots } from "./operations/pinned-snapshots.js";
 import { restoreIfNew } from "./operations/restore.js";
+import { Outboxes } from "./outbox/outboxes.js";
 import { DEFAULT_MAX_PENDING, DEFAULT_TIMEOUT, type ReplicaParts } from "./parts.js";
 import { Shutdown } from "./shutdown.js";
 import { LoneStart } from "./start/lone-start.js";
@@ -101,6 +102,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
   readonly node: RaftNode<void>;
   readonly stopped: Promise<void>;
   readonly operations: Operations;
+  readonly outboxes: Outboxes;
   readonly #parts: ReplicaParts;
   readonly #context: ProgramContext;
   readonly #events: Events;
@@ -163,6 +165,11 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const guards = this.#createGuards(propose, snapshots, stalls);
     this.#guards = guards;
     this.operations = new Operations(context, parts, guards, snapshots);
+    this.outboxes = new Outboxes(context, {
+      isDevelopment: parts.development === true,
+      stampTime: () => guards.stampTime(),
+      onFailure: fail,
+    });
     this.calls = new Calls({
       ...context,
       forwarding,
@@ -174,6 +181,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       onError: (error) => this.#guards.recovery.readFailed(error),
       activationFailure: () => guards.upgrades.failure,
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
+      onChange: () => this.outboxes.wake(),
       monitor: this.operations.calls,
       keys: parts.keys,
     });
@@ -277,6 +285,17 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     await this.#leadership.whileLeader(work, signal);
   }
 
+  outbox(options: object): void {
+    const { runtime } = this.#context;
+    this.outboxes.open(options, {
+      commands: this.commands,
+      queries: this.queries,
+      now: () => runtime.now(),
+      after: (ms, task) => runtime.after(ms, task),
+      whileLeader: (work) => this.whileLeader(work),
+    });
+  }
+
   backup(file: string, options: CallOptions = {}): Promise<SnapshotInfo> {
     return this.operations.backupToFile(file, options);
   }
@@ -286,13 +305,15 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     if (this.isRemoved) return this.#shutdown.stop(false);
     if (this.#shutdown.hasBegun) throw new StoppedError("the replica has stopped");
     const { signal, timeout = this.#parts.timeout ?? DEFAULT_TIMEOUT } = options;
-    await this.calls.submitter.drain(this.#context.electionTimeout);
-    await this.#lifecycle.leave(() => this.#membership.leave({ timeout, signal }));
+    await this.outboxes.whileDrained(async () => {
+      await this.calls.submitter.drain(this.#context.electionTimeout);
+      await this.#lifecycle.leave(() => this.#membership.leave({ timeout, signal }));
+    });
     await closeAll([() => this.#parts.record.update({ hasLeft: true }), () => this.#shutdown.stop(false)]);
   }
 
   stop(): Promise<void> {
-    return this.#shutdown.stop(true);
+    return this.outboxes.whileDrained(() => this.#shutdown.stop(true));
   }
 
   /** The constructors have had no effects. From now on, the parts write their files, and respond to their peers. */
@@ -406,6 +427,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     const { compare } = this.#parts;
     return {
       onLeader: (leader, term) => this.#leaderChanged(leader, term),
+      aroundTransfer: (transfer) => this.outboxes.whileDrained(transfer),
       onConfiguration: () => this.#events.emit("members", this.members),
       comparedState: queue.isComparable && compare !== "never" ? () => queue.comparedState() : undefined,
       comparison: {

@@ -30,6 +30,8 @@ export interface CallsOptions
   readonly timeout: number;
   readonly electionTimeout: number;
   readonly keys: KeySettings | undefined;
+  /** The state has changed. */
+  onChange(): void;
 }
 
 export interface CallStats extends TimerCounts {
@@ -82,6 +84,7 @@ export class Calls implements CallListeners {
 
   changed(): void {
     this.#scheduler?.changed();
+    this.#options.onChange();
   }
 
   /** Resolves when the query could run. A local query that follows has the same consistency. */

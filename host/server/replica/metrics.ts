@@ -34,6 +34,10 @@ const TIMER_COUNTERS = [
   ["timerRuns", "metalraft_timer_runs_total", "Due commands that this member has run as the leader."],
   ["timerErrors", "metalraft_timer_errors_total", "Errors of due commands and of their functions."],
 ] as const;
+const OUTBOX_COUNTERS = [
+  ["sent", "metalraft_outbox_sent_total", "Items that this member has sent."],
+  ["failed", "metalraft_outbox_failed_total", "Attempts to send an item that have failed or timed out."],
+] as const;
 
 /** @param signal ends the observation */
 export function observeReplica(replica: RunningReplica, signal: AbortSignal): Metrics {
@@ -51,6 +55,7 @@ export function observeReplica(replica: RunningReplica, signal: AbortSignal): Me
   const observeCall = machineMetrics(replica, metrics);
   registerCallStats(replica, metrics);
   registerCondition(replica, metrics);
+  registerOutboxes(replica, metrics);
   const observeSync = (ms: number) => metrics.observeSync(ms);
   operations.calls.listeners.add(observeCall);
   disk?.syncListeners.add(observeSync);
@@ -146,6 +151,29 @@ function registerCallStats({ calls, operations }: RunningReplica, { registry }: 
         this.reset();
         for (const timer of Object.keys(operations.machine.due ?? {})) this.inc({ name: timer }, 0);
         for (const [timer, count] of calls.stats()[field]) this.inc({ name: timer }, count);
+      },
+    });
+  }
+}
+
+function registerOutboxes({ outboxes }: RunningReplica, { registry }: Metrics): void {
+  const common = { labelNames: ["name"], registers: [registry] };
+  new Gauge({
+    ...common,
+    name: "metalraft_outbox_stuck",
+    help: "On the leader: 1 while an outbox cannot read its items, or cannot get one off its list.",
+    collect() {
+      for (const [query, { isStuck }] of outboxes.byQuery) this.set({ name: query }, Number(isStuck));
+    },
+  });
+  for (const [field, name, help] of OUTBOX_COUNTERS) {
+    new Counter({
+      ...common,
+      name,
+      help,
+      collect() {
+        this.reset();
+        for (const [query, { counts }] of outboxes.byQuery) this.inc({ name: query }, counts[field]);
       },
     });
   }

@@ -241,6 +241,11 @@ export class ProgramProcess implements Environment {
         this.#watched(
           replica.whileLeader((...args) => member.isAlive() && withinAsync(this, () => work(...args)), options),
         ),
+      outbox: (options: object): void => {
+        const { commands, queries, whileLeader } = own;
+        const now = () => this.monotonicTime();
+        replica.outboxes.open(options, { commands, queries, whileLeader, now, after: this.after.bind(this) });
+      },
       stop: refuse("stop"),
       leave: refuse("leave"),
       backup: refuse("backup"),

@@ -169,6 +169,7 @@ class Run {
     const { commands } = this.#context.history;
     const limit = commands.length + MAX_OVERTIME_COMMANDS;
     let finding = await this.#checkAtEnd();
+    if (world.hosts.some(({ up }) => up?.outboxes.byQuery.size)) this.#undoBackwardJumps();
     for (const ms of this.plan.overtimes) {
       if (finding === undefined) return;
       if (this.simulation.faults.has("clock")) for (const host of world.hosts) host.skew += ms * OVERTIME_CLOCK_RATE;
@@ -182,6 +183,12 @@ class Run {
       if (isIdle || commands.length > limit) break;
     }
     this.#context.report(finding);
+  }
+
+  /** After a clock has jumped back, `context.now` stands still, and no retry of an outbox would become due. */
+  #undoBackwardJumps(): void {
+    for (const step of this.#taken)
+      if (step.kind === "clock" && step.ms < 0) for (const host of this.#world.hosts) host.skew -= step.ms;
   }
 
   async #checkAtEnd(): Promise<Finding | undefined> {
@@ -215,6 +222,7 @@ class Run {
         // Solo runs find the timers that generated calls leave stuck.
         const { coverage, generated } = this.simulation;
         if (kind === "due-stuck" && generated.length === 0) noteWarning(coverage, kind, "", message);
+        if (kind === "outbox-stuck" && process.isAlive()) noteWarning(coverage, kind, "", message);
       });
       // The program is written for the present machine.
       if (previous === undefined || process.isUpgraded) this.#programs.start(process, replica, runtime);
