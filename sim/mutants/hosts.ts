@@ -3,6 +3,7 @@
 import { GROUP_MUTANTS } from "./hosts/groups.js";
 import { MEMBER_MUTANTS } from "./hosts/member.js";
 import { NODE_MUTANTS } from "./hosts/node.js";
+import { OUTBOX_MUTANTS } from "./hosts/outbox.js";
 import { REPAIR_MUTANTS } from "./hosts/repair.js";
 import { REPLICA_MUTANTS } from "./hosts/replica.js";
 import { SERVER_MUTANTS } from "./hosts/server.js";
@@ -26,6 +27,7 @@ export const HOST_MUTANTS: readonly HostMutant[] = [
   ...WASM_MACHINE_MUTANTS,
   ...SQLITE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...OUTBOX_MUTANTS,
   ...SKIP_MUTANTS,
   ...STANDING_MUTANTS,
   ...SKIP_VARIABLE_MUTANTS,
