@@ -11,7 +11,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => void replic
 
 await replica.whileLeader(async (signal, token) => {
   for (;;) {
-    const period = await replica.commands.claim(undefined, { signal });
+    // An uncaught error would end this process, and perhaps each next leader too.
+    const period = await replica.commands.claim(undefined, { signal }).catch(console.error);
     if (period !== undefined) console.log(`job of period ${period}, with token ${token}`);
     await setTimeout(PERIOD_MS - (Date.now() % PERIOD_MS), undefined, { signal });
   }

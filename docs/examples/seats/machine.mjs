@@ -4,6 +4,7 @@ import * as v from "valibot";
 
 export const SEATS = [..."ABCDEFGH"].flatMap((row) => Array.from({ length: 12 }, (_, at) => row + (at + 1)));
 const HOLD_MS = 20_000;
+const MAX_RETRY_MS = 60_000;
 const holdOf = (state, buyer) => [...state.holds.values()].find((hold) => hold.buyer === buyer);
 const tagsOf = ({ buyer, seats }) => [`buyer/${buyer}`, ...seats.map((seat) => `row/${seat[0]}`)];
 
@@ -23,7 +24,6 @@ export const seats = defineMachine({
   inputs: {
     hold: v.pipe(v.array(v.picklist(SEATS)), v.nonEmpty(), v.maxLength(6, "Choose at most six seats.")),
     paid: v.number(),
-    mailed: v.number(),
     row: v.string(),
   },
   commands: {
@@ -35,13 +35,13 @@ export const seats = defineMachine({
       state.holds.set(id, { id, buyer, seats: [...new Set(seats)], until: now + HOLD_MS });
       return id;
     },
-    paid(state, id) {
+    paid(state, id, { now }) {
       if (!state.holds.has(id)) return { status: "expired" };
       const { buyer, seats } = state.holds.get(id);
       state.holds.delete(id);
       for (const seat of seats) state.seats.set(seat, "sold");
       state.tickets.set(buyer, [...(state.tickets.get(buyer) ?? []), ...seats]);
-      state.outbox.set(id, { id, to: buyer, seats });
+      state.outbox.set(id, { id, to: buyer, seats, due: now, retryMs: 1000 });
       return { status: "sold", buyer, seats };
     },
     expire(state, _, { now }) {
@@ -54,23 +54,29 @@ export const seats = defineMachine({
       }
       return expired;
     },
-    mailed: (state, id) => state.outbox.delete(id),
+    mailed: (state, { id }) => state.outbox.delete(id),
+    notMailed(state, { id }, { now }) {
+      const mail = state.outbox.get(id);
+      if (mail === undefined) return;
+      mail.due = now + mail.retryMs;
+      mail.retryMs = Math.min(2 * mail.retryMs, MAX_RETRY_MS);
+    },
   },
   queries: {
     row: (state, letter) => [...state.seats].filter(([seat]) => seat[0] === letter),
     free: (state) => [...state.seats.values()].filter((status) => status === "free").length,
     mine: (state, _, { caller }) => ({ caller, hold: holdOf(state, caller), tickets: state.tickets.get(caller) ?? [] }),
-    nextMail: (state) => state.outbox.values().next().value,
+    unsent: (state, { limit, now }) => [...state.outbox.values()].filter(({ due }) => due <= now).slice(0, limit),
   },
   // A command reruns only the live queries that share a tag with it, and `free`, which has no entry.
   tags: {
     row: (letter) => [`row/${letter}`],
     mine: (_, { caller }) => [`buyer/${caller}`],
-    nextMail: () => ["outbox"],
     hold: (seats, { caller }) => tagsOf({ buyer: caller, seats }),
-    paid: (_, { result }) => (result.status === "sold" ? [...tagsOf(result), "outbox"] : []),
+    paid: (_, { result }) => (result.status === "sold" ? tagsOf(result) : []),
     expire: (_, { result }) => result.flatMap(tagsOf),
-    mailed: () => ["outbox"],
+    mailed: () => [],
+    notMailed: () => [],
   },
   due: { expire: (state) => state.holds.values().next().value?.until },
 });

@@ -1,6 +1,5 @@
 // A member of the cluster. One port has its page, its webhook and its calls. The leader also mails the tickets.
 import { createServer } from "node:http";
-import { setTimeout } from "node:timers/promises";
 import { callHandler, startReplica } from "metalraft";
 import { seats } from "./machine.mjs";
 import { listen, MEMBERS, OUTSIDE, SITES } from "./settings.mjs";
@@ -25,13 +24,17 @@ listen(server, SITES[id - 1]).on("listening", () => console.log(`open ${SITES[id
 for (const event of ["SIGINT", "SIGTERM", "disconnect"])
   process.on(event, () => replica.stop().then(() => process.exit()));
 
-// The outbox. After a crash the next leader may send a mail again, so the receiver gets its id.
-await replica.whileLeader(async (signal) => {
-  console.log(`member ${id} leads. To see another take over: kill -9 ${process.pid}`);
-  for await (const mail of replica.watch.nextMail(undefined, { signal })) {
-    if (mail === undefined) continue;
-    const send = () => fetch(`${OUTSIDE}/mail`, { method: "POST", body: JSON.stringify(mail), signal });
-    while (!(await send().catch(() => undefined))?.ok) await setTimeout(1000, undefined, { signal });
-    await replica.commands.mailed(mail.id, { signal, timeout: Number.POSITIVE_INFINITY });
-  }
+replica.on("leader", ({ isLeader }) => {
+  if (isLeader) console.log(`member ${id} leads. To see another take over: kill -9 ${process.pid}`);
+});
+
+// After a crash the next leader may send a mail again, so the receiver gets its id.
+replica.outbox({
+  pending: "unsent",
+  async send(mail, { signal }) {
+    const response = await fetch(`${OUTSIDE}/mail`, { method: "POST", body: JSON.stringify(mail), signal });
+    if (!response.ok) throw new Error(`status ${response.status}`);
+  },
+  done: "mailed",
+  failed: "notMailed",
 });

@@ -23,14 +23,15 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
     const event = { id: "payment-1", seat: "A1" };
     const watching = new AbortController(), { signal } = watching;
     const draw = (taken) => { console.log(outcome, "with", taken.length); watching.abort(); };
-    const sendTicket = ({ seat }) => { console.log("mail", seat); return replica.stop(); };`;
+    const MAIL_URL = "mail";
+    const fetch = async (_, { body }) => { console.log("mail", JSON.parse(body).seat); setTimeout(() => replica.stop()); return { ok: true }; };`;
   const rest = ["metalraft/client", "event.id", "draw(", "sendTicket"].map(block);
   const output = await reader.run(
     block('name: "seats"'),
     block("serveReplica"),
     between,
     ...rest,
-    "await served.stop();",
+    "await replica.stopped; await served.stop();",
   );
   for (const line of ['{"result":["A1"]}', 'data: ["A1"]', "[ 'A1', 'A2' ]", "sold with 2", "mail A1"])
     expect(output).toContain(line);

@@ -38,7 +38,7 @@ test("embedding.md: the leader's work", async () => {
   const before = `
     import { setInterval } from "node:timers/promises";
     const replica = await startReplica(bank);
-    const sweep = (token) => { console.log("swept", token > 0); void replica.stop(); };`;
+    const sweep = async (token) => { console.log("swept", token > 0); void replica.stop(); };`;
   expect(await new Reader().run(START, BANK, before, snippet("embedding", "whileLeader"))).toBe("swept true");
 });
 
