@@ -239,6 +239,19 @@ tests:
           - exp_labels: { severity: critical, job: m }
             exp_annotations:
               summary: The members of m have computed different results. See the notices programs-differ and corrupt.
+  - name: one outbox stays stuck under the next leader, and another recovers
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_outbox_stuck{job="m", instance="a", name="mail"}', values: "1x5 0x9" }
+      - { series: 'metalraft_outbox_stuck{job="m", instance="b", name="mail"}', values: "0x5 1x9" }
+      - { series: 'metalraft_outbox_stuck{job="m", instance="a", name="hooks"}', values: "1x3 0x11" }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: MetalraftOutboxStuck, exp_alerts: [] }
+      - eval_time: 11m
+        alertname: MetalraftOutboxStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, name: mail }
+            exp_annotations: { summary: "The outbox mail of m is stuck. The leader's notices say why." }
   - name: a correction reaches only one replica, so a handler stays turned off
     interval: 1m
     input_series:

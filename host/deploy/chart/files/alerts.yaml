@@ -111,6 +111,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The {{ $labels.port }} certificate of {{ $labels.instance }} expires within three weeks, or has expired.
+      - alert: MetalraftOutboxStuck
+        expr: max by (namespace, job, name) (metalraft_outbox_stuck) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The outbox {{ $labels.name }} of {{ $labels.job }} is stuck. The leader's notices say why.
       - alert: MetalraftSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(metalraft_wal_sync_duration_seconds_bucket[5m])))
