@@ -47,7 +47,7 @@ static void send_hello(mr_node *node, mr_rpc rpc) {
   mr_put_u32(payload, node->log.origin);
   memcpy(payload + 4, node->machine_sha256, METALRAFT_SHA256_BYTES);
   mr_clock_show(node, payload + AT_TIMES);
-  payload[HELLO_BYTES] = KEEPS_IDENTITY | (mr_node_is_time_settled(node) ? CLOCK_IS_SETTLED : 0);
+  payload[HELLO_BYTES] = KEEPS_IDENTITY | (mr_clock_is_settled(node) ? CLOCK_IS_SETTLED : 0);
   memcpy(payload + AT_NEXT, node->upgrade.next_sha256, METALRAFT_SHA256_BYTES);
   rpc.term = node->core.state->term;
   rpc.payload = payload;
@@ -98,7 +98,7 @@ void mr_hello_receive(mr_node *node, const mr_rpc *rpc) {
 /* Counts a message to an admitted peer, and returns whether a hello goes with it. */
 static int is_hello_due(const mr_node *node, mr_hello *hello) {
   if (hello->kind == MR_PEER_LEGACY) return ++hello->sent % LEGACY_HELLO_INTERVAL == 0;
-  if (hello->sent >= SILENT_AFTER) return 1;
+  if (hello->sent >= SILENT_AFTER || mr_clock_awaits_leader(node)) return 1;
   const int is_awaited = node->upgrade.has_next && !hello->has_next_machine;
   const int is_time_source = mr_machine_status(node)->is_typed && node->core.state->role == METALRAFT_ROLE_LEADER;
   if ((is_awaited || is_time_source) && ++hello->sent_to_refresh % REFRESH_INTERVAL == 0) return 1;

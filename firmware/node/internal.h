@@ -72,6 +72,9 @@ void mr_clock_advance(mr_node *node);
 uint64_t mr_clock_now(mr_node *node);
 /* Lets a clock that has resumed settle. */
 void mr_clock_tick(mr_node *node);
+/* Whether this node's own clock is settled, and whether it has yet to hear the clock of a new leader. */
+int mr_clock_is_settled(const mr_node *node);
+int mr_clock_awaits_leader(const mr_node *node);
 /* Write and read the times in a hello. */
 void mr_clock_show(mr_node *node, uint8_t times[MR_CLOCK_BYTES]);
 void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLOCK_BYTES], int is_settled);

@@ -316,6 +316,8 @@ typedef struct mr_node {
     int is_set;
     /* When it is settled, on the platform's clock; UINT64_MAX until the node has caught up. */
     uint64_t settles_at;
+    /* The last term in which it was set by a leader. */
+    uint64_t term;
   } clock;
   /* A leader's image is whole, or was lost on this side: handled at the end of the flush. */
   int image_is_whole;

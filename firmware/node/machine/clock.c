@@ -7,6 +7,9 @@
  *
  * A clock that has resumed is *unsettled*: timers that ended during the power cut seem to be still running. It settles when it is set
  * to the date or to a peer's settled clock, or when it has run for SETTLING_TIME.
+ *
+ * Timers follow the leader's clock, which may have resumed while this node's own ran on a battery. So under each new
+ * leader, the time counts as unsettled until that leader has shown its clock. hello.c asks for it at once.
  */
 #include <string.h>
 
@@ -23,7 +26,10 @@ static uint64_t read_clock(const mr_node *node) { return mr_node_now(node) + nod
 static void set_clock(mr_node *node, uint64_t time) { node->clock.offset = time - mr_node_now(node); }
 
 void mr_clock_advance(mr_node *node) {
-  if (read_clock(node) < mr_machine_status(node)->time) set_clock(node, mr_machine_status(node)->time);
+  const uint64_t stamp = mr_machine_status(node)->time;
+  /* A clock that has missed a jump cannot tell how old the stamp is. */
+  if (read_clock(node) + MAX_DELAY < stamp) node->clock.settles_at = UINT64_MAX;
+  if (read_clock(node) < stamp) set_clock(node, stamp);
 }
 
 /* 0 if the member has none, or has not shown it. */
@@ -56,21 +62,30 @@ uint64_t mr_clock_now(mr_node *node) {
   const uint64_t agreed = majority_date(node);
   const uint64_t date = own <= agreed + MAX_SKEW && agreed <= own + MAX_SKEW ? own : agreed;
   /* Waiting for a date far behind the last stamp would stop all timers. */
-  if (date != 0 && date + MAX_SKEW >= mr_machine_status(node)->time) {
-    set_clock(node, date);
-    node->clock.settles_at = 0;
-  }
-  node->clock.is_set = 1;
+  const int has_date = date != 0 && date + MAX_SKEW >= mr_machine_status(node)->time;
+  if (has_date) set_clock(node, date);
   mr_clock_advance(node);
+  if (has_date) node->clock.settles_at = 0;
+  node->clock.is_set = 1;
   return read_clock(node);
 }
 
-int mr_node_is_time_settled(const mr_node *node) { return !mr_machine_status(node)->is_typed || node->clock.settles_at <= mr_node_now(node); }
+int mr_clock_is_settled(const mr_node *node) {
+  return !mr_machine_status(node)->is_typed || node->clock.settles_at <= mr_node_now(node);
+}
+
+int mr_clock_awaits_leader(const mr_node *node) {
+  const metalraft_node *state = node->core.state;
+  const int follows = state->leader != 0 && state->role != METALRAFT_ROLE_LEADER;
+  return mr_machine_status(node)->is_typed && follows && node->clock.term != state->term;
+}
+
+int mr_node_is_time_settled(const mr_node *node) { return mr_clock_is_settled(node) && !mr_clock_awaits_leader(node); }
 
 void mr_clock_tick(mr_node *node) {
   const metalraft_node *state = node->core.state;
   const int leads = state->role == METALRAFT_ROLE_LEADER;
-  if (mr_node_is_time_settled(node)) return;
+  if (mr_clock_is_settled(node)) return;
   /* The last stamp is known only once an entry of the leader's term is applied. */
   const int is_caught_up = state->leader != 0 && state->last_term == state->term && state->applied >= (leads ? state->term_index : state->last);
   if (is_caught_up && node->clock.settles_at == UINT64_MAX) node->clock.settles_at = mr_node_now(node) + SETTLING_TIME;
@@ -91,8 +106,10 @@ void mr_clock_receive(mr_node *node, mr_hello *hello, const uint8_t times[MR_CLO
   if (clock == 0 || (node->clock.is_set && hello->id != node->core.state->leader)) return;
   if (is_settled) node->clock.settles_at = 0;
   else if (clock > read_clock(node) + MAX_DELAY || clock + MAX_DELAY < read_clock(node)) node->clock.settles_at = UINT64_MAX;
+  if (hello->id == node->core.state->leader) node->clock.term = node->core.state->term;
   node->clock.is_set = 1;
   set_clock(node, clock);
+  mr_clock_advance(node);
 }
 
 int32_t mr_clock_propose(mr_node *node, const uint8_t *command, uint32_t length) {

@@ -1,6 +1,7 @@
 /*
  * A timer of 600 heartbeats, while boards join, restart and lead with other clocks. Each scenario prints when it has fired.
  * Then boards lose power, and each scenario prints when the time is settled again.
+ * Last, they leave and return in every order, and none may trust a timer that ended meanwhile.
  *
  *   metalraft-clock-test tally-1.wasm tally-2.wasm
  */
@@ -141,6 +142,82 @@ static void cut_power(const char *name, uint32_t last, uint32_t first_with_date)
   cluster_close();
 }
 
+/* The boards that are out of the network, as bits. */
+static uint32_t absent;
+
+static uint32_t bit_of(uint32_t id) { return 1u << (id - 1); }
+
+static uint32_t without_absent(uint32_t from, uint32_t to, const uint8_t *bytes) {
+  (void)bytes;
+  return (absent & (bit_of(from) | bit_of(to))) == 0;
+}
+
+/* Whether a board could switch an output on: it has caught up with a leader, and trusts the time. */
+static int trusts_state(uint32_t id) {
+  const metalraft_node *own = cluster_board(id)->core.state;
+  if (own->leader == 0 || !without_absent(id, own->leader, NULL)) return 0;
+  const metalraft_node *leader = cluster_board(own->leader)->core.state;
+  return leader->role == METALRAFT_ROLE_LEADER && leader->term == own->term && own->applied >= leader->term_index &&
+         mr_node_is_time_settled(cluster_board(id));
+}
+
+/* Passes a heartbeat. Returns whether a board takes the timer to be running. */
+static int shows_timer(void) {
+  tally_pass(1);
+  for (uint32_t id = 1; id <= TALLY_MEMBERS; id++) {
+    if (trusts_state(id) && tally_query(id, "rung") == 0) return 1;
+  }
+  return 0;
+}
+
+/* Returns whether the timer has come back. A board with a battery only loses the network. The pause is in heartbeats. */
+static int run_outage(const uint32_t *leaving, const uint32_t *returning, uint32_t batteries, uint32_t pause) {
+  int has_come_back = 0;
+  cluster_disturb(without_absent);
+  tally_commit("arm 5000");
+  for (uint32_t i = 0; i < TALLY_MEMBERS; i++) {
+    absent |= bit_of(leaving[i]);
+    if ((batteries & bit_of(leaving[i])) == 0) cluster_switch_off(leaving[i]);
+    tally_pass(pause);
+  }
+  wait_for(6);
+  for (uint32_t i = 0; i < TALLY_MEMBERS; i++) {
+    absent &= ~bit_of(returning[i]);
+    if (!cluster_has_power(returning[i])) cluster_restart(returning[i]);
+    for (beats = 0; beats < pause; beats++) has_come_back |= shows_timer();
+  }
+  for (beats = 0; !trusts_state(1) || !trusts_state(2) || !trusts_state(3); beats++) {
+    if (beats == 15 * SECOND) cluster_give_up("the time does not settle after an outage");
+    has_come_back |= shows_timer();
+  }
+  cluster_close();
+  return has_come_back;
+}
+
+static void run_outages(void) {
+  static const uint32_t orders[][TALLY_MEMBERS] = {{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}};
+  unsigned outages = 0, repeats = 0;
+  for (uint32_t pair = 0; pair < 6 * 6; pair++) {
+    for (uint32_t batteries = 0; batteries < 1u << TALLY_MEMBERS; batteries++) {
+      /* Too short for an election, and long enough. */
+      for (uint32_t pause = 1; pause < 3 * SECOND; pause += 2 * SECOND, outages++) {
+        tally_open();
+        repeats += run_outage(orders[pair / 6], orders[pair % 6], batteries, pause);
+      }
+    }
+  }
+  printf("%u outages: the timer came back in %u\n", outages, repeats);
+
+  /* Board 3 misses the date, and then lends its clock to the others. */
+  tally_open();
+  wait_for(5);
+  absent = bit_of(3);
+  cluster_disturb(without_absent);
+  set_dates(DATE, DATE, 0);
+  set_dates(0, 0, 0);
+  printf("a battery's clock that is behind: %d\n", run_outage(orders[0], orders[5], bit_of(3), 1));
+}
+
 int main(int count, char **arguments) {
   tally_load(count, arguments);
   run("an upgrade", upgrade);
@@ -158,5 +235,6 @@ int main(int count, char **arguments) {
   cut_power("a power cut, and two dates", 3, 2);
   cut_power("a power cut of the leader", 1, 4);
   cut_power("a power cut of two boards", 2, 4);
+  run_outages();
   return 0;
 }
