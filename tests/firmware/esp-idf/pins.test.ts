@@ -80,7 +80,7 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     writeFileSync(source, LAMP);
     const { bytes } = await buildMachine(source);
     writeFileSync(join(dir, "1.wasm"), bytes);
-    writeFileSync(source, LAMP.replace("isLit", "shines"));
+    writeFileSync(source, LAMP.replace("isLit", "shines").replace("value; count++", "value; count = 1000"));
     writeFileSync(join(dir, "2.wasm"), (await buildMachine(source, readMachineFile(bytes))).bytes);
     const machine = `"${join(dir, "1.wasm")}"`;
     const settings = { METALRAFT_MACHINE_FILE: machine, METALRAFT_DATAGRAM_KEY: `"${KEY}"`, METALRAFT_LED_PIN: "8" };
@@ -123,6 +123,15 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     await bind(again, "pins remove 4", "pins remove 3");
     expect(await again.type("!pin 4")).toBe("1 after 2");
     expect(await (await again.powerCycle()).type("pins")).toMatch(/^no pins are bound/);
+  });
+
+  it("read the bindings as 0.6.0 stored them", async () => {
+    const [flash, nvs] = [join(temporaryDirectory(), "flash"), Buffer.alloc(32 * 528)];
+    nvs.write("gpio5");
+    nvs.write("output low 5 reached 0", 16);
+    writeFileSync(`${flash}.nvs`, nvs);
+    const board = new FakeBoard({ FAKE_FLASH: flash }, join(dir, "build/example"));
+    expect(await board.type("pins")).toContain("output low 5 reached 0");
   });
 
   it("send one command for each press, and none without a leader", async () => {
@@ -175,6 +184,27 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     await board.powerCycle();
     expect(await other.until("isLit", /true/)).toBe("value true");
   });
+
+  it.each(["sense", "press"])(
+    "slow down a contact that chatters into %s, and still send its last level",
+    async (call) => {
+      const [board] = (await startCluster(1)).boards as [FakeBoard];
+      const startedAt = performance.now();
+      await bind(board, `input 3 ${call}`);
+      const chatter = async () => {
+        await board.type(`!drive 3 ${PRESS.repeat(5)}`);
+        await sleep(500);
+      };
+      while (!board.log.includes("input 3 chatters")) await chatter();
+      for (const _ of [1, 2, 3]) await chatter();
+      expect(await pressesOn(board)).toBeLessThanOrEqual(30 + (performance.now() - startedAt) / 1000);
+      expect(board.log.split("chatters")).toHaveLength(2);
+      for (const level of call === "sense" ? [0, 1, 0] : []) {
+        await board.type(`!drive 3 ${level}`);
+        await board.until("isLit", level === 1 ? /true/ : /false/);
+      }
+    },
+  );
 
   it("give the error of a query that fails, and log it once", async () => {
     const [board] = (await startCluster(1)).boards as [FakeBoard];
@@ -257,9 +287,9 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     expect(await board.until("!pin 4", /^0 /)).toMatch(/^0 /);
   });
 
-  it("follow a deployment: a removed query goes off, and a new one can be bound", async () => {
+  it("follow a deployment: a removed query goes off, a new one can be bound, and levels are sent again", async () => {
     const { boards, ports } = await startThree();
-    await boards[0].until("light true", /^ok/);
+    await bind(boards[0], "input 3 sense");
     for (const board of boards) await board.until("!pin 4", /^1 /);
     const keyFile = join(dir, "key");
     writeFileSync(keyFile, KEY, { mode: 0o600 });
@@ -268,6 +298,7 @@ describe.skipIf(rootOf("WAMR") === undefined)("the example's pins", { timeout: 1
     const member = await startBoardMember(await loadMachine(join(dir, "1.wasm")), options);
     onTestFinished(() => member.stop());
     await member.deploy(join(dir, "2.wasm"), { timeout: 120_000 });
+    await expect.poll(() => pressesOn(boards[1]), PATIENT).toBe(1000);
     for (const board of boards) {
       await board.until("pins", /isLit \(the machine has no call of that name.*reached 0 \(on\)/);
       await board.until("!pin 4", /^0 /);

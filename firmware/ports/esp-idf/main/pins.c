@@ -40,6 +40,9 @@
 #define HOLD_MS (CONFIG_METALRAFT_ELECTION_TIMEOUT > 1000 ? 3 * CONFIG_METALRAFT_ELECTION_TIMEOUT : 3000)
 /* Confirmed rounds in a row, with a settled time, before an output may come on. The leader first has to run the overdue timers. */
 #define STEADY_ROUNDS 3
+/* Every command wears the flash of all boards. So an input may send a burst, and then one command in each interval. */
+#define CHATTER_BURST 30
+#define CHATTER_INTERVAL_MS 1000
 
 typedef enum binding_kind { UNBOUND, OUTPUT, INPUT } binding_kind;
 
@@ -64,6 +67,9 @@ typedef struct slot {
   /* The presses that wait for the thread, and the time of the oldest. */
   unsigned presses;
   int64_t pressed_at;
+  /* When the input may send a whole burst again, and whether it has been slowed down since it last could. */
+  int64_t rested_at;
+  bool is_chattering;
   /* The problem that was last logged. It is only compared, since a deployment may free it. */
   const char *logged;
 } slot;
@@ -158,6 +164,21 @@ static bool send_command(const binding *input, const char *suffix) {
   return is_done || reply.code != 0;
 }
 
+/* Counts a command against an input's rate limit. Returns whether it may be sent. */
+static bool may_send(slot *shared) {
+  const int64_t time = now();
+  pthread_mutex_lock(&lock);
+  const int64_t debt = shared->rested_at > time ? shared->rested_at - time : 0;
+  const bool is_allowed = debt <= (CHATTER_BURST - 1) * CHATTER_INTERVAL_MS;
+  const bool is_new_problem = !is_allowed && !shared->is_chattering;
+  const int pin = shared->binding.pin;
+  if (is_allowed) shared->rested_at = time + debt + CHATTER_INTERVAL_MS;
+  if (!is_allowed || debt == 0) shared->is_chattering = !is_allowed;
+  pthread_mutex_unlock(&lock);
+  if (is_new_problem) ESP_LOGW("metalraft", "input %d chatters, and is slowed down: check its contact", pin);
+  return is_allowed;
+}
+
 static void renew_output(slot *shared, int64_t asked_at, bool may_switch_on) {
   const binding asked = copy_of(shared).binding;
   if (asked.kind != OUTPUT) return;
@@ -174,7 +195,7 @@ static void renew_output(slot *shared, int64_t asked_at, bool may_switch_on) {
 }
 
 /* A leader that is cut off would keep the command in its log, and might commit it hours later. So an input needs a confirmed round too. */
-static void send_input(slot *shared, bool is_confirmed) {
+static void send_input(slot *shared, bool is_confirmed, bool is_new_version) {
   pthread_mutex_lock(&lock);
   slot taken = *shared;
   shared->presses = 0;
@@ -182,13 +203,15 @@ static void send_input(slot *shared, bool is_confirmed) {
   pthread_mutex_unlock(&lock);
   bool sends_level = false;
   if (taken.binding.kind != INPUT || taken.contact == CONTACT_UNREAD) return;
-  /* A member that starts again, or a call that returns with a deployment, gets the level anew. */
+  /* A member that starts again gets the level anew. So does a deployed version, which may do more with it. */
   bool is_sent = check_call(&taken.binding, &sends_level) == NULL && sends_level && taken.is_level_sent;
-  if (sends_level && !is_sent && is_confirmed) is_sent = send_command(&taken.binding, is_high(&taken) ? " true" : " false");
+  if (sends_level && (!is_sent || is_new_version)) {
+    is_sent = is_confirmed && may_send(shared) && send_command(&taken.binding, is_high(&taken) ? " true" : " false");
+  }
   pthread_mutex_lock(&lock);
   shared->is_level_sent &= is_sent;
   pthread_mutex_unlock(&lock);
-  for (; taken.presses > 0 && !sends_level; taken.presses--) {
+  for (; taken.presses > 0 && !sends_level && may_send(shared); taken.presses--) {
     if (is_confirmed && now() - taken.pressed_at <= FRESH_MS) send_command(&taken.binding, "");
     else ESP_LOGW("metalraft", "input %d: the press is dropped, because no leader responds", (int)taken.binding.pin);
   }
@@ -211,13 +234,16 @@ static bool has_bindings(void) {
 /* One catch-up makes the local queries of all outputs linearizable. */
 static void run_round(void) {
   static unsigned steady_rounds;
+  static uint32_t last_version;
   const int64_t asked_at = now();
   const bool can_ask = has_bindings() && metalraft_replica_leader() != 0;
-  const bool is_time_settled = can_ask && metalraft_replica_is_time_settled();
   const bool is_confirmed = can_ask && metalraft_replica_catch_up(NULL) == METALRAFT_DONE && now() - asked_at <= FRESH_MS;
-  steady_rounds = is_confirmed && is_time_settled ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
+  const bool is_steady = is_confirmed && metalraft_replica_is_time_settled();
+  const uint32_t version = is_confirmed ? metalraft_replica_machine_version() : last_version;
+  steady_rounds = is_steady ? steady_rounds + (steady_rounds < STEADY_ROUNDS) : 0;
   for (int i = 0; i < MAX_BINDINGS && is_confirmed; i++) renew_output(&slots[i], asked_at, steady_rounds == STEADY_ROUNDS);
-  for (int i = 0; i < MAX_BINDINGS; i++) send_input(&slots[i], is_confirmed);
+  for (int i = 0; i < MAX_BINDINGS; i++) send_input(&slots[i], is_confirmed, version != last_version);
+  last_version = version;
 }
 
 static void *serve(void *unused) {

@@ -150,6 +150,18 @@ static void run_is_time_settled(replica_call *call, mr_console *console) {
 
 bool metalraft_replica_is_time_settled(void) { return perform((request){.call = {.run = run_is_time_settled}}) == METALRAFT_DONE; }
 
+static void run_machine_version(replica_call *call, mr_console *console) {
+  const mr_wasm_machine *wasm = mr_wasm_machine_of(console->node->options.machine);
+  if (wasm != NULL) *(uint32_t *)request_of(call, console)->reply->result = wasm->running->version.number;
+  mr_replica_complete(call);
+}
+
+uint32_t metalraft_replica_machine_version(void) {
+  uint32_t version = 0;
+  perform((request){.call = {.run = run_machine_version}, .reply = &(metalraft_reply){.result = &version}});
+  return version;
+}
+
 /* Returns NULL, or the problem. */
 static const char *encode(const metalraft_machine *machine, const char *text, metalraft_call_kind kind, metalraft_buffer *bytes) {
   const char *signature = mr_wasm_signature(machine, text);

@@ -117,8 +117,12 @@ metalraft_outcome metalraft_replica_query(const void *query, uint32_t length, me
 metalraft_outcome metalraft_replica_catch_up(metalraft_reply *reply);
 
 /* False after a power cut of the whole cluster, until it knows the date or has run for ten seconds. Until then, a typed machine may show
- * a short timer as running that has long ended, so do not switch an output on. */
+ * a short timer as running that has long ended, so do not switch an output on. It is also false for a moment under each
+ * new leader. Call it after the query whose result you act on. */
 bool metalraft_replica_is_time_settled(void);
+
+/* The version of the running .wasm machine, which each deployment raises. 0 if no such machine runs. */
+uint32_t metalraft_replica_machine_version(void);
 
 typedef enum metalraft_call_kind {
   METALRAFT_CALL_COMMAND,
