@@ -9,7 +9,9 @@
 #define BLOCKS 200u
 #define STEPS 300000u
 
-static uint64_t memory[4096];
+/* Enough for a heap with long heads. */
+static uint64_t memory[32768];
+static uint32_t heap_bytes;
 static int failures;
 
 static void expect(int holds, const char *what) {
@@ -32,21 +34,22 @@ static int is_whole(const block *one, uint32_t length) {
 
 static void fill(block *one, uint32_t length, uint32_t step) {
   expect((uintptr_t)one->at % (length >= 128 ? 8 : 4) == 0, "a block is aligned");
-  expect(one->at > (uint8_t *)memory && one->at + length <= (uint8_t *)(memory + 4096), "it lies in the memory");
+  expect(one->at > (uint8_t *)memory && one->at + length <= (uint8_t *)memory + heap_bytes, "it lies in the memory");
   one->length = length;
   one->filled = (uint8_t)step;
   memset(one->at, one->filled, length);
 }
 
-int main(void) {
-  static block blocks[BLOCKS];
+static void churn(uint32_t bytes) {
+  block blocks[BLOCKS] = {{0}};
+  heap_bytes = bytes;
   mr_heap heap;
   uint64_t random_state = 5;
   uint32_t refused = 0;
-  mr_heap_begin(&heap, memory, sizeof memory);
+  mr_heap_begin(&heap, memory, bytes);
   for (uint32_t step = 0; step < STEPS; step++) {
     block *one = &blocks[mr_random(&random_state) % BLOCKS];
-    const uint32_t length = mr_random(&random_state) % (mr_random(&random_state) % 8 == 0 ? 2000 : 60);
+    const uint32_t length = mr_random(&random_state) % (mr_random(&random_state) % 8 == 0 ? bytes / 12 : 60);
     if (one->at != NULL) expect(is_whole(one, one->length), "what was written stays");
     if (one->at != NULL && mr_random(&random_state) % 3 != 0) {
       mr_heap_give(&heap, one->at);
@@ -65,13 +68,21 @@ int main(void) {
   }
   expect(refused > 0 && refused < STEPS / 4, "it was full now and then");
   for (uint32_t i = 0; i < BLOCKS; i++) mr_heap_give(&heap, blocks[i].at);
-  expect(mr_heap_take(&heap, sizeof memory) == NULL, "more than all is refused");
-  expect(mr_heap_take(&heap, sizeof memory - 12) != NULL, "all comes back as one block");
-  expect(mr_heap_take(&heap, 4) == NULL && mr_heap_needed(&heap) <= sizeof memory, "and then there is no room");
+  expect(mr_heap_take(&heap, bytes) == NULL, "more than all is refused");
+  expect(mr_heap_take(&heap, bytes - 12) != NULL, "all comes back as one block");
+  expect(mr_heap_take(&heap, 4) == NULL && mr_heap_needed(&heap) <= bytes, "and then there is no room");
+}
 
+int main(void) {
+  mr_heap heap;
+  churn(32768);
+  churn(sizeof memory);
   mr_heap_begin(&heap, memory, 1024);
   for (int i = 0; i < 10; i++) expect(mr_heap_take(&heap, 10) != NULL, "there is room");
   expect(mr_heap_needed(&heap) == 10 * 12 + 4, "a block takes 2 bytes more, rounded up to 4");
+  void *last = mr_heap_take(&heap, 500);
+  expect(mr_heap_resize(&heap, last, 800) == last, "the last block grows in place");
+  expect(mr_heap_resize(&heap, last, 200) == last && mr_heap_take(&heap, 600) != NULL, "shrinking it frees the rest");
   if (failures == 0) printf("heap: all well\n");
   return failures == 0 ? 0 : 1;
 }

@@ -16,45 +16,87 @@
 
 typedef char import_is_native_symbol[sizeof(mr_import) == sizeof(NativeSymbol) ? 1 : -1];
 
-/* Of a small pool, WAMR's own heap would take 2 KiB more for itself. */
+/* WAMR's own heap would take 2 KiB more, and does not promise that a module which has loaded once loads again. */
 static mr_heap heap;
 
+/* Of WAMR's platform layer: the system's heap, aligned to 8. */
+void *os_malloc(unsigned bytes);
+void os_free(void *block);
+
+static struct {
+  void *memory;
+  uint32_t bytes;
+  int is_in_use;
+} reserve;
+
+static int is_opening_core;
+
+#if WASM_MEM_ALLOC_WITH_USAGE
+/*
+ * With this option, WAMR asks us for linear memory too. A machine is opened anew at each deployment, when network
+ * buffers have split the system's heap, so it gets the reserve or the pool. The core is opened only at the start, and
+ * gets the system's heap if there is one, because an ESP32 has little room for a static pool.
+ */
+static void *take(mem_alloc_usage_t usage, unsigned bytes) {
+  if (usage == Alloc_For_Runtime) return mr_heap_take(&heap, bytes);
+  void *memory = is_opening_core ? os_malloc(bytes) : NULL;
+  if (memory == NULL && bytes <= reserve.bytes && !reserve.is_in_use) {
+    memory = reserve.memory;
+    reserve.is_in_use = 1;
+  }
+  if (memory == NULL) memory = mr_heap_take(&heap, bytes);
+  return memory == NULL ? NULL : memset(memory, 0, bytes);
+}
+
+static void *resize(mem_alloc_usage_t usage, bool is_mapped, void *block, unsigned bytes) {
+  (void)is_mapped;
+  return usage == Alloc_For_Runtime ? mr_heap_resize(&heap, block, bytes) : NULL;
+}
+
+static void give(mem_alloc_usage_t usage, void *block) {
+  (void)usage;
+  if ((uint8_t *)block >= heap.start && (uint8_t *)block < heap.end) mr_heap_give(&heap, block);
+  else if (block == reserve.memory) reserve.is_in_use = 0;
+  else os_free(block);
+}
+#else
+/* In a port that builds WAMR without that option, linear memory comes from os_mmap. */
 static void *take(unsigned bytes) { return mr_heap_take(&heap, bytes); }
 
 static void *resize(void *block, unsigned bytes) { return mr_heap_resize(&heap, block, bytes); }
 
 static void give(void *block) { mr_heap_give(&heap, block); }
+#endif
 
 int mr_engine_start(uint8_t *pool, uint32_t pool_bytes) {
   RuntimeInitArgs arguments;
   memset(&arguments, 0, sizeof arguments);
-  memset(&heap, 0, sizeof heap);
-  if (pool_bytes <= MR_HEAP_MAX) {
-    mr_heap_begin(&heap, pool, pool_bytes);
-    arguments.mem_alloc_type = Alloc_With_Allocator;
-    arguments.mem_alloc_option.allocator.malloc_func = (void *)take;
-    arguments.mem_alloc_option.allocator.realloc_func = (void *)resize;
-    arguments.mem_alloc_option.allocator.free_func = (void *)give;
-  } else {
-    arguments.mem_alloc_type = Alloc_With_Pool;
-    arguments.mem_alloc_option.pool.heap_buf = pool;
-    arguments.mem_alloc_option.pool.heap_size = pool_bytes;
-  }
+  mr_heap_begin(&heap, pool, pool_bytes);
+  arguments.mem_alloc_type = Alloc_With_Allocator;
+  arguments.mem_alloc_option.allocator.malloc_func = (void *)take;
+  arguments.mem_alloc_option.allocator.realloc_func = (void *)resize;
+  arguments.mem_alloc_option.allocator.free_func = (void *)give;
   if (!wasm_runtime_full_init(&arguments)) return 0;
   /* Its reasons are in the error texts; a console may be the driver's own stream. */
   wasm_runtime_set_log_level(WASM_LOG_LEVEL_FATAL);
   return 1;
 }
 
-void mr_engine_stop(void) { wasm_runtime_destroy(); }
-
-uint32_t mr_engine_pool_needed(void) {
-  mem_alloc_info_t info;
-  if (heap.start != NULL) return mr_heap_needed(&heap);
-  return wasm_runtime_get_mem_alloc_info(&info) ? info.highmark_size : 0;
+void mr_engine_reserve(uint32_t bytes) {
+  if (reserve.memory == NULL && (reserve.memory = os_malloc(bytes)) != NULL) reserve.bytes = bytes;
 }
 
+void mr_engine_stop(void) {
+  wasm_runtime_destroy();
+  if (reserve.memory != NULL) os_free(reserve.memory);
+  memset(&reserve, 0, sizeof reserve);
+}
+
+uint32_t mr_engine_pool_needed(void) { return mr_heap_needed(&heap); }
+
 void *mr_engine_allocate(uint32_t bytes) { return wasm_runtime_malloc(bytes); }
+
+void *mr_engine_resize(void *block, uint32_t bytes) { return mr_heap_resize(&heap, block, bytes); }
 
 void mr_engine_free(void *block) {
   if (block != NULL) wasm_runtime_free(block);
@@ -87,6 +129,7 @@ int mr_instance_open(mr_instance *instance, const mr_instance_options *options, 
   uint64_t end = 0;
   memset(instance, 0, sizeof *instance);
   if (load(instance, options, error) != 0) return -1;
+  is_opening_core = options->heap_bytes > 0;
   instance->state =
       wasm_runtime_instantiate(instance->module, options->stack_bytes, options->heap_bytes, error, MR_ENGINE_ERROR);
   if (instance->state == NULL) return -1;

@@ -95,6 +95,11 @@ void *mr_engine_allocate(uint32_t bytes) {
   return block;
 }
 
+/* This engine runs only the machines of its image, for which the start has made room. So no block has to grow. */
+void *mr_engine_resize(void *block, uint32_t bytes) {
+  return bytes <= ((uint32_t *)block)[-2] - BLOCK_HEAD ? block : NULL;
+}
+
 void mr_engine_free(void *block) {
   if (block != NULL) give(block);
 }

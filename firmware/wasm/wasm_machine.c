@@ -6,6 +6,7 @@
  *
  * A file may hold the previous machine too. Only one module is open at a time, because an interpreter keeps its code in RAM. The
  * start opens each once, so the pool is known to hold either. A deployed file is opened once before it becomes the next machine.
+ * The pool has the same blocks at that trial as at the switch, even after a restart, so an accepted file has room.
  */
 #include "wasm_machine.h"
 
@@ -25,6 +26,7 @@ enum {
   AT_OUTPUT = AT_INPUT + INPUT_BYTES,
   OUTPUT_BYTES = 256,
   ARRAY_BYTES = 4096,
+  PAGE_BYTES = 4096,
   /* In the state of a typed machine. */
   STATE_TIME = 0,
   STATE_DUE = 8,
@@ -133,9 +135,27 @@ static void stop(void *context) {
   wasm->state = NULL;
 }
 
+static uint32_t larger_of(uint32_t one, uint32_t other) { return one > other ? one : other; }
+
+/* Closes the module, so that the state's copy changes its size in place. It keeps room for the image's machines. */
+static int32_t resize_state(mr_wasm_machine *wasm, uint32_t bytes) {
+  const uint32_t capacity = larger_of(bytes, wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES);
+  mr_instance_close(&wasm->instance);
+  uint8_t *state = mr_engine_resize(wasm->state, capacity);
+  if (state == NULL) return NO_ROOM;
+  wasm->state = state;
+  wasm->state_capacity = capacity;
+  return 0;
+}
+
 static int32_t start(void *context) {
   mr_wasm_machine *wasm = context;
   if (wasm->image == NULL) return NOT_A_MACHINE;
+#if METALRAFT_RESERVES_MEMORY
+  /* WAMR asks for whole pages. At least half a page is left for later versions, as host/cli/machine/room.ts expects. */
+  const uint32_t memory_bytes = larger_of(wasm->image->memory_bytes, wasm->files[0].memory_bytes) + PAGE_BYTES / 2;
+  mr_engine_reserve((memory_bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES);
+#endif
   for (uint32_t slot = 0; slot < MR_SLOTS; slot++) set_slot(wasm, slot, NULL, 0);
   wasm->versions.missing = NULL;
   wasm->state_capacity = wasm->machine.max_snapshot_bytes - MR_SHA256_BYTES;
@@ -151,21 +171,13 @@ static int32_t start(void *context) {
 /* Opens a file and then the running one again, beside a copy of the state that has room for both. */
 static int32_t try_file(mr_wasm_machine *wasm, const mr_wasm_file *file) {
   const mr_wasm_file *running = wasm->running;
-  const int grows = file->state_bytes > wasm->state_capacity;
-  mr_instance_close(&wasm->instance);
-  uint8_t *larger = grows ? mr_engine_allocate(file->state_bytes) : NULL;
-  int32_t code = grows && larger == NULL ? NO_ROOM : open_module(wasm, file);
+  const uint32_t capacity = wasm->state_capacity;
+  int32_t code = resize_state(wasm, larger_of(file->state_bytes, running->state_bytes));
+  if (code == 0) code = open_module(wasm, file);
   if (code == 0) code = open_module(wasm, running);
   if (code != 0) {
-    mr_instance_close(&wasm->instance);
-    mr_engine_free(larger);
-    const int32_t reopened = open_module(wasm, running);
+    const int32_t reopened = resize_state(wasm, capacity) == 0 ? open_module(wasm, running) : NO_ROOM;
     if (reopened != 0) return reopened;
-  } else if (grows) {
-    memcpy(larger, wasm->state, running->state_bytes);
-    mr_engine_free(wasm->state);
-    wasm->state = larger;
-    wasm->state_capacity = file->state_bytes;
   }
   undo(wasm);
   return code == 0 ? 0 : code == NO_ROOM ? MR_VERSION_NO_ROOM : MR_VERSION_INVALID;
@@ -311,12 +323,7 @@ static void snapshot(void *context, metalraft_writer *writer) {
 
 /* Opens a machine whose state is about to be replaced. */
 static int32_t open_for_snapshot(mr_wasm_machine *wasm, const mr_wasm_file *file) {
-  if (file->state_bytes > wasm->state_capacity) {
-    stop(wasm);
-    wasm->state_capacity = file->state_bytes;
-    wasm->state = mr_engine_allocate(file->state_bytes);
-    if (wasm->state == NULL) return NO_ROOM;
-  }
+  if (resize_state(wasm, file->state_bytes) != 0) return NO_ROOM;
   const int32_t code = open_module(wasm, file);
   name_next(wasm, NULL);
   return code;

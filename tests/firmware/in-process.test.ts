@@ -72,6 +72,7 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
     it.each([
       ["under lost, doubled and late datagrams", "seeds", /^\d+ seeds, \d{3,} power cuts\n$/],
       ["with a power cut in every write", "cuts", /^\d{3} power cuts\n$/],
+      ["and switch to it even in the smallest pool that accepts it", "pools", /^2 files\n$/],
       ["or refuse it, and run on", "refusals", /a new cluster ignores old slots\n$/],
     ])("%s", (_, mode, expected) => {
       const { status, stderr, stdout } = run("deploy", [mode, ...files]);
@@ -99,6 +100,8 @@ describe.each(ENGINES)("boards on the engine %s", (interpreter) => {
         "a power cut, and two dates: 1 s, rung",
         "a power cut of the leader: 0 s, not rung",
         "a power cut of two boards: 0 s, not rung",
+        "576 outages: the timer came back in 0",
+        "a battery's clock that is behind: 0",
         "",
       ]);
     },

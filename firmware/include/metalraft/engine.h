@@ -54,7 +54,7 @@ typedef struct mr_import {
 /* "fast" or "classic" for WAMR's interpreters, "wasm2c" or "hybrid". */
 const char *mr_engine_name(void);
 
-/* Starts the engine on a pool, aligned to 8, from which it takes all memory. Returns whether it started. */
+/* Starts the engine on a pool, aligned to 8, from which it takes its memory. Returns whether it started. */
 int mr_engine_start(uint8_t *pool, uint32_t pool_bytes);
 void mr_engine_stop(void);
 
@@ -64,6 +64,12 @@ uint32_t mr_engine_pool_needed(void);
 /* Takes memory from the pool; NULL if there is no room. */
 void *mr_engine_allocate(uint32_t bytes);
 void mr_engine_free(void *block);
+/* Changes the size of a block, in place if it can. NULL if there is no room: the block stays. */
+void *mr_engine_resize(void *block, uint32_t bytes);
+
+/* WAMR only: the first call takes a block of the system's heap, and keeps it until the engine stops. A machine whose
+ * linear memory fits this reserve needs no room for it in the pool. */
+void mr_engine_reserve(uint32_t bytes);
 
 /* Offers the functions of an import module. The engine keeps the table, and may sort it. Returns whether it had room. */
 int mr_engine_register(const char *module, mr_import *imports, uint32_t count);

@@ -2,7 +2,7 @@
  * Deployment among boards with a key. Board 1 is flashed with each file, and so stands for the member that deploys. All others keep the
  * image of version 1.
  *
- *   metalraft-deploy-test seeds|cuts|refusals tally-1.wasm tally-2.wasm tally-3.wasm tally-large.wasm [SEEDS]
+ *   metalraft-deploy-test seeds|cuts|pools|refusals tally-1.wasm tally-2.wasm tally-3.wasm tally-large.wasm [SEEDS]
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -298,7 +298,7 @@ static void run_refusals(void) {
 
   open_cluster(CLUSTER_SLOT_SECTORS);
   flash_first(LARGE);
-  cluster_limit_pool(4096);
+  cluster_limit_pool(12288);
   announce(LARGE);
   expect_state(3, MR_DEPLOY_NO_ROOM, "a file is too large for the RAM");
   close_cluster(V1);
@@ -383,8 +383,47 @@ static void load(unsigned file, const char *path) {
   memcpy(files[file].sha256, read[count - 1].version.sha256, MR_SHA256_BYTES);
 }
 
+static uint32_t reserve_bytes;
+
+static int32_t offer(mr_wasm_machine *wasm, unsigned file) {
+  wasm->versions.set_next(wasm, NULL);
+  return wasm->versions.set_next(wasm, wasm->versions.set_slot(wasm, 0, files[file].bytes, files[file].length));
+}
+
+/* A lone machine is offered one file and then another. Returns whether it has switched to the latter. */
+static int switches_in(uint32_t pool_bytes, unsigned withdrawn, unsigned file) {
+  static uint64_t pool[16384];
+  uint8_t entry[METALRAFT_SWITCH_BYTES];
+  mr_wasm_machine *wasm = &machines[1];
+  const metalraft_machine *machine = mr_wasm_machine_init(wasm, files[V1].bytes, files[V1].length);
+  int32_t code = MR_VERSION_NO_ROOM;
+  expect(pool_bytes <= sizeof pool && mr_engine_start((uint8_t *)pool, pool_bytes), "no pool holds the file");
+#if WASM_MEM_ALLOC_WITH_USAGE
+  mr_engine_reserve(reserve_bytes);
+#endif
+  if (machine->start(wasm) == 0) {
+    expect(withdrawn == FILES || offer(wasm, withdrawn) >= 0, "a refused file has stopped the machine");
+    code = offer(wasm, file);
+    expect(code == 0 || code == MR_VERSION_NO_ROOM, "a lack of room is not reported as such");
+    expect(code != 0 || machine->extension->rehearse(wasm, 1, entry) == 0, "an accepted file fails its rehearsal");
+    expect(code != 0 || machine->apply(wasm, 1, entry, sizeof entry, NULL) == 0, "an accepted file fails its switch");
+    expect(ask(1, "total") == 0, "the state has changed");
+    machine->stop(wasm);
+  }
+  mr_engine_stop();
+  return code == 0;
+}
+
+/* The run's number is the size of the pool. */
+static void run_pools(unsigned file, unsigned other) {
+  for (run_number = 16384; !switches_in(run_number + 256, FILES, file);) run_number += 256;
+  for (const unsigned long end = run_number + 512; run_number < end; run_number += 8) {
+    expect(switches_in(run_number, other, file) == switches_in(run_number, FILES, file), "a restart changes the room");
+  }
+}
+
 int main(int count, char **arguments) {
-  expect(count >= 2 + FILES, "usage: metalraft-deploy-test seeds|cuts|refusals V1 V2 V3 LARGE [SEEDS]");
+  expect(count >= 2 + FILES, "usage: metalraft-deploy-test seeds|cuts|pools|refusals V1 V2 V3 LARGE [SEEDS]");
   const unsigned long seeds = count > 2 + FILES ? strtoul(arguments[2 + FILES], NULL, 10) : SEEDS;
   for (unsigned file = 0; file < FILES; file++) load(file, arguments[2 + file]);
   if (strcmp(arguments[1], "seeds") == 0) {
@@ -395,6 +434,12 @@ int main(int count, char **arguments) {
       for (run_number = 1; run_cut(cuts_all, (uint32_t)run_number);) run_number++;
     }
     printf("%lu power cuts\n", cuts);
+  } else if (strcmp(arguments[1], "pools") == 0) {
+    run_pools(V2, LARGE);
+    run_pools(LARGE, V2);
+    reserve_bytes = 16384;
+    expect(switches_in(run_number - reserve_bytes / 2, V2, LARGE), "a reserve does not relieve the pool");
+    printf("2 files\n");
   } else {
     run_refusals();
     run_young_log();

@@ -4,6 +4,7 @@ set(WAMR_BUILD_PLATFORM linux)
 if(APPLE)
   set(WAMR_BUILD_PLATFORM darwin)
 endif()
+set(WAMR_BUILD_ALLOC_WITH_USAGE 1)
 add_compile_definitions(METALRAFT_ARENA_BYTES=262144 METALRAFT_STACK_BYTES=65536 METALRAFT_MACHINE_STACK_BYTES=16384
   METALRAFT_POOL_BYTES=1048576)
 add_compile_options(-g -O1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize-recover=all)

@@ -4,8 +4,9 @@ set(WAMR_BUILD_PLATFORM linux)
 if(APPLE)
   set(WAMR_BUILD_PLATFORM darwin)
 endif()
+set(WAMR_BUILD_ALLOC_WITH_USAGE 1)
 
-# Room for many nodes in one process. WAMR maps linear memory here; compiled code has it in the pool.
+# Room for many nodes in one process. WAMR takes the core's memory from the heap; compiled code has it in the pool.
 add_compile_definitions(METALRAFT_ARENA_BYTES=16777216 METALRAFT_STACK_BYTES=65536 METALRAFT_MACHINE_STACK_BYTES=16384)
 if(METALRAFT_INTERPRETER MATCHES "wasm2c|hybrid")
   add_compile_definitions(METALRAFT_POOL_BYTES=18874368)

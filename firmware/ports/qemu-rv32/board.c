@@ -19,6 +19,8 @@ extern uint32_t stack_bottom[], stack_top[];
 extern uint8_t data_start[], bss_end[], pool_start[], pool_end[], ram_start[], ram_end[], network_start[],
     network_end[];
 
+struct board_heap board_heap;
+
 static size_t distance(const void *from, const void *to) {
   return (size_t)((uintptr_t)to - (uintptr_t)from);
 }

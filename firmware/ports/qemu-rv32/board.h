@@ -28,6 +28,12 @@ uint8_t *board_stack_bottom(void);
 void *board_pool(void);
 size_t board_pool_size(void);
 
+/* The rest of a heap beside the pool, which takes nothing back. Only a board that imitates an ESP32 has one. */
+extern struct board_heap {
+  uint8_t *next;
+  size_t bytes;
+} board_heap;
+
 /* Prints a text to the console. */
 void board_print(const char *text);
 

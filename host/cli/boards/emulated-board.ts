@@ -49,6 +49,8 @@ export interface EmulatedBoardOptions {
   readonly datagramKey?: string;
   /** File of a .wasm machine, in place of the key-value store. Its name has no blanks. */
   readonly machine?: string;
+  /** Lays the memory out as on an ESP32 with a pool of this size. Otherwise the pool holds any machine. */
+  readonly poolBytes?: number;
   /** Receives the board's log lines. */
   readonly onLog?: (line: string) => void;
 }
@@ -112,6 +114,7 @@ function emulatorArguments(options: EmulatedBoardOptions): string[] {
   if (members !== undefined) settings.push("--members", members);
   if (electionTimeout !== undefined) settings.push("--election-timeout", `${electionTimeout}`);
   if (options.machine !== undefined) settings.push("--machine", basename(options.machine));
+  if (options.poolBytes !== undefined) settings.push(`--pool=${options.poolBytes}`);
   if (datagramKey !== undefined) settings.push("--datagram-key", keyPath(datagramKey, options.machine));
   const semihosting = ["enable=on", "target=native", ...settings.map((word) => `arg=${quote(word)}`)].join();
   return [

@@ -104,7 +104,7 @@ export function buildOnFakes(
   writeSdkconfig(directory, "esp32c3", { ...ON_A_PC, ...chosen });
   const settings = {
     WAMR_INCLUDE: join(rootOf("WAMR") ?? "", "core/iwasm/include"),
-    WAMR_LIBRARY: join(BUILT, "libvmlib.a"),
+    WAMR_LIBRARY: join(BUILT, chosen["WAMR_INTERP_FAST"] === "n" ? "../posix-classic" : "", "libvmlib.a"),
     MBEDTLS_ROOT: rootOf("MBEDTLS"),
     MBEDTLS_LIBRARY: join(BUILT, "parts/aead/libmr_mbedtls.a"),
     COMPONENT: component,

@@ -33,6 +33,12 @@ describe.skipIf(WAMR === undefined)("WAMR with picolibc", { timeout: 120_000 }, 
     expect(build(6, { LIBC_PICOLIBC: "y" })).toEqual({ status: 0, errors: "" });
   });
 
+  it("asks the engine for linear memory with ESP-IDF 5 too", () => {
+    const { errors } = build(5, { LIBC_PICOLIBC: "y" });
+    // The stubs are those of version 6, which lacks that name.
+    expect(errors.split("\n")).toEqual([expect.stringContaining("MALLOC_CAP_EXEC")]);
+  });
+
   it("does not compile without them, and ESP-IDF 5 with newlib gets none", () => {
     const { errors } = build(5);
     for (const name of ["struct stat", "renameat", "MALLOC_CAP_EXEC"]) expect(errors).toContain(name);

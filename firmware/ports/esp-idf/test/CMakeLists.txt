@@ -1,6 +1,6 @@
 # Builds the component and the example, by their own CMakeLists.txt, for a PC: against the stubs of this directory and a WAMR that
 # has been built. tests/firmware/esp-idf/fakes.test.ts sets these variables:
-#   WAMR_INCLUDE     directory of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the fast interpreter
+#   WAMR_INCLUDE     directory of wasm_export.h      WAMR_LIBRARY   libvmlib.a of the chosen interpreter
 #   MBEDTLS_LIBRARY  libmr_mbedtls.a              MBEDTLS_ROOT   the directory of its include/
 #   SDKCONFIG        directory of sdkconfig.h and sdkconfig.cmake
 #   COMPONENT        directory of the component

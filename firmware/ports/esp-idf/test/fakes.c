@@ -19,6 +19,8 @@
  *   !pile N          fires the timer 50 times at once, as after an erase, while a spike pulls the pin low
  *   !wifi, !lose     the calls of the Wi-Fi driver, and the same after a loss of the connection
  *   !cut, !mend      drops all datagrams from and to this board, and ends that
+ *   !fragment        makes the heap refuse large blocks, as when network buffers have split it; responds with the
+ *                    bytes of the large blocks that it has given out
  *   !break, !hang    makes the flash fail, or the member's thread hang
  */
 #include <arpa/inet.h>
@@ -57,6 +59,7 @@
 #define SLOTS_BYTES 0x40000u
 #define MAX_HANDLERS 4
 #define MAX_NVS_ENTRIES 32
+#define MAX_FRAGMENT 1024u
 /* The exit status of a restart. */
 #define RESTARTED 3
 
@@ -68,7 +71,7 @@ typedef struct nvs_entry {
 /* FAKE_PARTITION_BYTES comes from partitions.csv. */
 static uint8_t *cells;
 static nvs_entry *nvs;
-static volatile int is_broken, is_cut_off, hangs;
+static volatile int is_broken, is_cut_off, hangs, is_fragmented;
 static esp_partition_t partition = {.type = ESP_PARTITION_TYPE_DATA,
                                     .subtype = ESP_PARTITION_SUBTYPE_DATA_UNDEFINED,
                                     .address = 0x200000,
@@ -81,6 +84,22 @@ static uint8_t *slot_cells;
 /* The slots as mappings show them, and the pages at which a mapping begins. */
 static uint8_t cache[SLOTS_BYTES], gap[MMU_PAGE];
 static bool begins_mapping[SLOTS_BYTES / MMU_PAGE];
+
+void *__libc_malloc(size_t bytes);
+
+static size_t large_bytes;
+
+void *malloc(size_t bytes) {
+  if (is_fragmented && bytes > MAX_FRAGMENT) return NULL;
+  if (bytes > BUFSIZ) large_bytes += bytes;
+  return __libc_malloc(bytes);
+}
+
+/* On a chip, WAMR's mappings come from the heap too. */
+void *mmap(void *hint, size_t bytes, int protection, int flags, int file, off_t offset) {
+  errno = ENOMEM;
+  return is_fragmented ? MAP_FAILED : (void *)syscall(SYS_mmap, hint, bytes, protection, flags, file, offset);
+}
 
 /* Maps a file, which is made and filled if it is not there. */
 static void *map_file(const char *suffix, size_t bytes, int fill) {
@@ -466,11 +485,13 @@ static void take_line_for_fakes(void) {
   for (char byte, *at = line; (byte = next_byte()) != '\r' && at < line + sizeof line - 1;) *at++ = byte;
   if (strcmp(line, "lose") == 0) disconnect(WIFI_REASON_AUTH_FAIL);
   if (strcmp(line, "break") == 0) is_broken = 1;
+  if (strcmp(line, "fragment") == 0) is_fragmented = 1;
   if (strcmp(line, "hang") == 0) hangs = 1;
   if (strcmp(line, "cut") == 0 || strcmp(line, "mend") == 0) is_cut_off = line[0] == 'c';
   if (sscanf(line, "drive %d %n", &number, &end) == 1) pin_at(number)->driven = strdup(line + end);
   if (sscanf(line, "pile %d", &number) == 1) pile_up(pin_at(number));
   if (sscanf(line, "pin %d", &number) == 1) printf("%d after %d\n", level_of(pin_at(number)), pin_at(number)->changes);
+  else if (strcmp(line, "fragment") == 0) printf("%zu\n", large_bytes);
   else if (strcmp(line, "led") == 0) printf("%d after %d\n", led_level, led_changes);
   else printf("%s\n", wifi_calls);
 }

@@ -4,6 +4,7 @@
  */
 
 #include "board.h"
+#include "metalraft/engine.h"
 
 #include <stdbool.h>
 #include <stdio.h>
@@ -126,13 +127,7 @@ static bool try_module(const access *made, uint32_t offset) {
 }
 
 int main(void) {
-  RuntimeInitArgs arguments;
-  memset(&arguments, 0, sizeof arguments);
-  arguments.mem_alloc_type = Alloc_With_Pool;
-  arguments.mem_alloc_option.pool.heap_buf = board_pool();
-  arguments.mem_alloc_option.pool.heap_size = board_pool_size() / 8 * 8;
-  if (!wasm_runtime_full_init(&arguments)) return BOARD_FAULT;
-  wasm_runtime_set_log_level(WASM_LOG_LEVEL_FATAL);
+  if (!mr_engine_start(board_pool(), board_pool_size() / 8 * 8)) return BOARD_FAULT;
   bool is_right = true;
   for (size_t i = 0; i < sizeof ACCESSES / sizeof ACCESSES[0]; i++) {
     for (size_t j = 0; j < sizeof OFFSETS / sizeof OFFSETS[0]; j++) {

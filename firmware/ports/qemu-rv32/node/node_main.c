@@ -2,6 +2,7 @@
  * A whole node on the emulated board: the core in its engine, the log on the emulated NOR flash, datagrams by lwIP, commands on
  * the serial console. Its settings are the flags of a node that runs as a process (settings/flags.c), passed on by the
  * emulator; --flash is the board's own, and --listen only says where others find it.
+ * With --pool=BYTES, the memory is laid out as on an ESP32: a pool of that size, and a heap for the core.
  *
  * When the core traps, the board logs the reason and starts again from its log, as an ESP32 does. When the node stops for another
  * reason, starting again would not help: it logs the reason, gives it in response to each line of the console, and stays.
@@ -43,6 +44,7 @@ static const metalraft_machine *machine;
 static char own_address[sizeof "255.255.255.255:65535"];
 /* Bytes at the end of the pool that hold the file of a .wasm machine. */
 static size_t machine_bytes;
+static size_t pool_bytes;
 static uint64_t random_state;
 /* Placed by memory.ld: what the network takes is told apart. */
 static mr_aead aead __attribute__((section(".bss.network_aead")));
@@ -127,11 +129,13 @@ __attribute__((noinline)) static void read_settings(mr_flags *options) {
   char *words[MAX_WORDS] = {"metalraft-board", "--listen", "0.0.0.0:" TEXT(PORT), "--flash", "pflash"};
   int count = 5;
   char *rest = text;
+  board_option pool = {"--pool=", NULL};
   if (!semihosting_command_line(text, sizeof text)) options_refuse("the command line is too long", "");
   strtok_r(text, " ", &rest);
   for (char *word; (word = strtok_r(NULL, " ", &rest)) != NULL;) {
     if (count == MAX_WORDS) options_refuse("too many settings from here on: ", word);
-    words[count++] = word;
+    if (strncmp(word, pool.name, strlen(pool.name)) == 0) pool.value = word + strlen(pool.name);
+    else words[count++] = word;
   }
   if (mr_flags_parse(options, count, words) != 0) {
     console_finish();
@@ -140,6 +144,10 @@ __attribute__((noinline)) static void read_settings(mr_flags *options) {
   /* Here, because the texts end with this function. */
   snprintf(own_address, sizeof own_address, "%s", options->listen);
   machine = choose_machine(options->machine);
+  const size_t free_bytes = board_pool_size() - machine_bytes;
+  pool_bytes = options_number(&pool, free_bytes) / 8 * 8;
+  uint8_t *pool_end = (uint8_t *)board_pool() + pool_bytes;
+  if (pool.value != NULL) board_heap = (struct board_heap){pool_end, free_bytes - pool_bytes};
   if (options->datagram_key != NULL) begin_aead(&options->plan, options->datagram_key);
 }
 
@@ -150,7 +158,7 @@ static const char *open_core(uint32_t id) {
       .module_bytes = metalraft_module_bytes,
       .sha256 = metalraft_module_sha256,
       .pool = board_pool(),
-      .pool_bytes = (board_pool_size() - machine_bytes) / 8 * 8,
+      .pool_bytes = pool_bytes,
       .arena_bytes = METALRAFT_ARENA_BYTES,
       .stack_bytes = METALRAFT_STACK_BYTES,
   };

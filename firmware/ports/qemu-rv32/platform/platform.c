@@ -1,5 +1,5 @@
 /*
- * WAMR's platform layer on the emulated board. Memory comes from WAMR's own pool (Alloc_With_Pool), there is one thread
+ * WAMR's platform layer on the emulated board. Memory comes from the engine's pool, there is one thread
  * and one address space, and time is counted in instructions.
  */
 
@@ -20,10 +20,16 @@ int bh_platform_init(void) {
 void bh_platform_destroy(void) {
 }
 
-/* Not asked for with Alloc_With_Pool. */
+/* Linear memory is rounded up to it. The smallest alignment that WAMR takes wastes the least; ESP-IDF has 4096. */
+int os_getpagesize(void) {
+  return board_heap.next == NULL ? 8 : 4096;
+}
+
 void *os_malloc(unsigned size) {
-  (void)size;
-  return NULL;
+  if (size > board_heap.bytes) return NULL;
+  board_heap.bytes -= size;
+  board_heap.next += size;
+  return board_heap.next - size;
 }
 
 void *os_realloc(void *memory, unsigned size) {

@@ -39,9 +39,6 @@ static inline os_file_handle os_get_invalid_handle(void) {
   return -1;
 }
 
-/* Linear memory is rounded up to it: the smallest alignment that WAMR takes wastes the least. */
-static inline int os_getpagesize(void) {
-  return 8;
-}
+int os_getpagesize(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* The member's thread: its start, its loop and its end. All memory is static, but for WAMR's linear memory. */
+/* The member's thread: its start, its loop and its end. Only the start takes memory from the heap. */
 #include "replica.h"
 
 #include <pthread.h>
