@@ -21,6 +21,7 @@ import {
   DeploymentError,
   type DeploymentProgress,
   describeProgress,
+  describeUnswitched,
   isRefusal,
   type MemberProgress,
 } from "./progress.js";
@@ -31,7 +32,7 @@ const SILENCE_MS = 3000;
 const NOTICE_AFTER_MS = 5000;
 const PATIENCE_MS = 60_000;
 /** Rounds in which the others may show their switch after this member's. */
-const LAST_ROUNDS = 5;
+const LAST_ROUNDS = 25;
 
 export interface DeployOptions {
   /** Called once before anything is sent, and then at each change. */
@@ -102,7 +103,7 @@ class DeployCall {
     if (this.#hasSwitched()) {
       if (this.deployment.latest !== undefined && this.deployment.latest.sha256 !== sha256) await this.#withdraw();
       if (!this.#hasSwitched()) throw this.#replaced();
-      return this.#finish();
+      return { ...(await this.#finish()), wasRunning: true };
     }
     const problem = this.#checkFile() ?? this.#checkMigration();
     if (problem !== undefined) throw new DeploymentError("refused", `${problem}. The old machine runs on`);
@@ -201,11 +202,16 @@ class DeployCall {
   }
 
   async #finish(): Promise<DeploymentProgress> {
-    for (let round = 0; ; round++) {
-      const progress = this.#report();
-      if (round === LAST_ROUNDS || progress.members.every(({ state }) => state === "switched")) return progress;
+    const { onNotice, stopReason } = this.parts;
+    const { signal, timeout = Number.POSITIVE_INFINITY } = this.options;
+    let progress = this.#report();
+    for (let round = 0; round < LAST_ROUNDS && describeUnswitched(progress).length > 0; round++) {
+      if (signal?.aborted || stopReason() !== undefined || performance.now() >= this.#startedAt + timeout) break;
       await this.#poll();
+      progress = this.#report();
     }
+    for (const message of describeUnswitched(progress)) onNotice({ kind: "machine", message });
+    return progress;
   }
 
   #report(): DeploymentProgress {

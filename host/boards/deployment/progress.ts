@@ -40,6 +40,8 @@ export interface DeploymentProgress {
   /** A sentence for each call that changes or goes. C code that makes such a call has to be flashed again. */
   readonly warnings: readonly string[];
   readonly members: readonly MemberProgress[];
+  /** Set if the cluster ran the file before the call. */
+  readonly wasRunning?: true;
 }
 
 /** A deployment has not led to its switch. */
@@ -61,6 +63,13 @@ export const isRefusal = ({ state }: MemberProgress) =>
 
 /** A member's state, without the share of the file that it has. */
 export const describeState = ({ id, state }: MemberProgress) => `node ${id} ${MEANINGS[state]}`;
+
+/** After the cluster's switch: a sentence for each member that has not shown its own. */
+export function describeUnswitched({ members }: Pick<DeploymentProgress, "members">): string[] {
+  return members
+    .filter(({ state }) => state !== "switched")
+    .map(({ id, state }) => `node ${id} has not switched, so check its console. It ${MEANINGS[state]}`);
+}
 
 /** A line for each member. */
 export function describeProgress({ bytes, members }: Pick<DeploymentProgress, "bytes" | "members">): string[] {

@@ -3,7 +3,7 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { Command } from "#included/commander";
-import { describeState } from "../../boards/deployment/progress.js";
+import { describeState, describeUnswitched } from "../../boards/deployment/progress.js";
 import { AdminClient, type AdminRequest, failureOf, parseBody, presentToken } from "../../client/admin-client.js";
 import {
   DEPLOYMENT_PATH,
@@ -70,6 +70,10 @@ async function runDeploy(file: string, flags: DeployFlags, command: Command): Pr
     if (state === "running") continue;
     if (flags.json === true) sayJson(progress);
     else say(`the cluster runs version ${progress?.version}, sha256 ${progress?.sha256}`);
+    const unswitched = progress === undefined ? [] : describeUnswitched(progress);
+    for (const line of unswitched) warn(line);
+    // Deploying the running file is the way to withdraw a deployment that waits for such a member.
+    if (unswitched.length > 0 && !progress?.wasRunning) process.exitCode = 1;
     return;
   }
 }
