@@ -18,10 +18,13 @@ import {
   type ComponentEngine,
   chooseEngine,
   type EngineChoice,
+  engineWith,
   readChoice,
   unfitChips,
   writeChoice,
 } from "./engine.js";
+import { chipsTooSmall, type Interpreter } from "./ram.js";
+import type { Pool } from "./room.js";
 
 const EXAMPLE = "firmware/ports/esp-idf";
 const SOURCE = `${EXAMPLE}/components/metalraft`;
@@ -42,6 +45,10 @@ export interface ComponentOptions {
   readonly engine: ComponentEngine | undefined;
   /** The first engine to try for a new component. Default: WAMR. */
   readonly firstEngine?: ComponentEngine;
+  /** The one that the settings of the component's project give WAMR. */
+  readonly interpreter: Interpreter;
+  /** The project's pool, if that stays. Then the engine stays too. */
+  readonly keptPool?: Pool | undefined;
   /** Whether the caller knows what the cluster runs. Replacing another machine then needs no warning. */
   readonly knowsCluster?: boolean;
 }
@@ -54,8 +61,6 @@ export interface WrittenComponent {
   readonly summary: string;
   readonly warnings: readonly string[];
 }
-
-const titleOf = (engine: ComponentEngine) => (engine === "wamr" ? "WAMR" : engine);
 
 function packageRoot(): string {
   const roots = PACKAGE_ROOTS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
@@ -121,13 +126,13 @@ function removeEarlier(directory: string, bytes: Uint8Array): string[] {
 
 export function writeComponent(
   directory: string,
-  { bytes, engine: wanted, firstEngine, header, knowsCluster, name }: ComponentOptions,
+  { bytes, engine: wanted, firstEngine, header, interpreter, keptPool, knowsCluster, name }: ComponentOptions,
 ): WrittenComponent {
   const root = packageRoot();
   const text = (file: string) => readFileSync(join(directory, file), "utf8");
   const content = readMachineFile(bytes);
   const earlier = choiceIn(directory, firstEngine);
-  const choice = chooseEngine(content, earlier, wanted);
+  const choice = keptPool && wanted === undefined ? earlier : chooseEngine(content, earlier, wanted, interpreter);
   const { engine } = choice;
   const replaced = removeEarlier(directory, bytes);
   const warnings = knowsCluster ? [] : replaced;
@@ -150,10 +155,17 @@ export function writeComponent(
     execFileSync(process.execPath, [join(root, TRANSLATOR), file, `mr_compiled_${number}`, ...outputs]);
   }
 
-  const misfit = (each: ComponentEngine) => `${titleOf(each)} does not fit ${unfitChips(content, each).join(", ")}`;
-  const chips = unfitChips(content, engine);
-  const fitting = chooseEngine(content, choice).engine;
-  if (chips.length > 0) warnings.push(`the engine ${misfit(engine)}: use --engine ${fitting} for those chips`);
+  const wamr = interpreter === "classic" ? "WAMR classic" : "WAMR";
+  const titleOf = (each: ComponentEngine) => (each === "wamr" ? wamr : each);
+  const misfit = (each: ComponentEngine, unfit = unfitChips(content, each, interpreter)) =>
+    `${titleOf(each)} does not fit ${unfit.join(", ")}`;
+  const chips = chipsTooSmall(content, engineWith(engine, interpreter), keptPool?.bytes);
+  const fitting = chooseEngine(content, choice, undefined, interpreter).engine;
+  if (chips.length > 0 && (fitting !== engine || !keptPool)) {
+    const fitsClassic = engine === "wamr" && !keptPool && chipsTooSmall(content, "classic").length === 0;
+    const classic = fitsClassic ? ", or choose WAMR's classic interpreter in menuconfig" : "";
+    warnings.push(`the engine ${misfit(engine, chips)}: use --engine ${fitting} for those chips${classic}`);
+  }
   const reason = wanted === undefined && engine !== earlier.engine ? `, because ${misfit(earlier.engine)}` : "";
   return { engine, unfitChips: chips, summary: `with the engine ${titleOf(engine)}${reason}`, warnings };
 }

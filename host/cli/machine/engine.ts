@@ -1,7 +1,7 @@
 /** Chooses the engine of a component, and records it in the component's Kconfig. */
 
 import type { MachineFile } from "../../wasm-machine/file.js";
-import { chipsTooSmall } from "./ram.js";
+import { chipsTooSmall, type Engine, type Interpreter } from "./ram.js";
 
 /** Each takes less RAM than the one before. */
 export const COMPONENT_ENGINES = ["wamr", "hybrid", "wasm2c"] as const;
@@ -20,8 +20,11 @@ const settingOf = (name: string) =>
 const [WASM2C, HYBRID] = [settingOf("WASM2C"), settingOf("HYBRID")];
 
 /** WAMR's default is its fast interpreter. */
-export const unfitChips = (file: MachineFile, engine: ComponentEngine) =>
-  chipsTooSmall(file, engine === "wamr" ? "fast" : engine);
+export const engineWith = (engine: ComponentEngine, interpreter: Interpreter = "fast"): Engine =>
+  engine === "wamr" ? interpreter : engine;
+
+export const unfitChips = (file: MachineFile, engine: ComponentEngine, interpreter?: Interpreter) =>
+  chipsTooSmall(file, engineWith(engine, interpreter));
 
 /** @param kconfig of a component; empty if there is none */
 export function readChoice(kconfig: string): EngineChoice {
@@ -38,9 +41,14 @@ export function writeChoice(kconfig: string, { engine, isFixed }: EngineChoice):
 }
 
 /** Without a wanted engine, it is the first that fits every chip, from the earlier one on. */
-export function chooseEngine(file: MachineFile, earlier: EngineChoice, wanted?: ComponentEngine): EngineChoice {
+export function chooseEngine(
+  file: MachineFile,
+  earlier: EngineChoice,
+  wanted?: ComponentEngine,
+  interpreter?: Interpreter,
+): EngineChoice {
   if (wanted !== undefined) return { engine: wanted, isFixed: true };
   const candidates = COMPONENT_ENGINES.slice(COMPONENT_ENGINES.indexOf(earlier.engine));
-  const engine = candidates.find((each) => unfitChips(file, each).length === 0) ?? "wasm2c";
+  const engine = candidates.find((each) => unfitChips(file, each, interpreter).length === 0) ?? "wasm2c";
   return { engine, isFixed: earlier.isFixed || engine === "wasm2c" };
 }

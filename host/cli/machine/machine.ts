@@ -109,7 +109,10 @@ async function buildFiles(source: string, flags: BuildFlags): Promise<void> {
   });
   if (component === undefined) return describe(output, bytes, { json, warnings, flashed: previous });
   const header = calls.length === 0 ? undefined : headerOf(name, calls);
-  const written = await naming(component, async () => writeComponent(component, { name, bytes, header, engine }));
+  // ESP-IDF looks for a component in PROJECT/components/NAME.
+  const { interpreter } = new Project(resolve(component, "../.."));
+  const options = { name, bytes, header, engine, interpreter };
+  const written = await naming(component, async () => writeComponent(component, options));
   describe(output, bytes, {
     json,
     warnings: [...warnings, ...written.warnings],

@@ -10,11 +10,13 @@ import { reasonOf } from "../../base/fs-errors.js";
 import { type MachineFile, readMachineFile } from "../../wasm-machine/file.js";
 import { UsageError } from "../process/output.js";
 import { choiceIn, machinesIn } from "./component.js";
+import { engineWith } from "./engine.js";
+import type { Interpreter } from "./ram.js";
 import { flashedPool, type Pool } from "./room.js";
-import { readSettings, type Settings, writeSettings } from "./sdkconfig.js";
+import { readSettings, readSwitch, type Settings, type Switches, writeSettings, writeSwitches } from "./sdkconfig.js";
 
 export const ProjectFile = {
-  /** Presets: the cluster's id and the size of the pool. This file marks a directory as a project. */
+  /** Presets: the cluster's id, the pool and WAMR's interpreter. This file marks a directory as a project. */
   CLUSTER: "sdkconfig.cluster",
   /** Presets: the Wi-Fi network and the key. */
   SECRETS: "sdkconfig.secrets",
@@ -31,6 +33,8 @@ export const PRESET_FILES = ["sdkconfig.defaults", ProjectFile.CLUSTER, ProjectF
 /** The default HTTP port of `machine serve`. */
 export const HTTP_PORT = 8201;
 
+const CLASSIC = "WAMR_INTERP_CLASSIC";
+const MEMORY_IN_POOL = "METALRAFT_MEMORY_IN_POOL";
 const OWNER_ONLY = 0o600;
 /** Hexadecimal digits of each token. The page's token may have to be typed on a phone. */
 const TOKEN_DIGITS = { page: 16, admin: 64 } as const;
@@ -63,7 +67,7 @@ export class Project {
 
   /** A setting as ESP-IDF's next build will see it. */
   setting(name: string): string | undefined {
-    return readSettings(...[...PRESET_FILES, ProjectFile.SDKCONFIG].map((file) => this.path(file))).get(name);
+    return readSettings(...this.#configFiles()).get(name);
   }
 
   number(name: string): number | undefined {
@@ -77,18 +81,43 @@ export class Project {
 
   /** @returns a warning for each preset that has another value in `sdkconfig` */
   checkPresets(): string[] {
-    const built = readSettings(this.path(ProjectFile.SDKCONFIG));
-    return [ProjectFile.CLUSTER, ProjectFile.SECRETS].flatMap((file) =>
-      [...readSettings(this.path(file))]
+    const sdkconfig = this.path(ProjectFile.SDKCONFIG);
+    const built = readSettings(sdkconfig);
+    return [ProjectFile.CLUSTER, ProjectFile.SECRETS].flatMap((file) => {
+      const settings = [...readSettings(this.path(file))]
         .filter(([name, value]) => (built.get(name) ?? value) !== value)
-        .map(([name]) => `sdkconfig overrides CONFIG_METALRAFT_${name} of ${file}: give it the same value in both`),
-    );
+        .map(([name]) => `METALRAFT_${name}`);
+      const switches = [CLASSIC, MEMORY_IN_POOL].filter(
+        (name) => readSwitch(name, this.path(file)) && readSwitch(name, sdkconfig) === false,
+      );
+      return [...settings, ...switches].map(
+        (name) => `sdkconfig overrides CONFIG_${name} of ${file}: give it the same value in both`,
+      );
+    });
   }
 
   /** Changes presets, and also the `sdkconfig` that would override them. */
   configure(file: "CLUSTER" | "SECRETS", settings: Settings): void {
     writeSettings(this.path(ProjectFile[file]), settings, file === "SECRETS" ? OWNER_ONLY : undefined);
     if (existsSync(this.path(ProjectFile.SDKCONFIG))) writeSettings(this.path(ProjectFile.SDKCONFIG), settings);
+  }
+
+  get interpreter(): Interpreter {
+    return readSwitch(CLASSIC, ...this.#configFiles()) ? "classic" : "fast";
+  }
+
+  setInterpreter(interpreter: Interpreter): void {
+    const isClassic = interpreter === "classic";
+    this.#setSwitches({ WAMR_INTERP_FAST: !isClassic, [CLASSIC]: isClassic });
+    // These leave ESP-IDF 5 about 12 KB more heap. Version 6 has that code in flash anyway.
+    if (isClassic)
+      this.#setSwitches({ FREERTOS_PLACE_FUNCTIONS_INTO_FLASH: true, RINGBUF_PLACE_FUNCTIONS_INTO_FLASH: true });
+  }
+
+  /** @param pool undefined for the automatic size */
+  setPool(pool: Pool | undefined): void {
+    this.configure("CLUSTER", { POOL_KIB: (pool?.bytes ?? 0) / 1024 });
+    this.#setSwitches({ [MEMORY_IN_POOL]: pool?.reserve === 0 });
   }
 
   /** The path of the machine that is built into the boards' image. */
@@ -109,11 +138,17 @@ export class Project {
 
   /** The pool of the project's boards; undefined if their engine takes no deployments. */
   get pool(): Pool | undefined {
+    return this.imageMachine === undefined ? undefined : this.poolWith(readMachine(this.imageMachine));
+  }
+
+  /** The pool that the present settings would give an image with this machine. */
+  poolWith(image: MachineFile): Pool | undefined {
     const { engine } = choiceIn(this.path(ProjectFile.COMPONENT));
     if (engine === "wasm2c" || this.imageMachine === undefined) return undefined;
-    const automatic = flashedPool(readMachine(this.imageMachine), engine === "wamr" ? "fast" : engine);
-    const bytes = 1024 * (this.number("POOL_KIB") ?? 0) || automatic.bytes;
-    return { engine: automatic.engine, bytes, boards: "this project's boards" };
+    const automatic = { ...flashedPool(image, engineWith(engine, this.interpreter)), boards: "this project's boards" };
+    const bytes = 1024 * (this.number("POOL_KIB") ?? 0);
+    if (bytes === 0) return automatic;
+    return { ...automatic, bytes, reserve: readSwitch(MEMORY_IN_POOL, ...this.#configFiles()) ? 0 : automatic.reserve };
   }
 
   /** Copies the key into a file of the form that a Node member reads, and returns its path. */
@@ -127,6 +162,16 @@ export class Project {
   token(purpose: keyof typeof TOKEN_DIGITS): string {
     const [key = ""] = this.#keys();
     return createHmac("sha256", key).update(`metalraft ${purpose} token`).digest("hex").slice(0, TOKEN_DIGITS[purpose]);
+  }
+
+  /** Later files override earlier ones. */
+  #configFiles(): string[] {
+    return [...PRESET_FILES, ProjectFile.SDKCONFIG].map((file) => this.path(file));
+  }
+
+  #setSwitches(switches: Switches): void {
+    const files = [ProjectFile.CLUSTER, ProjectFile.SDKCONFIG].map((file) => this.path(file));
+    for (const file of files.filter(existsSync)) writeSwitches(file, switches);
   }
 
   #keys(): string[] {

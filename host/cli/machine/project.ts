@@ -14,11 +14,13 @@ import { askPassword } from "../flags/ask-password.js";
 import { directoryPath } from "../flags/flags.js";
 import { say, UsageError } from "../process/output.js";
 import { checkComponentDirectory, copyFiles, exampleDirectory, writeComponent } from "./component.js";
-import { COMPONENT_ENGINES, type ComponentEngine } from "./engine.js";
+import { COMPONENT_ENGINES, type ComponentEngine, engineWith } from "./engine.js";
+import { checkMain } from "./main-fixes.js";
 import { naming } from "./naming.js";
 import { buildNextVersion } from "./next-version.js";
 import { PRESET_FILES, Project, ProjectFile, readMachine } from "./project-directory.js";
-import { describeRoom, projectPool, roomOf } from "./room.js";
+import { chipsTooSmall, type Engine, type Interpreter } from "./ram.js";
+import { describeRoom, type Pool, projectPool, roomOf } from "./room.js";
 import { readSettings, type Settings, textIfThere, unsupportedPartOf } from "./sdkconfig.js";
 
 /** Kconfig's integers have 31 bits, and 1 is the id of every cluster that has chosen none. */
@@ -104,9 +106,14 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
     );
   writeSecrets(project, wifi);
   const header = file.calls.length === 0 ? undefined : headerOf(name, file.calls);
-  const options = { name, bytes, header, engine: flags.engine, firstEngine: "hybrid", knowsCluster: true } as const;
-  const written = await naming(component, async () => writeComponent(component, options));
-  sizePool(project, file);
+  const { engine } = flags;
+  const earlier = project.pool;
+  const interpreter = engine === "wamr" ? chooseInterpreter(project, file) : project.interpreter;
+  const keepsEngine = engine === undefined || engineWith(engine, interpreter) === earlier?.engine;
+  const keptPool = keepsEngine ? fixedPoolFor(project, file) : undefined;
+  const options = { name, bytes, header, engine, interpreter, keptPool, knowsCluster: true };
+  const written = await naming(component, async () => writeComponent(component, { ...options, firstEngine: "hybrid" }));
+  if (keptPool === undefined) configureEngine(project, file, engineWith(written.engine, interpreter), earlier?.engine);
 
   say(`${directory}: an ESP-IDF project for ${basename(source)}, ${written.summary}`);
   if (running !== undefined && running.sha256 !== file.sha256)
@@ -115,9 +122,8 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
     );
   const { pool } = project;
   say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
-  for (const warning of [...warnings, ...written.warnings, ...project.checkPresets()]) say(`warning: ${warning}`);
-  if (!existsSync(project.path("main/pins.c")))
-    say("  for the console's commands output and input, rename main to main.old and run this again");
+  warnings.push(...written.warnings, ...project.checkPresets(), ...checkMain(project.path("main")));
+  for (const warning of warnings) say(`warning: ${warning}`);
   if (!isNew) return;
   say(`next:  cd ${shellWord(directory)}`);
   say("       idf.py set-target esp32c3");
@@ -179,10 +185,28 @@ function writeSecrets(project: Project, wifi: Settings): void {
   project.configure("SECRETS", { ...Object.fromEntries(unstored), ...wifi });
 }
 
-/** A size that the project has stays for as long as the machine fits it. */
-function sizePool(project: Project, file: MachineFile): void {
-  const { pool } = project;
-  if (pool === undefined) project.configure("CLUSTER", { POOL_KIB: 0 });
-  else if (project.number("POOL_KIB") === undefined || roomOf(file, pool) < 0)
-    project.configure("CLUSTER", { POOL_KIB: projectPool(file, pool.engine).bytes / 1024 });
+/** A size that the project has set stays for as long as the machine fits it. */
+function fixedPoolFor(project: Project, file: MachineFile): Pool | undefined {
+  const pool = project.number("POOL_KIB") ? project.poolWith(file) : undefined;
+  return pool !== undefined && roomOf(file, pool) >= 0 ? pool : undefined;
+}
+
+/** For `--engine wamr`: the fast interpreter if it fits every chip, unless the project has made its choice. */
+function chooseInterpreter(project: Project, file: MachineFile): Interpreter {
+  const fitsFast = (machine: MachineFile) => chipsTooSmall(machine, "fast").length === 0;
+  const { imageMachine, pool } = project;
+  if (pool?.engine === "classic") return "classic";
+  if (pool?.engine === "fast" && imageMachine !== undefined) {
+    const isForLargeChips = !fitsFast(readMachine(imageMachine));
+    if (isForLargeChips || fixedPoolFor(project, file)) return "fast";
+  }
+  return fitsFast(file) ? "fast" : "classic";
+}
+
+/** Writes the settings for a new engine, or for a machine that has outgrown its pool. */
+function configureEngine(project: Project, file: MachineFile, engine: Engine, earlier: Engine | undefined): void {
+  const interpreter = engine === "classic" ? "classic" : "fast";
+  if (engine !== earlier && interpreter !== project.interpreter) project.setInterpreter(interpreter);
+  const isAutomatic = engine === "wasm2c" || (engine === earlier && project.number("POOL_KIB") === 0);
+  project.setPool(isAutomatic ? undefined : projectPool(file, engine));
 }

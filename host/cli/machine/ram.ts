@@ -24,9 +24,12 @@ const TITLES = { fast: "WAMR fast", classic: "WAMR classic", hybrid: "hybrid", w
 
 export type Engine = keyof typeof TITLES;
 
+/** WAMR's two interpreters. */
+export type Interpreter = Extract<Engine, "fast" | "classic">;
+
 const ENGINES = Object.keys(TITLES) as Engine[];
 
-/** The static pool, and the linear memory that WAMR takes from the heap. Of a file that takes over, one module is open at a time. */
+/** The static pool, and the linear memory beside it. Of a file that takes over, one module is open at a time. */
 export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, { pool: number; heap: number }> {
   const largest = (size: (each: MachineFile) => number) => Math.max(size(file), size(file.previous ?? file));
   const section = (wanted: number) =>
@@ -34,7 +37,7 @@ export function needsOf(file: MachineFile, headroom = HEADROOM): Record<Engine, 
   const [code, data] = [section(Section.CODE), section(Section.DATA)];
   const [state, memory] = [largest(({ stateBytes }) => stateBytes), largest(({ memoryBytes }) => memoryBytes)];
   const fast = Math.floor(headroom * (8 * KIB + 4 * code + data + state));
-  const classic = Math.floor(headroom * (18 * KIB + 2 * code + 2 * data + state));
+  const classic = Math.floor(headroom * (18 * KIB + 1.5 * code + data + state));
   return {
     fast: { pool: 93 * KIB + fast, heap: CORE_MEMORY + memory },
     classic: { pool: 52 * KIB + classic, heap: CORE_MEMORY + memory },
@@ -48,8 +51,9 @@ export function ramOf(file: MachineFile): Record<Engine, number> {
   return Object.fromEntries(totals);
 }
 
-export function chipsTooSmall(file: MachineFile, engine: Engine): string[] {
-  const { heap, pool } = needsOf(file)[engine];
+/** @param pool its bytes; by default the automatic size */
+export function chipsTooSmall(file: MachineFile, engine: Engine, pool = needsOf(file)[engine].pool): string[] {
+  const { heap } = needsOf(file)[engine];
   return CHIPS.filter((chip) => pool > chip.pool || pool + heap > chip.total).map(({ name }) => name);
 }
 

@@ -4,34 +4,48 @@ import type { MachineFile } from "../../wasm-machine/file.js";
 import { type Engine, largestPool, needsOf } from "./ram.js";
 
 const KIB = 1024;
-/** With this pool and the door example, an emulated ESP32-C3 kept about 60 KB of heap. */
-const PROJECT_POOL = 110 * KIB;
+/** A project's pool, if it includes linear memory. A plain ESP32 has static RAM for about 3 KiB more. */
+const PROJECT_POOL = 120 * KIB;
+/** The same beside a reserve, which takes its share of the heap. */
+const POOL_BESIDE_RESERVE = 110 * KIB;
+/** With less room than this in the usual pool, a project gets a reserve. */
+const MIN_ROOM = 8 * KIB;
+/** WAMR rounds linear memory up to this on ESP-IDF. */
+const PAGE = 4 * KIB;
 
 export interface Pool {
   readonly engine: Engine;
   readonly bytes: number;
+  /** Bytes of heap that a board takes at its start for linear memory. A machine that needs more uses the pool. */
+  readonly reserve: number;
   /** The boards that have this pool, for messages. */
   readonly boards: string;
+}
+
+function pagedMemoryOf({ memoryBytes, previous }: MachineFile, spare = 0): number {
+  return PAGE * Math.ceil((Math.max(memoryBytes, previous?.memoryBytes ?? 0) + spare) / PAGE);
 }
 
 /** The automatic pool of an image with this machine. */
 export function flashedPool(file: MachineFile, engine: Engine = "hybrid"): Pool {
   const boards = `ESP32 boards flashed with version ${file.version} and default settings`;
-  return { engine, bytes: needsOf(file)[engine].pool, boards };
+  return { engine, bytes: needsOf(file)[engine].pool, reserve: pagedMemoryOf(file, PAGE / 2), boards };
 }
 
 /** The pool that `machine project` chooses, in whole KiB. */
 export function projectPool(file: MachineFile, engine: Engine = "hybrid"): Pool {
-  const roomy = Math.floor(Math.min(PROJECT_POOL, largestPool(file, engine)) / KIB);
-  const automatic = Math.ceil(flashedPool(file, engine).bytes / KIB);
-  return { engine, bytes: KIB * Math.max(roomy, automatic), boards: "boards set up by machine project" };
+  const boards = "boards set up by machine project";
+  const { bytes, reserve } = flashedPool(file, engine);
+  const usual = { engine, bytes: PROJECT_POOL, reserve: 0, boards };
+  if (roomOf(file, usual) >= MIN_ROOM) return usual;
+  const roomy = Math.floor(Math.min(POOL_BESIDE_RESERVE, largestPool(file, engine)) / KIB);
+  return { engine, bytes: KIB * Math.max(roomy, Math.ceil(bytes / KIB)), reserve, boards };
 }
 
 /** The bytes that a machine leaves free in a pool; negative if it does not fit. */
-export function roomOf(file: MachineFile, { bytes, engine }: Pool): number {
-  const oldState = file.previous?.stateBytes ?? 0;
-  // A board that tries a file with a larger state holds both states (try_file in firmware/wasm/wasm_machine.c).
-  return bytes - needsOf(file, 1)[engine].pool - (file.stateBytes > oldState ? oldState : 0);
+export function roomOf(file: MachineFile, { bytes, engine, reserve }: Pool): number {
+  const memory = pagedMemoryOf(file);
+  return bytes - needsOf(file, 1)[engine].pool - (memory > reserve ? memory : 0);
 }
 
 export function describeRoom(file: MachineFile, ...pools: readonly Pool[]): string {

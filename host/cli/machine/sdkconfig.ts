@@ -1,10 +1,14 @@
-/** Reads and changes MetalRaft's settings in the files that configure an ESP-IDF project. Names are given without `CONFIG_METALRAFT_`. */
+/**
+ * Reads and changes the files that configure an ESP-IDF project. A *setting* is a text or a number of MetalRaft, named
+ * without `CONFIG_METALRAFT_`. A *switch* is a bool of any component, named without `CONFIG_`.
+ */
 
 import { existsSync, writeFileSync } from "node:fs";
 import { readTextFile } from "../../base/text-file.js";
 import { UsageError } from "../process/output.js";
 
 export type Settings = Readonly<Record<string, string | number>>;
+export type Switches = Readonly<Record<string, boolean>>;
 
 const PREFIX = "CONFIG_METALRAFT_";
 /** Kconfig's numbers have at most ten digits, so a key without quotes is not one. */
@@ -42,6 +46,30 @@ export function readSettings(...files: readonly string[]): Map<string, string> {
   return settings;
 }
 
+/** ESP-IDF 6 puts a comment above a value that the user has not chosen. */
+const linesOf = (symbol: string) =>
+  new RegExp(String.raw`^(# default:\r?\n)?[ \t]*(${symbol}=.*|# ${symbol} is not set)`, "gm");
+
+function withLine(text: string, symbol: string, line: string): string {
+  return linesOf(symbol).test(text) ? text.replace(linesOf(symbol), () => line) : `${text.trimEnd()}\n${line}\n`;
+}
+
+/** @returns the value in the last of the files that has the switch */
+export function readSwitch(name: string, ...files: readonly string[]): boolean | undefined {
+  const lines = files.flatMap((file) => textIfThere(file).match(linesOf(`CONFIG_${name}`)) ?? []);
+  return lines.at(-1)?.includes("=y");
+}
+
+/** A switch that is turned off gets no new line. */
+export function writeSwitches(file: string, switches: Switches): void {
+  let text = textIfThere(file);
+  for (const [name, isOn] of Object.entries(switches)) {
+    const symbol = `CONFIG_${name}`;
+    text = isOn ? withLine(text, symbol, `${symbol}=y`) : text.replace(linesOf(symbol), `# ${symbol} is not set`);
+  }
+  writeFileSync(file, text, { flush: true });
+}
+
 /**
  * Sets some values, and keeps the file's other lines.
  * @param mode the permissions of a new file
@@ -51,9 +79,7 @@ export function writeSettings(file: string, settings: Settings, mode?: number): 
   let text = textIfThere(file) || HEADING;
   for (const [name, value] of Object.entries(settings)) {
     const line = `${PREFIX}${name}=${typeof value === "number" ? value : `"${value.replace(/["\\]/g, "\\$&")}"`}`;
-    // ESP-IDF 6 puts this comment above a value that the user has not chosen.
-    const earlier = new RegExp(String.raw`^(# default:\n)?[ \t]*${PREFIX}${name}=.*`, "gm");
-    text = earlier.test(text) ? text.replace(earlier, () => line) : `${text.trimEnd()}\n${line}\n`;
+    text = withLine(text, PREFIX + name, line);
   }
   writeFileSync(file, text, { mode, flush: true });
 }

@@ -1,25 +1,20 @@
 /** The door on three emulated boards with the engine hybrid. A Node member deploys its next versions, and no board is flashed. */
 
-import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { startBoardMember } from "../../../host/boards/board-member.js";
-import { EmulatedBoard, whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
+import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
 import { serveMachine } from "../../../host/cli/machine/serve.js";
 import { chromiumPath } from "../../../host/tools/pictures/chromium.mjs";
 import { buildMachine } from "../../../host/wasm-machine/compile.js";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
-import { loadMachine, type TypedMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { CliProcess, eventually, temporaryDirectory } from "../../support/processes/harness.js";
-import { freePorts } from "../../support/processes/ports.js";
+import { DOOR, GATEWAY, says, startDoors } from "./doors.js";
 import { openPhone } from "./phone.js";
 
-const DOOR = "build/firmware/machines/door.wasm";
 /** A bound on hanging, in ms. */
 const TIMEOUT_MS = 600_000;
 const patient = { timeout: TIMEOUT_MS };
-const GATEWAY = 4;
 
 /** The door with one more query, which returns this number. */
 async function nextDoor(edition: number, previous: Uint8Array): Promise<Uint8Array> {
@@ -29,52 +24,10 @@ async function nextDoor(edition: number, previous: Uint8Array): Promise<Uint8Arr
   return (await buildMachine(source, readMachineFile(previous))).bytes;
 }
 
-/** Boards 1 to 3 found the cluster, and board 5 may join it. All have the first door in their image. */
-async function startDoors() {
-  const directory = temporaryDirectory();
-  const keyFile = join(directory, "key");
-  writeFileSync(keyFile, randomBytes(32).toString("hex"), { mode: 0o600 });
-  const ports = await freePorts(5);
-  const address = (id: number) => `127.0.0.1:${ports[id - 1]}`;
-  const members = [1, 2, 3].map((id) => `${id}=${address(id)}`).join();
-  const boardOf = (id: number) => {
-    const board = new EmulatedBoard({
-      id,
-      cluster: 1n,
-      port: ports[id - 1] ?? 0,
-      flash: join(directory, `${id}.flash`),
-      interpreter: "hybrid",
-      machine: DOOR,
-      datagramKey: keyFile,
-      ...(id < GATEWAY && { members }),
-    });
-    onTestFinished(() => board.kill());
-    return board;
-  };
-  const boards = [boardOf(1), boardOf(2), boardOf(3), boardOf(5)] as const;
-  await Promise.all(boards.slice(0, 3).map((board) => board.start()));
-  const options = {
-    id: GATEWAY,
-    listen: address(GATEWAY),
-    join: address(1),
-    data: join(directory, "gateway"),
-    keyFile,
-  };
-  const gateway = await startBoardMember(await loadMachine<TypedMachine>(DOOR), {
-    ...options,
-    onNotice: () => undefined,
-  });
-  onTestFinished(() => gateway.stop());
-  return { address, boards, gateway };
-}
-
-const says = (board: EmulatedBoard, line: string, expected: RegExp) =>
-  eventually(`${expected} of board ${board.id}`, async () => expected.test(await board.ask(line)) || undefined);
-
 it.skipIf(whyNoBoards("hybrid") !== undefined || chromiumPath() === undefined)(
   "the door is used from its page, is deployed twice while a board is off, and a board joins with the first image",
   async () => {
-    const { address, boards, gateway } = await startDoors();
+    const { address, boards, gateway } = await startDoors({ interpreter: "hybrid" });
     const [one, two, three, joiner] = boards;
     const served = await serveMachine(gateway, DOOR, { listen: "127.0.0.1:0", token: "caller", adminToken: "admin" });
     onTestFinished(() => served.stop());

@@ -47,9 +47,12 @@ function openTerminal(reader: Reader, { enter: [program, ...enter] }: LanHost, d
 function buildImage(project: string): string {
   const read = (file: string) => readFileSync(join(project, file), "utf8");
   const files = /SDKCONFIG_DEFAULTS (.*)\)/.exec(read("CMakeLists.txt"))?.[1]?.split(" ") ?? [];
-  // A PC's pointers need a larger pool.
-  const presets = files.flatMap((file) => [...read(file).matchAll(/^CONFIG_(METALRAFT_(?!POOL)\w+)=(.*)/gm)]);
-  const chosen = { METALRAFT_ENGINE_HYBRID: "y", ...Object.fromEntries(presets.map((match) => match.slice(1))) };
+  // A PC's pointers need a larger pool. ../boards/wamr-door.test.ts runs the project's own size.
+  const presets = files.flatMap((file) => [
+    ...read(file).matchAll(/^CONFIG_(METALRAFT_(?!POOL)\w+|WAMR_INTERP_CLASSIC)=(.*)/gm),
+  ]);
+  const chosen = Object.fromEntries(presets.map((match) => match.slice(1)));
+  if (chosen.WAMR_INTERP_CLASSIC === "y") chosen.WAMR_INTERP_FAST = "n";
   buildOnFakes(join(project, "build"), chosen, "example", join(project, "components/metalraft"));
   return join(project, "build/example");
 }
@@ -85,6 +88,7 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
     const board = new FakeBoard({ FAKE_FLASH: at(`${host.ip}.flash`) }, image, host);
     expect(await board.type("!wifi")).toContain(`config:${WIFI}:`);
     await typeBlock(board, boards.length === 0 ? "metalraft>create" : "metalraft>join");
+    await board.type("!fragment");
     boards.push(board);
     await board.until("members", new RegExp(`^(\\d+ voter \\S+ ?){${boards.length}}$`));
   }
@@ -99,6 +103,7 @@ test("three ESP32s form a cluster, and each edit is one command", { timeout: 600
   await typeBlock(first, "metalraft>input 5");
   await second.until("ajar", /^value true$/);
   for (const board of boards) expect(board.log).not.toContain("E metalraft");
+  expect(first.log).toContain("classic interpreter");
 
   expect(await inProject("machine deploy").ends(1)).toContain("keep metalraft machine serve");
   const serving = inProject("machine serve");

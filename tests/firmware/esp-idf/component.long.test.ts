@@ -19,7 +19,7 @@ const ENGINES = {
   hybrid: { METALRAFT_ENGINE_HYBRID: "y" },
   wasm2c: { METALRAFT_ENGINE_WASM2C: "y" },
 };
-/** WAMR takes linear memory from the heap. */
+/** With the automatic pool, linear memory lies beside it. */
 const CORE_MEMORY = 15 * 1024;
 
 test.skipIf(rootOf("WAMR") === undefined)(
@@ -48,7 +48,9 @@ test.skipIf(rootOf("WAMR") === undefined)(
     expect(JSON.parse(build("kinds.ts", "--component c --engine wamr --json"))).toMatchObject({
       engine: "wamr",
       unfitChips: ["ESP32"],
-      warnings: ["the engine WAMR does not fit ESP32: use --engine hybrid for those chips"],
+      warnings: [
+        "the engine WAMR does not fit ESP32: use --engine hybrid for those chips, or choose WAMR's classic interpreter in menuconfig",
+      ],
     });
     expect(dependencies()).toEqual(["idf", "espressif/wasm-micro-runtime"]);
     const [, kept = ""] =

@@ -5,6 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { startBoardMember } from "../../../host/boards/board-member.js";
+import { readMachine } from "../../../host/cli/machine/project-directory.js";
+import { flashedPool } from "../../../host/cli/machine/room.js";
 import { shippedCore } from "../../../host/core/module.js";
 import { loadMachine } from "../../../host/wasm-machine/wasm-machine.js";
 import { openLan } from "../../support/processes/lan.js";
@@ -207,6 +209,7 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     const hybrid = { ...CHOSEN, METALRAFT_ENGINE_HYBRID: "y", METALRAFT_MACHINE_FILE: machine };
     buildOnFakes(join(dir, "hybrid"), hybrid, "example");
     const { board } = await loneBoard(newHardware(), "../hybrid/example");
+    expect(Number(await board.type("!fragment"))).toBe(flashedPool(readMachine(JSON.parse(machine))).reserve);
     expect(await board.type("enrol 0x04a1 Ada Staff")).toMatch(/^ok \d+$/);
     expect(await board.type("swipe 0x04a1")).toMatch(/^ok \d+ Granted$/);
     expect(await board.type("recent")).toMatch(/^value \[at=\d{13} uid=1185 access=Granted]$/);
@@ -215,22 +218,30 @@ describe.skipIf(WAMR === undefined)("on fakes of ESP-IDF", () => {
     expect(poolBytesOf(join(dir, "hybrid"), { ...hybrid, METALRAFT_POOL_KIB: "0" })).toBeLessThanOrEqual(80 * 1024);
   }, 300_000);
 
-  it("deployed machines are kept in both slots of the partition machines", { timeout: 300_000 }, async () => {
-    const tally = (version: number) => join(BUILT, `../machines/tally-${version}.wasm`);
-    buildOnFakes(join(dir, "tally"), { ...CHOSEN, METALRAFT_MACHINE_FILE: `"${tally(1)}"` }, "example");
-    for (const hardware of [newHardware(), newHardware({ FAKE_MMU_GAP: "1" })]) {
-      const { board, port } = await loneBoard(hardware, "../tally/example");
-      const keyFile = join(dir, "key");
-      writeFileSync(keyFile, JSON.parse(CHOSEN.METALRAFT_DATAGRAM_KEY), { mode: 0o600 });
-      const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${port}` };
-      const options = { ...addresses, id: 2, data: `${hardware.FAKE_FLASH}.member`, keyFile, electionTimeout: 200 };
-      const member = await startBoardMember(await loadMachine(tally(1)), { ...options, onNotice: () => undefined });
-      onTestFinished(() => member.stop());
-      for (const version of [2, 3]) await member.deploy(tally(version), { timeout: 120_000 });
-      await member.stop();
-      expect(await (await board.powerCycle()).until("migrated", /^value/)).toBe("value 11");
-    }
-  });
+  it.each([
+    ["reserve", {}],
+    ["pool", { METALRAFT_ENGINE_HYBRID: "y", METALRAFT_MEMORY_IN_POOL: "y" }],
+  ])(
+    "deployed machines use both slots, and the %s in place of the heap",
+    { timeout: 300_000 },
+    async (name, memory) => {
+      const tally = (version: number) => join(BUILT, `../machines/tally-${version}.wasm`);
+      buildOnFakes(join(dir, name), { ...CHOSEN, ...memory, METALRAFT_MACHINE_FILE: `"${tally(1)}"` }, "example");
+      for (const hardware of [newHardware(), newHardware({ FAKE_MMU_GAP: "1" })]) {
+        const { board, port } = await loneBoard(hardware, `../${name}/example`);
+        await board.type("!fragment");
+        const keyFile = join(dir, "key");
+        writeFileSync(keyFile, JSON.parse(CHOSEN.METALRAFT_DATAGRAM_KEY), { mode: 0o600 });
+        const addresses = { listen: `127.0.0.1:${(await freePorts(1))[0]}`, join: `127.0.0.1:${port}` };
+        const options = { ...addresses, id: 2, data: `${hardware.FAKE_FLASH}.member`, keyFile, electionTimeout: 200 };
+        const member = await startBoardMember(await loadMachine(tally(1)), { ...options, onNotice: () => undefined });
+        onTestFinished(() => member.stop());
+        for (const version of [2, 3]) await member.deploy(tally(version), { timeout: 120_000 });
+        await member.stop();
+        expect(await (await board.powerCycle()).until("migrated", /^value/)).toBe("value 11");
+      }
+    },
+  );
 
   it("the member's task has its own priority and core, and feeds the watchdog until it stops", async () => {
     const { board } = await loneBoard();

@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { whyNoBoards } from "../../../host/cli/boards/emulated-board.js";
 import { ramOf } from "../../../host/cli/machine/ram.js";
+import { projectPool, roomOf } from "../../../host/cli/machine/room.js";
 import { NODE_ENGINES } from "../../../host/tools/firmware/firmware-rv32.mjs";
 import { readMachineFile } from "../../../host/wasm-machine/file.js";
 import { built } from "../consoles.js";
@@ -22,4 +23,20 @@ describe.each(NODE_ENGINES)("the pool of the engine %s", (engine) => {
     // It has a quarter more for a deployed version, and its parts are rounded up.
     expect(printed).toBeLessThan(1.35 * poolUsed);
   });
+
+  it.skipIf(engine === "wasm2c" || whyNoBoards(engine) !== undefined).each(names)(
+    "starts %s with no room to grow",
+    async (name) => {
+      const machine = built(`machines/${name}.wasm`);
+      const file = readMachineFile(readFileSync(machine));
+      const pool = { ...projectPool(file, engine), reserve: 0 };
+      const { board, leads } = await boardOf({
+        interpreter: engine,
+        machine,
+        poolBytes: pool.bytes - roomOf(file, pool),
+      });
+      await board.start();
+      expect(await leads()).toBe(true);
+    },
+  );
 });

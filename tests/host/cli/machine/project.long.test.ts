@@ -32,7 +32,7 @@ test("running it again keeps the key, the user's files and the lineage of the ma
   const machine = () => readMachine(project.imageMachine ?? "");
   await run("project", at("p"), "--wifi", "home", "--wifi-password", "first secret");
   const [before, first] = [settings(), machine().sha256];
-  expect(before.join()).toMatch(/^[0-9a-f]{64},\d+,110$/);
+  expect(before.join()).toMatch(/^[0-9a-f]{64},\d+,120$/);
 
   writeFileSync(at("p/main/main.c"), "mine");
   writeFileSync(at("p/sdkconfig"), 'CONFIG_OTHER=y\n# default:\nCONFIG_METALRAFT_WIFI_SSID="home"\n');
@@ -56,15 +56,63 @@ test("running it again keeps the key, the user's files and the lineage of the ma
   expect(() => project.token("page")).toThrow("copy sdkconfig.secrets");
 });
 
-test("a project without the pins keeps its main/, and gets a new one once that is moved", patient, async () => {
+test("a project keeps its main/, hears what that lacks, and gets a new one once that is moved", patient, async () => {
   const { at, run } = desk();
   expect(await run("project", at("p"), "--wifi", "home", "--wifi-password", "")).not.toContain("main.old");
+  const older = readFileSync(at("p/main/pins.c"), "utf8").replaceAll("CHATTER", "");
+  writeFileSync(at("p/main/pins.c"), `/* T\u00fcr */ ${older}`, "latin1");
+  expect(await run("project", at("p"))).toContain(
+    "lacks later fixes: a chattering contact wears out the flash. To get",
+  );
   rmSync(at("p/main/pins.c"));
   expect(await run("project", at("p"))).toContain("rename main to main.old");
   expect(existsSync(at("p/main/pins.c"))).toBe(false);
   renameSync(at("p/main"), at("p/main.old"));
   await run("project", at("p"));
   expect(existsSync(at("p/main/pins.c"))).toBe(true);
+});
+
+/** A project for a machine that is too large for the fast interpreter. */
+async function largeProject(...flags: string[]) {
+  const { at, run } = desk();
+  appendFileSync(
+    at("count.ts"),
+    "const seen = new StaticArray<i32>(3600); export function see(): void { seen[count]++; }",
+  );
+  const update = (...words: string[]) => run("project", at("p"), ...words);
+  await update("--wifi", "", ...flags);
+  return { at, run, update, project: new Project(at("p")) };
+}
+
+test("--engine wamr takes the classic interpreter where it must, until the engine changes", patient, async () => {
+  const { at, project, run, update } = await largeProject();
+  const fast = "# CONFIG_WAMR_INTERP_CLASSIC is not set\nCONFIG_WAMR_INTERP_FAST=y\n";
+  const sdkconfig = () => readFileSync(at("p/sdkconfig"), "utf8");
+  writeFileSync(at("p/sdkconfig"), fast.replaceAll(/.+\n/g, "# default:\n$&").replaceAll("\n", "\r\n"));
+  for (const flags of [["--engine", "wamr"], []])
+    expect(await update(...flags)).toMatch(/WAMR classic\n(?!.*warning)/s);
+  expect(sdkconfig()).toMatch(/^CONFIG_WAMR_INTERP_CLASSIC=y\n# CONFIG_WAMR_INTERP_FAST is not set\n.*INTO_FLASH=y/s);
+  expect(await run("build", "-o", at("1.wasm"), "--component", at("p/components/metalraft"))).toMatch(/classic\n$/);
+
+  renameSync(at("p/sdkconfig"), at("sdkconfig"));
+  expect(project.pool?.engine).toBe("classic");
+  writeFileSync(at("p/sdkconfig"), fast);
+  expect(project.checkPresets().join()).toContain("overrides CONFIG_WAMR_INTERP_CLASSIC");
+  renameSync(at("sdkconfig"), at("p/sdkconfig"));
+  await update("--engine", "hybrid");
+  expect(sdkconfig()).toContain(fast);
+});
+
+test.each([
+  ["hybrid", "hybrid", 52],
+  ["wamr", "fast", 128],
+])("an earlier project with %s keeps a pool that has no room for linear memory", patient, async (flag, engine, kib) => {
+  const { at, project, update } = await largeProject("--engine", flag);
+  const presets = `CONFIG_METALRAFT_CLUSTER_ID=7\nCONFIG_METALRAFT_POOL_KIB=${kib}\n`;
+  writeFileSync(at("p/sdkconfig.cluster"), presets);
+  for (const flags of [[], ["--engine", flag]]) expect(await update(...flags)).toContain("room to grow: about");
+  expect(readFileSync(at("p/sdkconfig.cluster"), "utf8")).toBe(presets);
+  expect(project.pool).toMatchObject({ engine, reserve: 20 * 1024 });
 });
 
 test.each([

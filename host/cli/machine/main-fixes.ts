@@ -1,0 +1,23 @@
+/** A project's `main/` belongs to its user, so an update leaves it alone, and only names the fixes that it lacks. */
+
+import { join } from "node:path";
+import { readIfThere } from "../../base/text-file.js";
+
+/** A fix is recognized by a name that came with it, which survives the user's own edits. Add a row for each new one. */
+const FIXES = [
+  { file: "pins.c", name: "metalraft_replica_is_time_settled", fault: "an output can come on again after a power cut" },
+  { file: "pins.c", name: "closed_ticks", fault: "mains noise can count as a press" },
+  { file: "pins.c", name: "CHATTER_BURST", fault: "a chattering contact wears out the flash" },
+  { file: "pins.c", name: "metalraft_replica_machine_version", fault: "a deployed version gets no levels from inputs" },
+] as const;
+
+const HINT = "rename main to main.old, run this again, and copy your own edits into the new main";
+
+/** @returns a warning if the directory is older than the example's */
+export function checkMain(directory: string): string[] {
+  // A C file may have comments in any encoding.
+  const textOf = (file: string) => new TextDecoder().decode(readIfThere(join(directory, file)));
+  if (textOf("pins.c") === "") return [`main/ lacks the console's commands output and input. To get them, ${HINT}`];
+  const faults = FIXES.filter(({ file, name }) => !textOf(file).includes(name)).map(({ fault }) => fault);
+  return faults.length === 0 ? [] : [`main/ lacks later fixes: ${faults.join("; ")}. To get them, ${HINT}`];
+}
