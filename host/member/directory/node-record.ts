@@ -152,6 +152,8 @@ export function hasLegacyDefaults(directory: string, fileSystem: FileSystem): bo
 function isOfFirstRelease(directory: string, fileSystem: FileSystem): boolean {
   const names = listIfThere(directory, fileSystem);
   if (mirroredNames(FILE).every((name) => names.includes(name))) return false;
+  // The mark of a restore in progress has no checksum and no copy either.
+  if (readTextIfThere(join(directory, FILE), fileSystem)?.startsWith('{"unfinished":')) return false;
   return lacksChecksum(join(directory, FILE), (file) => readTextIfThere(file, fileSystem));
 }
 
