@@ -28,7 +28,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   reference             write the pages of the library's reference to build/reference/
   advisories            look up security advisories for the packages that users get
   set-version X.Y.Z [--previous COMMIT]
-                        set the version in all files, and make the tests of upgrades start from the release before it
+                        set the version in all files, record the public names, and make the tests of upgrades start
+                        from the release before it
   package-smoke         pack the npm package, install it in a temporary directory and use it
 `;
 
@@ -156,7 +157,12 @@ const TASKS = {
   async "set-version"(args) {
     const { ROOT } = await import("./process.mjs");
     const { setVersion } = await import("./release/set-version.mjs");
-    process.stdout.write(setVersion(ROOT, args));
+    const { buildOrThrow } = await import("./build.mjs");
+    await buildOrThrow();
+    const built = new URL("../../dist/host/tools/release/public-names.js", import.meta.url);
+    /** @type {typeof import("./release/public-names.js")} */
+    const { publicNames } = await import(built.href);
+    process.stdout.write(setVersion(ROOT, args, await publicNames(ROOT)));
   },
   async "package-smoke"() {
     const { buildOrThrow } = await import("./build.mjs");

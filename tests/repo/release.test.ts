@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { NAMES_FILE, releasedNames } from "../../host/tools/release/released-names.mjs";
 import { setVersion } from "../../host/tools/release/set-version.mjs";
 import { checkVersions, placesIn, RELEASES_FILE, releasesIn, versionIn } from "../../host/tools/release/versions.mjs";
 import { temporaryDirectory } from "../support/processes/harness.js";
@@ -13,6 +14,9 @@ it("all files name the package's version, and the tests of upgrades start from t
 });
 
 describe("set-version", () => {
+  const NAMES = ["flag serve: --data", "flag serve: --id", "port: mr_tick"];
+  const LISTED = "# 7.9.0\nflag serve: --data --id\nport: mr_tick\n";
+
   /** A repository with this one's files. Its only commit is release 7.9.0, and its changelog has a section for the next. */
   function released() {
     const root = temporaryDirectory();
@@ -24,6 +28,7 @@ describe("set-version", () => {
     write("package.json", read("package.json").replace(versionIn("."), "7.9.0"));
     write("CHANGELOG.md", "# Changelog\n\n## Unreleased\n\n## 7.9.0\n\n## 7.8.0\n");
     write(RELEASES_FILE, JSON.stringify(["7.8.0", "7.7.0"].map((name) => ({ name, commit: "00000000" }))));
+    write(NAMES_FILE, LISTED);
     git("init", "--quiet");
     git("add", ".");
     git("commit", "--quiet", "--message", "Release 7.9.0");
@@ -34,7 +39,7 @@ describe("set-version", () => {
     const { commit, git, read, root } = released();
     git("tag", "v7.9.0");
     git("commit", "--quiet", "--allow-empty", "--message", "Later work");
-    expect(setVersion(root, ["7.10.0"])).toContain("wrote host/deploy/worlds.yaml");
+    expect(setVersion(root, ["7.10.0"], NAMES)).toContain("wrote host/deploy/worlds.yaml");
     expect(checkVersions(root)).toEqual([]);
     expect(releasesIn(root)).toEqual([
       { name: "7.9.0", commit },
@@ -44,20 +49,35 @@ describe("set-version", () => {
     expect(read("host/deploy/chart/Chart.yaml")).toContain("version: 7.10.0\nappVersion: 7.10.0\n");
     expect(read("README.md")).toContain("metalraft-7.10.0.tgz");
     expect(read("CHANGELOG.md")).toContain("## 7.10.0\n\n## 7.9.0");
-    expect(setVersion(root, ["7.10.0"])).not.toContain("wrote");
+    expect(setVersion(root, ["7.10.0"], NAMES)).not.toContain("wrote");
+  });
+
+  it("appends the new names of the release, and refuses to drop a released name", () => {
+    const { git, read, root, write } = released();
+    git("tag", "v7.9.0");
+    expect(() => setVersion(root, ["8.0.0"], NAMES.slice(1))).toThrow(/deprecated alias\n {2}flag serve: --data$/);
+    expect(git("status", "--porcelain")).toBe("");
+    const names = [...NAMES.slice(0, 2), "flag serve: --tls", "flag serve: --ca", "c: mr_tick"];
+    setVersion(root, ["8.0.0"], names);
+    setVersion(root, ["8.0.0"], [...names, "metric: late"]);
+    expect(read(NAMES_FILE)).toBe(`${LISTED}\n# 8.0.0\nc: mr_tick\nflag serve: --ca --tls\nmetric: late\n`);
+    write(NAMES_FILE, `${LISTED}--join\n`);
+    expect(() => releasedNames(root)).toThrow(`${NAMES_FILE}:4: expected`);
   });
 
   it("changes nothing if the version, the previous release or the changelog is wrong", () => {
     const { commit, git, root, write } = released();
     for (const args of [[], ["v8.0.0"], ["8.0"], ["8.0.0", "8.0.1"]])
-      expect(() => setVersion(root, args)).toThrow("give one version");
-    expect(() => setVersion(root, ["7.8.1"])).toThrow("lower than the present version");
-    expect(() => setVersion(root, ["8.0.0"])).toThrow(/lacks v7.9.0.*--previous/);
+      expect(() => setVersion(root, args, NAMES)).toThrow("give one version");
+    expect(() => setVersion(root, ["7.8.1"], NAMES)).toThrow("lower than the present version");
+    expect(() => setVersion(root, ["8.0.0"], NAMES)).toThrow(/lacks v7.9.0.*--previous/);
     git("tag", "v7.9.0");
     write("CHANGELOG.md", "## 7.9.0\n");
     git("commit", "--quiet", "--all", "--message", "Later work");
-    expect(() => setVersion(root, ["8.0.0", "--previous", "HEAD"])).toThrow(`the tag v7.9.0 is commit ${commit}`);
-    expect(() => setVersion(root, ["8.0.0"])).toThrow('must begin with a section "## Unreleased"');
+    expect(() => setVersion(root, ["8.0.0", "--previous", "HEAD"], NAMES)).toThrow(
+      `the tag v7.9.0 is commit ${commit}`,
+    );
+    expect(() => setVersion(root, ["8.0.0"], NAMES)).toThrow('must begin with a section "## Unreleased"');
     expect(git("status", "--porcelain")).toBe("");
   });
 

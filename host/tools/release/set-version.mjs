@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { NAMES_FILE, namesFileOf } from "./released-names.mjs";
 import {
   checkRelease,
   commitOf,
@@ -59,9 +60,10 @@ function releasesBefore(root, version, revision) {
  * Writes nothing unless all of it can be done.
  * @param {string} root
  * @param {readonly string[]} args
+ * @param {readonly string[]} names The public names of the release.
  * @returns {string} A report for the user.
  */
-export function setVersion(root, args) {
+export function setVersion(root, args, names) {
   const { positionals, values } = parseArgs({
     args: [...args],
     options: { previous: { type: "string" } },
@@ -75,6 +77,7 @@ export function setVersion(root, args) {
   const texts = new Map([
     ["CHANGELOG.md", changelogOf(root, version)],
     [RELEASES_FILE, `${JSON.stringify(releases, null, 2)}\n`],
+    [NAMES_FILE, namesFileOf(root, version, names)],
   ]);
   for (const { file, pattern } of placesIn(root))
     texts.set(file, (texts.get(file) ?? read(root, file)).replace(pattern, version));
