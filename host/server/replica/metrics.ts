@@ -42,10 +42,11 @@ const OUTBOX_COUNTERS = [
 /** @param signal ends the observation */
 export function observeReplica(replica: RunningReplica, signal: AbortSignal): Metrics {
   const { node, operations } = replica;
-  const { disk, storage, transport } = operations.parts;
+  const { disk, record, storage, transport } = operations.parts;
   const metrics = new Metrics({
     status: () => ({ ...node.status, applied: operations.appliedIndex }),
     health: () => node.health,
+    identity: () => record.identity,
     seesDifference: () => operations.seesDifference,
     report: () => node.report(),
     transport: () => (transport instanceof TcpTransport || transport instanceof UdpTransport ? transport.stats : {}),
