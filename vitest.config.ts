@@ -28,6 +28,8 @@ const APART = [
   "tests/host/transport/tcp/tcp.test.ts",
   "tests/sim/host-world/checksum.test.ts",
   "tests/sim/host-world/memory.test.ts",
+  // A replica that another file has left running would keep the thread alive.
+  "tests/host/replica/faulty-code/watchdog.test.ts",
   // A socket that another file has left open could wake a handler up, so `simulate` would wait for ever.
   "tests/sim/simulate/hangs.test.ts",
   // They collect garbage hundreds of times, which is slow in the large heap of a shared process.
