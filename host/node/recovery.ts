@@ -139,9 +139,10 @@ export async function restoreCore(
     return restoreEntries(core, recovered, 0, pause);
   }
   const { configuration, index } = snapshot;
-  if (continuesFrom(recovered, snapshot)) {
+  const log = rereadable(recovered);
+  if (continuesFrom(log, snapshot)) {
     core.restoreSnapshot(index, snapshot.term, configuration, recovered.compacted);
-    const bytes = await restoreEntries(core, recovered, index, pause);
+    const bytes = await restoreEntries(core, log, index, pause);
     if (term !== savedTerm) storage.writeHardState({ term, vote });
     return bytes;
   }
@@ -169,6 +170,13 @@ export function continuesFrom(recovered: Recovered, { index, term }: KeptSnapsho
     }
   }
   return false;
+}
+
+/** A log with a snapshot is read twice. An iterator, such as a generator, yields its entries only once: copy them. */
+export function rereadable(recovered: Recovered): Recovered {
+  if (recovered.entriesFrom !== undefined || !("next" in recovered.entries)) return recovered;
+  const entries = Array.from(recovered.entries, ({ bytes, first }) => ({ first, bytes: new Uint8Array(bytes) }));
+  return { hardState: recovered.hardState, compacted: recovered.compacted, lastIndex: recovered.lastIndex, entries };
 }
 
 /** The log from an index on, or from before it. */

@@ -47,7 +47,8 @@ export interface Recovered {
   /** Entries up to and including this index are gone; the log begins after it. 0 if the log was never compacted. */
   readonly compacted: number;
   /** The log in order, without gaps; each run begins where the previous one ended. Read it before the first write.
-   * Throws a {@link StorageError} if the disk fails meanwhile. */
+   * Throws a {@link StorageError} if the disk fails meanwhile. A node may iterate twice, so it copies the entries of a
+   * generator into memory, unless there is `entriesFrom`. */
   readonly entries: Iterable<EntryRun>;
   /** The same from an index on that is in the log. Without this method, more of the log is read than is needed. */
   readonly entriesFrom?: (index: number) => Iterable<EntryRun>;

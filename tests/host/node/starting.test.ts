@@ -16,7 +16,7 @@ import {
   StoppedError,
   type StorageEvents,
 } from "../../../host/index.js";
-import { Recorder, text, until } from "../../support/memory-cluster.js";
+import { MemoryCluster, QUICK, Recorder, text, until } from "../../support/memory-cluster.js";
 
 /** A disk that takes its time. */
 class SlowStorage extends MemoryStorage {
@@ -205,4 +205,26 @@ describe("a node that is stopped while it starts", () => {
     await expect(made({ storage, snapshots }).start()).rejects.toThrow("somebody has opened it");
     for (const close of closed) expect(close).not.toHaveBeenCalled();
   });
+});
+
+test("restores the entries after a snapshot from a storage that yields them with a generator", async () => {
+  const cluster = new MemoryCluster(1, { capacity: { ...QUICK, keepEntries: 10 } });
+  onTestFinished(() => cluster.stopAll());
+  await cluster.startAll();
+  const { node, storage } = await cluster.leader();
+  await cluster.settle(node.propose(text("before")));
+  await cluster.settle(node.snapshot());
+  await cluster.settle(node.propose(text("after")));
+  await cluster.stop(1);
+  const open = storage.open.bind(storage);
+  storage.open = async (events) => {
+    const recovered = await open(events);
+    function* entries() {
+      yield* recovered.entries;
+    }
+    return { ...recovered, entries: entries() };
+  };
+  const { machine } = await cluster.start(1);
+  await cluster.sleep(500);
+  expect(machine.applied).toEqual(["before", "after"]);
 });
