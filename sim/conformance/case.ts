@@ -1,8 +1,42 @@
 /** Tests of a trait that run under any test runner. */
 
+import { ok } from "node:assert/strict";
+
+/** ms after which a test stops waiting. */
+const TIMEOUT_MS = 10_000;
+/** The longest pause between two attempts, in ms. */
+const MAX_PAUSE = 100;
+/** Foreign bytes on each side of a view. */
+const MARGIN = 64;
+
 /** One thing that every implementation of a trait must do. */
 export interface ConformanceCase {
   readonly name: string;
   /** Resolves if it holds; rejects with an AssertionError that shows the difference. */
   readonly run: () => Promise<void>;
+}
+
+/** Repeats an attempt, with growing pauses, until it returns true. After the timeout, it fails with the message. */
+export async function until(attempt: () => boolean, message: string): Promise<void> {
+  for (let waited = 0, pause = 1; !attempt(); pause = Math.min(2 * pause, MAX_PAUSE)) {
+    ok(waited < TIMEOUT_MS, message);
+    await sleep(pause);
+    waited += pause;
+  }
+}
+
+export function sleep(ms: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, ms));
+}
+
+/** Passes bytes as a node does: as a view into the core's memory, which is overwritten after the call. */
+export function lend<T>(bytes: Uint8Array, use: (view: Uint8Array) => T): T {
+  const memory = new Uint8Array(bytes.length + 2 * MARGIN).fill(255);
+  memory.set(bytes, MARGIN);
+  const result = use(memory.subarray(MARGIN, -MARGIN));
+  ok(memory.length > 0, "the caller's buffer was transferred: copy the bytes first");
+  const isIntact = [...memory.subarray(0, MARGIN), ...memory.subarray(-MARGIN)].every((byte) => byte === 255);
+  ok(isIntact, "bytes outside the caller's view were changed: mind its byteOffset and length");
+  memory.fill(255);
+  return result;
 }

@@ -4,11 +4,15 @@
  *   for (const { name, run } of storageConformance(makeMine)) test(name, run);
  */
 
-import { deepEqual, equal, ok, throws } from "node:assert/strict";
-import { READ_COMPACTED, type Storage } from "../../host/traits/storage.js";
-import type { ConformanceCase } from "./case.js";
+import { deepEqual, equal, ifError, ok, throws } from "node:assert/strict";
+import { EntryKind } from "../../host/core/abi.js";
+import { rereadable } from "../../host/node/recovery.js";
+import { READ_COMPACTED, READ_LATER, type Recovered, type Storage } from "../../host/traits/storage.js";
+import { encodeEntries } from "../base/messages.js";
+import { type ConformanceCase, lend, sleep, until } from "./case.js";
 import {
   after,
+  afterCrash,
   concat,
   describeModel,
   describeRecovered,
@@ -24,8 +28,13 @@ import {
 
 /** The fixture of a storage test: it keeps the data between two runs. */
 export interface StorageFixture {
-  /** Creates the storage for the next run, not open yet. The previous one has been closed. */
+  /** Creates the storage for the next run, not open yet. The previous one has been closed, or has crashed. */
   next(): Storage;
+  /**
+   * Ends a storage as a power cut would: drops what it has not synced, and releases its files and locks. Without this
+   * method, the tests close the storage instead, and cannot find a write that is reported as durable too early.
+   */
+  crash?(storage: Storage): void | Promise<void>;
   /** Called at the end of the test. */
   cleanUp?(): void | Promise<void>;
 }
@@ -37,6 +46,26 @@ export type StoragePlace = StorageFixture;
 const FIVE = [1, 2, 3, 4, 5].map((i) => entry(1, 10 * i, i));
 const VOTE = { kind: "hardState", term: 1, vote: 1 } as const;
 const APPEND_FIVE = { kind: "append", entries: FIVE } as const;
+/** Every kind of write, in an order in which a follower may do them. */
+const HISTORY: readonly Write[] = [
+  { kind: "hardState", term: 1, vote: 0 },
+  VOTE,
+  APPEND_FIVE,
+  { kind: "hardState", term: 2, vote: 0 },
+  { kind: "truncate", from: 5 },
+  { kind: "truncate", from: 1 },
+  { kind: "append", entries: Object.values(EntryKind).map((kind) => encodeEntries([{ term: 2, kind }])) },
+  { kind: "compact", index: 1 },
+  { kind: "truncate", from: 3 },
+  { kind: "append", entries: [entry(2, 7, 6)] },
+  { kind: "compact", index: 3 },
+  { kind: "compact", index: 8 },
+  { kind: "hardState", term: 2 ** 40, vote: 3 },
+  { kind: "append", entries: ["a", "b", "c"].map((payload) => encodeEntries([{ term: 2 ** 40, payload }])) },
+  { kind: "truncate", from: 20 },
+  { kind: "truncate", from: 9 },
+  { kind: "append", entries: [encodeEntries([{ term: 2 ** 40, payload: "d" }])] },
+];
 
 /** A storage, and everything that a test does with it. */
 class Subject {
@@ -47,44 +76,79 @@ class Subject {
     this.storage = fixture.next();
   }
 
-  /** Opens the storage, and returns what it found. */
-  async open(): Promise<string> {
-    return describeRecovered(await this.storage.open(this.reports));
+  /** The sequence number up to which the storage has called `events.durable`. */
+  get reported(): number {
+    return Math.max(0, ...this.reports.sequences);
+  }
+
+  async open(): Promise<Recovered> {
+    const recovered = await this.storage.open(this.reports);
+    ok(this.storage.written === 0 && this.storage.durable === 0, "`written` and `durable` must be 0 after `open`");
+    return recovered;
   }
 
   /** Ends this run and begins the next. */
-  async reopen(): Promise<string> {
-    await this.storage.close();
+  async restart(end: "close" | "crash"): Promise<Recovered> {
+    if (end === "crash" && this.fixture.crash !== undefined) await this.fixture.crash(this.storage);
+    else await this.storage.close();
+    if (end === "close") ifError(this.reports.failures[0]);
     this.storage = this.fixture.next();
     this.reports = new Reports();
     return this.open();
   }
 
+  /** Restarts, and expects to find this log. */
+  async expectAfterRestart(model: LogModel, end: "close" | "crash" = "close"): Promise<void> {
+    const recovered = await this.restart(end);
+    equal(describeRecovered(recovered), describeModel(model));
+    deepEqual({ compacted: recovered.compacted }, { compacted: model.compacted });
+  }
+
   write(model: LogModel, ...writes: readonly Write[]): LogModel {
     let result = model;
     for (const each of writes) {
-      perform(this.storage, result, each);
+      const { length } = this.reports.sequences;
+      if (each.kind === "append") lend(concat(each.entries), (run) => this.storage.append(lastOf(result) + 1, run));
+      else perform(this.storage, result, each);
+      ok(this.reports.sequences.length === length, "`events.durable` was called from inside a write");
       result = after(result, each);
     }
     return result;
   }
 
-  /** Waits until all that was written is durable. */
+  /** Asks for a sync, and waits for its report, as a node does before it sends a vote or an acknowledgement. */
   async sync(): Promise<void> {
+    const { durable, written } = this.storage;
     this.storage.sync();
-    await this.reports.settled(this.storage);
+    const isOver = () => durable >= written || this.reported >= written || this.reports.failures.length > 0;
+    await until(isOver, `\`events.durable(${written})\` is never called after \`sync\``);
+    ifError(this.reports.failures[0]);
+    ok(this.storage.durable >= written, "`durable` is below the sequence number that was reported");
+    ok(this.reported <= this.storage.written, "`events.durable` was called with a number above `written`");
   }
 
-  read(index: number, count: number, bytes = 4096): Uint8Array[] {
-    const into = new Uint8Array(bytes);
-    return split(into.subarray(0, this.storage.read(index, count, into)));
+  async read(index: number, count: number, bytes = 4096): Promise<Uint8Array[]> {
+    await this.storage.prefetch?.(index, bytes);
+    let entries: Uint8Array[] = [];
+    const attempt = (into: Uint8Array) => {
+      const length = this.storage.read(index, count, into);
+      ok(length >= 0 && length <= bytes, `the read of entry ${index} into ${bytes} bytes returned ${length}`);
+      entries = split(into.subarray(0, length));
+      return length !== READ_LATER;
+    };
+    await until(() => lend(new Uint8Array(bytes).fill(255), attempt), `entry ${index} can never be read`);
+    return entries;
+  }
+
+  /** Expects to read back each entry of this log. */
+  async expectEntries({ compacted, entries }: LogModel): Promise<void> {
+    for (const [i, bytes] of entries.entries()) deepEqual(await this.read(compacted + 1 + i, 1, bytes.length), [bytes]);
   }
 }
 
 const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
   "is empty at first": async (subject) => {
-    equal(await subject.open(), describeModel(EMPTY));
-    deepEqual([subject.storage.written, subject.storage.durable], [0, 0]);
+    equal(describeRecovered(await subject.open()), describeModel(EMPTY));
   },
 
   "finds again what was written before it was closed": async (subject) => {
@@ -93,27 +157,106 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
       kind: "append",
       entries: [entry(2, 0, 0)],
     });
-    equal(await subject.reopen(), describeModel(model));
-    equal(await subject.reopen(), describeModel(model));
+    await subject.expectAfterRestart(model);
+    await subject.expectAfterRestart(model);
   },
 
   "goes on in a second life where the first one ended": async (subject) => {
     await subject.open();
     let model = subject.write(EMPTY, VOTE, APPEND_FIVE);
-    await subject.reopen();
+    await subject.restart("close");
     model = subject.write(
       model,
       { kind: "truncate", from: 4 },
       { kind: "hardState", term: 2, vote: 0 },
       { kind: "append", entries: [entry(2, 5, 9)] },
     );
-    equal(await subject.reopen(), describeModel(model));
+    await subject.expectAfterRestart(model);
+  },
+
+  "keeps each kind of write if it is the only one of its run": async (subject) => {
+    await subject.open();
+    let model = EMPTY;
+    for (const write of HISTORY) {
+      model = subject.write(model, write);
+      await subject.expectAfterRestart(model);
+      await subject.expectEntries(model);
+    }
+  },
+
+  "keeps a vote that follows its term, and a truncation that no append follows": async (subject) => {
+    await subject.open();
+    const model = subject.write(EMPTY, { ...VOTE, vote: 0 }, VOTE, APPEND_FIVE, { kind: "truncate", from: 3 });
+    await subject.expectAfterRestart(model);
+  },
+
+  "accepts writes, reads and further syncs during a sync": async (subject) => {
+    await subject.open();
+    let model = EMPTY;
+    for (const write of HISTORY) {
+      subject.storage.sync();
+      model = subject.write(model, write);
+      await subject.expectEntries(model);
+    }
+    await subject.sync();
+    await subject.expectAfterRestart(model, "crash");
+  },
+
+  "keeps each kind of write in a crash once it is durable (if the fixture can crash)": async (subject) => {
+    await subject.open();
+    let model = EMPTY;
+    for (const write of HISTORY) {
+      model = subject.write(model, write);
+      await subject.sync();
+      await subject.expectAfterRestart(model, "crash");
+    }
+  },
+
+  "keeps a prefix of the writes in a crash, with all durable ones (if the fixture can crash)": async (subject) => {
+    await subject.open();
+    let model = EMPTY;
+    for (let term = 1; term < 16; term += 2) {
+      // The log after each write of this run, by its sequence number.
+      const logs = [model];
+      const write = (each: Write) => logs.push(subject.write(logs.at(-1) ?? model, each));
+      write({ kind: "hardState", term, vote: 1 });
+      write({ kind: "append", entries: [entry(term, 9, 1), entry(term, 9, 2)] });
+      const synced = subject.sync();
+      // The next writes come during the sync, which may begin at once or in a later tick.
+      if (term > 8) await Promise.race([synced, sleep(0)]);
+      write({ kind: "hardState", term: term + 1, vote: 2 });
+      write({ kind: "truncate", from: lastOf(model) + 2 });
+      write({ kind: "append", entries: [entry(term + 1, 20, 3), entry(term + 1, 0, 4)] });
+      await synced;
+      const durable = Math.max(subject.storage.durable, subject.reported);
+      // The hard state may be newer than the entries.
+      const allowed = afterCrash(logs.slice(durable)).flatMap((log) => [log, { ...log, term: term + 1, vote: 2 }]);
+      const found = describeRecovered(await subject.restart("crash"));
+      const match = allowed.find((log) => describeModel(log) === found);
+      ok(match, `${durable} of ${logs.length - 1} writes were durable, but the crash left this log:\n${found}`);
+      model = match;
+    }
+  },
+
+  "recovers the entries after a snapshot, and its owner's note if it has one": async (subject) => {
+    await subject.open();
+    await subject.storage.owner?.write("node 1");
+    subject.write(EMPTY, VOTE, APPEND_FIVE, { kind: "compact", index: 1 });
+    const { entries, entriesFrom } = rereadable(await subject.restart("close"));
+    // A node with a snapshot goes through the log twice: to compare a term, and to restore the entries.
+    for (const index of [3, 4]) {
+      const found: Uint8Array[] = [];
+      for (const { bytes, first } of entriesFrom?.(index) ?? entries)
+        found.push(...split(new Uint8Array(bytes)).slice(Math.max(0, index - first)));
+      deepEqual(found, FIVE.slice(index - 1), `wrong entries from index ${index} on`);
+    }
+    if (subject.storage.owner !== undefined) equal(subject.storage.owner.read(), "node 1");
   },
 
   "keeps a hard state with the largest term and vote": async (subject) => {
     await subject.open();
     const model = subject.write(EMPTY, { kind: "hardState", term: Number.MAX_SAFE_INTEGER, vote: 4294967295 });
-    equal(await subject.reopen(), describeModel(model));
+    await subject.expectAfterRestart(model);
   },
 
   "counts writes, and all of them become durable": async (subject) => {
@@ -130,11 +273,11 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     subject.write(EMPTY, VOTE, { kind: "append", entries: first }, { kind: "append", entries: rest });
     for (const isSynced of [false, true]) {
       if (isSynced) await subject.sync();
-      deepEqual(subject.read(1, 5), FIVE);
-      deepEqual(subject.read(2, 3), FIVE.slice(1, 4));
-      deepEqual(subject.read(4, 100), FIVE.slice(3));
+      deepEqual(await subject.read(1, 5), FIVE);
+      deepEqual(await subject.read(2, 3), FIVE.slice(1, 4));
+      deepEqual(await subject.read(4, 100), FIVE.slice(3));
       const room = concat(FIVE.slice(1, 4)).length + 8;
-      deepEqual(subject.read(2, 4, room), FIVE.slice(1, 4));
+      deepEqual(await subject.read(2, 4, room), FIVE.slice(1, 4));
     }
   },
 
@@ -144,31 +287,27 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     await subject.sync();
     const replacement = [entry(2, 33, 7), entry(2, 1, 8)];
     model = subject.write(model, { kind: "truncate", from: 3 }, { kind: "append", entries: replacement });
-    deepEqual(subject.read(1, 9), [...FIVE.slice(0, 2), ...replacement]);
+    deepEqual(await subject.read(1, 9), [...FIVE.slice(0, 2), ...replacement]);
     await subject.sync();
-    deepEqual(subject.read(2, 2), [FIVE[1], replacement[0]]);
-    equal(await subject.reopen(), describeModel(model));
+    deepEqual(await subject.read(2, 2), [FIVE[1], replacement[0]]);
+    await subject.expectAfterRestart(model);
   },
 
   "does not keep a reference to the caller's bytes": async (subject) => {
     await subject.open();
-    subject.storage.writeHardState({ term: 1, vote: 0 });
-    const bytes = entry(1, 8, 1);
-    subject.storage.append(1, bytes);
-    bytes.fill(255);
-    deepEqual(subject.read(1, 1), [entry(1, 8, 1)]);
+    await subject.expectEntries(subject.write(EMPTY, VOTE, APPEND_FIVE));
   },
 
   "loses compacted entries and keeps the others": async (subject) => {
     await subject.open();
     const model = subject.write(EMPTY, VOTE, APPEND_FIVE, { kind: "compact", index: 3 });
     equal(subject.storage.read(3, 1, new Uint8Array(100)), READ_COMPACTED);
-    deepEqual(subject.read(4, 9), FIVE.slice(3));
+    deepEqual(await subject.read(4, 9), FIVE.slice(3));
     subject.storage.compact(2);
     equal(subject.storage.written, 3);
-    equal(await subject.reopen(), describeModel(model));
+    await subject.expectAfterRestart(model);
     equal(subject.storage.read(3, 1, new Uint8Array(100)), READ_COMPACTED);
-    deepEqual(subject.read(4, 9), FIVE.slice(3));
+    deepEqual(await subject.read(4, 9), FIVE.slice(3));
   },
 
   "empties the log and moves its end when it is compacted above the last index": async (subject) => {
@@ -178,9 +317,9 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     throws(() => subject.storage.append(6, entry(1, 1, 1)));
     // The term may be lower than that of an entry that the snapshot replaced.
     model = subject.write(model, { kind: "append", entries: [entry(3, 4, 5)] });
-    deepEqual(subject.read(index + 1, 1), [entry(3, 4, 5)]);
-    equal(await subject.reopen(), describeModel(model));
-    deepEqual(subject.read(index + 1, 1), [entry(3, 4, 5)]);
+    deepEqual(await subject.read(index + 1, 1), [entry(3, 4, 5)]);
+    await subject.expectAfterRestart(model);
+    deepEqual(await subject.read(index + 1, 1), [entry(3, 4, 5)]);
   },
 
   "never truncates below the compaction point": async (subject) => {
@@ -193,8 +332,8 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
       { kind: "truncate", from: 1 },
       { kind: "append", entries: FIVE.slice(2, 3) },
     );
-    equal(await subject.reopen(), describeModel(model));
-    deepEqual(subject.read(3, 1), FIVE.slice(2, 3));
+    await subject.expectAfterRestart(model);
+    deepEqual(await subject.read(3, 1), FIVE.slice(2, 3));
   },
 
   "holds many entries, larger and smaller than any buffer": async (subject) => {
@@ -205,12 +344,12 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
       if (i % 20 === 0) entries.push(entry(1, 300_000, i));
       model = subject.write(model, { kind: "append", entries });
       if (i % 3 === 0) subject.storage.sync();
-      if (i % 9 === 0) await subject.reports.settled(subject.storage);
+      if (i % 9 === 0) await subject.sync();
       if (i === 30) model = subject.write(model, { kind: "compact", index: 810 });
     }
-    equal(await subject.reopen(), describeModel(model));
+    await subject.expectAfterRestart(model);
     for (const index of [811, 2999, lastOf(model)]) {
-      const [found = new Uint8Array(1)] = subject.read(index, 1, 500_000);
+      const [found = new Uint8Array(1)] = await subject.read(index, 1, 500_000);
       const expected = model.entries[index - model.compacted - 1] ?? new Uint8Array();
       ok(Buffer.compare(found, expected) === 0, `entry ${index} is another one`);
     }
@@ -231,8 +370,7 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     throws(() => storage.append(2, entry(1, 100, 1).subarray(0, 64)), "the entry is cut off");
     throws(() => storage.read(2, 1, new Uint8Array(100)), "there is no entry 2");
     throws(() => storage.read(1, 1, new Uint8Array(16)), "one entry has to fit");
-    equal(await subject.reopen(), describeModel({ ...EMPTY, term: 1, entries: [entry(1, 1, 1)] }));
-    deepEqual(subject.reports.failures, []);
+    await subject.expectAfterRestart({ ...EMPTY, term: 1, entries: [entry(1, 1, 1)] });
   },
 
   "accepts nothing after it was closed": async (subject) => {

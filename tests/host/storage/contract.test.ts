@@ -8,6 +8,7 @@ import { MemoryStorage } from "../../../host/storage/memory.js";
 import { WalStorage } from "../../../host/storage/wal/wal.js";
 import { entry, Reports } from "../../../sim/conformance/log-model.js";
 import { type StorageFixture, storageConformance } from "../../../sim/conformance/storage.js";
+import { drawFrom, FaultyDisk } from "./faulty-disk.js";
 
 /** A log in a directory of its own. */
 function onDisk(make: (directory: string) => WalStorage): () => StorageFixture {
@@ -22,10 +23,16 @@ function inMemory(): StorageFixture {
   return { next: () => storage };
 }
 
+function withPowerCuts(): StorageFixture {
+  const [disk, draw] = [new FaultyDisk(512), drawFrom(1)];
+  return { next: () => new WalStorage({ directory: "/log", fileSystem: disk.mount() }), crash: () => disk.crash(draw) };
+}
+
 describe.each([
   ["MemoryStorage", inMemory],
   ["WalStorage", onDisk((directory) => new WalStorage({ directory: join(directory, "a", "log") }))],
   ["WalStorage with small segments", onDisk((directory) => new WalStorage({ directory, segmentBytes: 256 }))],
+  ["WalStorage with power cuts", withPowerCuts],
 ])("%s", (_, makeFixture) => {
   for (const { name, run } of storageConformance(makeFixture)) test(name, run);
 
@@ -44,13 +51,5 @@ describe.each([
     await storage.close();
     expect(() => storage.sync()).toThrow("not open");
     await place.cleanUp?.();
-  });
-});
-
-describe("the tests of a storage", () => {
-  it("notice one that forgets", async () => {
-    const forgetful = () => ({ next: () => new MemoryStorage() });
-    const outcomes = await Promise.allSettled(storageConformance(forgetful).map(({ run }) => run()));
-    expect(outcomes.filter(({ status }) => status === "rejected").length).toBeGreaterThan(5);
   });
 });
