@@ -114,6 +114,7 @@ export function emitMarkdown(abi, notice) {
     "# The ABI of the core",
     "",
     `What crosses the boundary between \`metalraft.wasm\` and its host. ${notice}`,
+    "[Writing a host](../guide/hosts.md) shows how to use it, in Node and in Python.",
     "",
     "Everything in memory is little-endian. Fields lie at multiples of their own size, in order of declaration; the size",
     "of a struct is where its last field ends, without padding after it. `usize` is an address in linear memory or a",
