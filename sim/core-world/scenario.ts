@@ -93,7 +93,7 @@ export class Scenario {
     this.world = new World({
       core,
       configuration: encodeConfiguration(members, options.flags ?? 0),
-      capacity: { ...CAPACITY, ...options.capacity },
+      capacity: { ...CAPACITY, nodes: Math.max(CAPACITY.nodes, members.length), ...options.capacity },
       nodes: starts.map((start) => setupOf(start, options.slowDisks !== true)),
       onEvent: (node, kind, first, second) => this.#note(node, kind, first, second),
     });

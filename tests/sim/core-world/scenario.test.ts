@@ -17,8 +17,8 @@ it.each<[string, (cluster: Scenario) => unknown]>([
   expect(() => step(new Scenario(new V8Core(), { nodes: 3 }))).toThrow(message);
 });
 
-it("elects a successor under a longer election timeout", () => {
-  const cluster = new Scenario(new V8Core(), { nodes: 3, capacity: { electionTimeout: 5000 } });
+it("elects a successor among many nodes, under a longer election timeout", () => {
+  const cluster = new Scenario(new V8Core(), { nodes: 11, capacity: { electionTimeout: 5000 } });
   cluster.elect(1);
   cluster.crash(1);
   cluster.elect(2);
