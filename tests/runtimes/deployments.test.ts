@@ -66,7 +66,7 @@ it("a good release, a crashing one and a failing migration show in exit statuses
     Object.fromEntries(PACKAGES.map((name) => [name, join(RUNTIMES_DIRECTORY, "node_modules", name)])),
   );
   const hosts = new Hosts(reader, nodeOfService());
-  const rollout = block("npx metalraft rollout").trim();
+  const rollout = block("rollout dist/machine --node").trim();
   const write = (file: string, text: string) => writeFileSync(join(reader.directory, file), text);
   const build = (name: string, { migrations = [CREATE], prelude = "" } = {}) => {
     const entries = migrations.map((_, idx) => ({ idx, when: idx + 1, tag: `${idx}` }));

@@ -45,34 +45,34 @@ async function installStarter(terminal: Terminal): Promise<void> {
   terminal.cd("..");
   await terminal.run("git clone first second && rm -rf first");
   terminal.cd("second");
-  await terminal.install("npm ci");
+  await terminal.install("npm ci --include=dev");
   await terminal.run("npm run build");
   await terminal.install(block("npm ci").trim());
 }
 
-/** A webhook that fails at its first request. @returns the ids that it has accepted */
-async function startWebhook(port: number): Promise<Set<number>> {
-  const ids = new Set<number>();
+/** A webhook that fails at its first request. @returns the keys that it has accepted */
+async function startWebhook(port: number): Promise<Set<string>> {
+  const keys = new Set<string>();
   let requests = 0;
   const server = createServer(async (request, response) => {
     if (requests++ === 0) response.statusCode = 500;
-    else ids.add(JSON.parse(await text(request)).id);
+    else keys.add(JSON.parse(await text(request)).key);
     response.end();
   });
   onTestFinished(() => void server.close());
   await once(server.listen(port, "127.0.0.1"), "listening");
-  return ids;
+  return keys;
 }
 
 it("the starter goes through a restore, rolling restarts and a replacement by its environment alone", async () => {
   const reader = new Reader();
-  const received = await startWebhook(await reader.port("10.0.0.8:80"));
+  const received = await startWebhook(await reader.port("10.0.0.8:8080"));
   const { Environment = "", ExecStart = "" } = settingsOf(UNIT);
   const variablesOf = async (id: number, file: string) => {
-    const all = await reader.localized(`${Environment}\nWEBHOOK=http://10.0.0.8:80\nADMIN=127.0.0.1:820${id}\n${file}`);
+    const all = await reader.localized(`${Environment}\nADMIN=127.0.0.1:820${id}\n${file}`);
     return settingsOf(all.replace("/var/lib/app", `data/${id}`).replaceAll("/etc/app", reader.directory));
   };
-  const terminal = new Terminal(process.execPath, { ...(await variablesOf(1, "HTTP=10.0.0.1:3000")), NODE_ENV: "" });
+  const terminal = new Terminal(process.execPath, await variablesOf(1, "HTTP=10.0.0.1:3000"));
   const ready = (id: number) =>
     reader.type(
       block("/readyz")
@@ -87,6 +87,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   const single = terminal.start("npm start");
   await single.prints(/serves/);
   await reader.type(`curl --fail 10.0.0.1:3000/api/v1/commands/book -d '${BOOKING}'`, block("metalraft backup"));
+  await single.prints(/outbox-failed.*WEBHOOK is not set/);
   await single.pressCtrlC();
 
   await reader.type(block("certs --node 1"));

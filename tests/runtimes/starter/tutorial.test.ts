@@ -91,7 +91,7 @@ it.each(NODES)("$name: a command, a migration, a bug, a failover and a release",
   cluster.type("deploy");
   await cluster.prints(/restarting member 1/);
   await book("Cleo");
-  await cluster.prints(/serves version 3.*is active on/s);
+  await cluster.prints(/serves version 3.*bundle \w+ is active/s);
   await book("Dan");
   await sees("Free seats: 12");
   await cluster.pressCtrlC();

@@ -13,10 +13,9 @@ const WAIT = { timeout: EXAMPLE_TIMEOUT };
 const LEADER = "leader ";
 
 export class ExampleCluster extends ProcessCluster {
-  /** @param packages further ones that the example needs: their paths, by name */
-  static async start(name: string, packages: Readonly<Record<string, string>> = {}): Promise<ExampleCluster> {
+  static async start(name: string): Promise<ExampleCluster> {
     const cluster = new ExampleCluster();
-    const directory = makeProject(packages, cluster.directory);
+    const directory = makeProject({}, cluster.directory);
     const ports = await freePorts(IDS.length);
     for (const file of ["main", "machine"]) {
       const program = compiled(name, file).replace(/:700(\d)"/g, (_, id) => `:${ports[Number(id) - 1]}"`);

@@ -9,7 +9,7 @@ import { migrations } from "./migrations.ts";
 if (Number(process.versions.napi) < 10) throw new Error("better-sqlite3 13 needs Node 22.14 or newer: upgrade Node");
 
 export type Booking = { id: number; name: string; seats: number };
-export type Message = { id: number; text: string; attempts: number };
+export type Message = { id: number; text: string; created: number; attempts: number };
 
 const SEATS = 20;
 const Positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
@@ -34,24 +34,25 @@ export const machine = defineDurableMachine({
     book: v.object({ name: Name, seats: v.pipe(Positive, v.maxValue(8)) }),
     cancel: v.object({ id: Positive }),
     sent: v.object({ id: Positive }),
-    notSent: v.object({ id: Positive }),
+    notSent: v.object({ id: Positive, error: v.string() }),
     unsent: v.object({ now: v.number(), limit: Positive }),
   },
   commands: {
     book(db, { name, seats }, { now }) {
       if (seats > freeSeats(db)) throw new Error("Not enough seats are free");
       const { lastInsertRowid } = db.prepare("INSERT INTO bookings (name, seats) VALUES (?, ?)").run(name, seats);
-      db.prepare("INSERT INTO outbox (text, due) VALUES (?, ?)").run(`${name} has booked for ${seats}`, now);
+      const text = `${name} has booked for ${seats}`;
+      db.prepare("INSERT INTO outbox (text, created, due) VALUES (?, ?, ?)").run(text, now, now);
       return { id: Number(lastInsertRowid) };
     },
     cancel(db, { id }) {
       return db.prepare("DELETE FROM bookings WHERE id = ?").run(id).changes > 0;
     },
     sent: (db, { id }) => void db.prepare("DELETE FROM outbox WHERE id = ?").run(id),
-    notSent(db, { id }, { now }) {
-      // The pause doubles, from a second to about an hour.
-      const sql = "UPDATE outbox SET due = ? + (1000 << min(attempts, 12)), attempts = attempts + 1 WHERE id = ?";
-      db.prepare(sql).run(now, id);
+    notSent(db, { id, error }, { now }) {
+      // The pause doubles, from a second to about an hour. No message is ever given up.
+      const changes = "due = ? + (1000 << min(attempts, 12)), attempts = attempts + 1, error = ?";
+      db.prepare(`UPDATE outbox SET ${changes} WHERE id = ?`).run(now, error, id);
     },
   },
   queries: {

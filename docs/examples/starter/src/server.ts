@@ -9,15 +9,19 @@ import { settings } from "./settings.ts";
 const log = (line: string) => console.log(`member ${settings.replica.id ?? 1}: ${line}`);
 const replica = await startReplica(machine, {
   ...settings.replica,
-  onNotice: ({ kind, message }) => log(`${kind}: ${message}`),
+  onNotice({ kind, message }) {
+    const isRoutine = ["connected", "disconnected", "connect-failed"].includes(kind);
+    if (settings.production || !isRoutine) log(`${kind}: ${message.replace(/^member \d+: /, "")}`);
+  },
 });
 replica.on("leader", ({ isLeader }) => isLeader && log(`is the leader (process ${process.pid})`));
 
-// The leader sends each message at least once. A crash can repeat one, so the receiver gets its id.
+// The leader sends each message at least once. A crash can repeat one, so the receiver should ignore repeated keys.
 replica.outbox({
   ...outboxCalls,
-  async send({ id, text }, { signal }) {
-    const body = JSON.stringify({ id, text });
+  async send({ id, created, text }, { signal }) {
+    const body = JSON.stringify({ key: `${created}-${id}`, text }); // After a restore, ids alone would repeat.
+    if (!settings.webhook && settings.production) throw new Error("WEBHOOK is not set, so the message has to wait");
     if (!settings.webhook) return log(`no WEBHOOK is set for ${body}`);
     const headers = { "content-type": "application/json" };
     const response = await fetch(settings.webhook, { method: "POST", headers, body, signal, redirect: "error" });

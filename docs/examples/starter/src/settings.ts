@@ -1,6 +1,6 @@
 // The server's settings come from its environment. README.md lists the variables.
 const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = process.env;
-const { PORT = "3000", WEBHOOK } = process.env;
+const { NODE_ENV, PORT = "3000", WEBHOOK } = process.env;
 
 function parseMembers(text: string) {
   const members: Record<string, string> = {};
@@ -21,6 +21,7 @@ const development = process.argv.includes("--development");
 
 export const settings = {
   development,
+  production: NODE_ENV === "production",
   page: development ? "dist/dev-page" : "dist/page",
   http: { host, port: Number(port) },
   url: `http://${HTTP ?? `${host}:${port}`}/`,
