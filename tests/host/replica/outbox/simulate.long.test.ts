@@ -23,8 +23,15 @@ const run = (done: "sent" | "ignore", more: object) =>
     ...more,
   });
 
-it.each([{}, { faults: "clock" }])("a correct outbox passes simulate with %o", async (more) => {
-  expect(JSON.stringify((await run("sent", more)).warnings)).not.toContain("the outbox");
+it("a correct outbox passes simulate, also if the clocks jump back by a month before a retry", async () => {
+  const steps = [
+    { kind: "command", name: "post", input: [1], at: 1500, member: 0, id: 1 },
+    { kind: "clock", at: 1550, member: 0, ms: -30 * 864e5 },
+  ];
+  const sizes = { snapshotEntries: 0, keepEntries: 0, maxMessage: 4096, padding: 0 };
+  const cluster = { ...sizes, members: 1, duration: 2000, faults: "none", chaos: 1000 };
+  const { warnings } = await run("sent", { examples: [{ steps, cluster, seed: 1 }] });
+  expect(JSON.stringify(warnings)).not.toContain("the outbox");
 });
 
 it("the guide's simulation finds that a crash repeats an item", async () => {
