@@ -239,6 +239,19 @@ tests:
           - exp_labels: { severity: critical, job: m }
             exp_annotations:
               summary: The members of m have computed different results. See the notices programs-differ and corrupt.
+  - name: the receiver of one outbox is down, and another refuses only some items
+    interval: 1m
+    input_series:
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="mail"}', values: "0+1x30" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="mail"}', values: "7x30" }
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="hooks"}', values: "0+1x30" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="hooks"}', values: "0+1x30" }
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: MetalraftOutboxFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, job: m, name: mail }
+            exp_annotations: { summary: "Every send of the outbox mail of m fails." }
   - name: one outbox stays stuck under the next leader, and another recovers
     interval: 1m
     input_series:

@@ -110,7 +110,7 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    * command `done` or `failed`. Call it once on every member. It ends with the replica.
    * @throws {TypeError | RangeError} for a bad option, or a second outbox on one query
    * @example
-   * replica.outbox({ pending: "unsent", send: (mail) => post(mail), done: "sent", failed: "notSent" });
+   * replica.outbox({ pending: "unsent", send: sendMail, done: "sent", failed: "notSent" });
    */
   outbox<Commands, Queries, Pending extends keyof Queries, Done extends keyof Commands>(
     // With `C` and `Q` here, a replica would not be assignable to the type of one with fewer commands.

@@ -41,7 +41,7 @@ export const seats = defineMachine({
       state.holds.delete(id);
       for (const seat of seats) state.seats.set(seat, "sold");
       state.tickets.set(buyer, [...(state.tickets.get(buyer) ?? []), ...seats]);
-      state.outbox.set(id, { id, to: buyer, seats, due: now, retryMs: 1000 });
+      state.outbox.set(id, { id, to: buyer, seats, created: now, due: now, retryMs: 1000 });
       return { status: "sold", buyer, seats };
     },
     expire(state, _, { now }) {

@@ -28,7 +28,7 @@ replica.on("leader", ({ isLeader }) => {
   if (isLeader) console.log(`member ${id} leads. To see another take over: kill -9 ${process.pid}`);
 });
 
-// After a crash the next leader may send a mail again, so the receiver gets its id.
+// After a crash the next leader may send a mail again, so the receiver drops duplicates by id and creation time.
 replica.outbox({
   pending: "unsent",
   async send(mail, { signal }) {

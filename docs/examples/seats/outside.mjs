@@ -17,9 +17,10 @@ async function pay(hold) {
   return Promise.any(SITES.map(deliver));
 }
 
-function mail({ id, seats, to }) {
-  if (!mailed.has(id)) console.log(`mail to ${to}: your tickets for ${seats.join(", ")}`);
-  mailed.add(id);
+function mail({ created, id, seats, to }) {
+  const key = `${id}-${created}`;
+  if (!mailed.has(key)) console.log(`mail to ${to}: your tickets for ${seats.join(", ")}`);
+  mailed.add(key);
 }
 
 const server = createServer(async (request, response) => {

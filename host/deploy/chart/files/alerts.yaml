@@ -111,6 +111,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The {{ $labels.port }} certificate of {{ $labels.instance }} expires within three weeks, or has expired.
+      - alert: MetalraftOutboxFailing
+        expr: >-
+          sum by (namespace, job, name) (rate(metalraft_outbox_failed_total[15m])) > 0
+          unless sum by (namespace, job, name) (rate(metalraft_outbox_sent_total[15m])) > 0
+        for: 20m
+        labels: { severity: warning }
+        annotations:
+          summary: Every send of the outbox {{ $labels.name }} of {{ $labels.job }} fails.
       - alert: MetalraftOutboxStuck
         expr: max by (namespace, job, name) (metalraft_outbox_stuck) == 1
         for: 10m

@@ -39,7 +39,7 @@ async function setUp(receive: (id: number) => unknown, options: object = {}, mac
 }
 
 describe("an outbox", () => {
-  it("sends each item once, and records its result, however late a reading arrives", async () => {
+  it("sends each item once, and records its result", async () => {
     const { cluster, metric, post, recorded, sent } = await setUp((id) => delay(id % 7).then(() => -id));
     await post(range(200), 1000);
     expect(sent).toEqual(range(200));
@@ -96,6 +96,12 @@ describe("an outbox", () => {
     accepts = true;
     await cluster.sleep(2000);
     expect([sent, recorded, await metric("stuck")]).toEqual([[1], [["sent", { id: 1, result: "receipt" }]], 0]);
+  });
+
+  it("keeps an item whose send returns an unchecked response, and names the remedy", async () => {
+    const { cluster, post, recorded } = await setUp(() => new Response(null, { status: 500 }));
+    await post([1]);
+    expect([recorded, cluster.notices]).toEqual([[], [expect.stringContaining("must return plain data, or nothing")]]);
   });
 
   it.each([
