@@ -170,7 +170,7 @@ static int shows_timer(void) {
   return 0;
 }
 
-/* Returns whether the timer has come back. A board with a battery only loses the network. The pause is in heartbeats. */
+/* Returns whether the timer came back. A board with a battery only loses the network. The pause is in heartbeats. */
 static int run_outage(const uint32_t *leaving, const uint32_t *returning, uint32_t batteries, uint32_t pause) {
   int has_come_back = 0;
   cluster_disturb(without_absent);

@@ -111,8 +111,9 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const interpreter = engine === "wamr" ? chooseInterpreter(project, file) : project.interpreter;
   const keepsEngine = engine === undefined || engineWith(engine, interpreter) === earlier?.engine;
   const keptPool = keepsEngine ? fixedPoolFor(project, file) : undefined;
-  const options = { name, bytes, header, engine, interpreter, keptPool, knowsCluster: true };
-  const written = await naming(component, async () => writeComponent(component, { ...options, firstEngine: "hybrid" }));
+  const firstEngine = interpreter === "classic" ? "wamr" : "hybrid";
+  const options = { name, bytes, header, engine, firstEngine, interpreter, keptPool, knowsCluster: true } as const;
+  const written = await naming(component, async () => writeComponent(component, options));
   if (keptPool === undefined) configureEngine(project, file, engineWith(written.engine, interpreter), earlier?.engine);
 
   say(`${directory}: an ESP-IDF project for ${basename(source)}, ${written.summary}`);
@@ -207,6 +208,8 @@ function chooseInterpreter(project: Project, file: MachineFile): Interpreter {
 function configureEngine(project: Project, file: MachineFile, engine: Engine, earlier: Engine | undefined): void {
   const interpreter = engine === "classic" ? "classic" : "fast";
   if (engine !== earlier && interpreter !== project.interpreter) project.setInterpreter(interpreter);
+  // The settings outlast a component that was deleted.
+  if (earlier === undefined && fixedPoolFor(project, file)) return;
   const isAutomatic = engine === "wasm2c" || (engine === earlier && project.number("POOL_KIB") === 0);
   project.setPool(isAutomatic ? undefined : projectPool(file, engine));
 }

@@ -40,7 +40,7 @@ async function editedDoor(badges: number, previous: string): Promise<string> {
 it.skipIf(whyNoBoards("classic") !== undefined)("the door takes deployments under WAMR", patient, async () => {
   const pool = await poolOfGuide();
   const edited = await editedDoor(48, DOOR);
-  const [larger, tooLarge] = [await editedDoor(64, edited), await editedDoor(120, edited)];
+  const [larger, tooLarge] = [await editedDoor(56, edited), await editedDoor(120, edited)];
   const fitting = [edited, larger, tooLarge].filter((file) => roomOf(readMachine(file), pool) >= 0);
   expect(fitting).toEqual([edited, larger]);
   expect(chipsTooSmall(readMachine(edited), pool.engine, pool.bytes)).toEqual([]);

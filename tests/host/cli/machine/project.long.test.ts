@@ -95,7 +95,10 @@ test("--engine wamr takes the classic interpreter where it must, until the engin
   expect(await run("build", "-o", at("1.wasm"), "--component", at("p/components/metalraft"))).toMatch(/classic\n$/);
 
   renameSync(at("p/sdkconfig"), at("sdkconfig"));
-  expect(project.pool?.engine).toBe("classic");
+  rmSync(at("p/components"), { recursive: true });
+  project.configure("CLUSTER", { POOL_KIB: 122 });
+  await update();
+  expect(project.pool).toMatchObject({ engine: "classic", bytes: 122 * 1024 });
   writeFileSync(at("p/sdkconfig"), fast);
   expect(project.checkPresets().join()).toContain("overrides CONFIG_WAMR_INTERP_CLASSIC");
   renameSync(at("sdkconfig"), at("p/sdkconfig"));

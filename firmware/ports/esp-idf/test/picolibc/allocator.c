@@ -1,4 +1,4 @@
-/* WAMR takes its allocator as untyped pointers. This compiles only if the component's flags give both the same types. */
+/* WAMR takes its allocator as untyped pointers. This compiles only if the component's flags make the types agree. */
 #include "wasm_memory.c"
 
 #include "../../../../engine/wamr.c"
