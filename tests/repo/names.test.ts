@@ -28,6 +28,6 @@ it("the reference has every metric", () => {
   expect(without(names, listed), "add each in full to docs/reference/replica-admin.md or http.md").toEqual([]);
 });
 
-it("docs/reference/replica-admin.md has every standing, in the order of precedence", () => {
-  expect(documented("replica-admin", "standing")).toEqual(STANDINGS);
+it("docs/reference/replicas.md has every standing, in the order of precedence", () => {
+  expect(documented("replicas", "standing")).toEqual(STANDINGS);
 });
