@@ -67,7 +67,7 @@ async function runBundle(entry: string, flags: Flags): Promise<void> {
   }
   if ("openFailure" in report) {
     const hint = "Members will fail unless they can open it. To silence this warning, add --no-initial";
-    warnings.push(`initial() is not checked, because no database can be opened here: ${report.openFailure}. ${hint}`);
+    warnings.push(`initial() is not checked, because no database can be opened here (${report.openFailure}). ${hint}`);
   }
   for (const warning of warnings) tell(`warning: ${warning}`);
   if ("failure" in report) throw new UsageError(`${entry} does not run as a bundle: ${explain(report, build)}`);

@@ -55,6 +55,8 @@ const SQL_RULES: readonly Rule[] = [
 const FILE_READ = /\b(?:\w+\.)*(readFile|readdir|createReadStream|existsSync)(Sync)?\)?\(/g;
 /** A text, or a `join` that begins with one. A store's own files begin with its directory instead. */
 const FIXED_PATH = /^\s*((\(0, )?[\w.]*join\)?\(\s*)?("|`[^$])/;
+/** The entry of a statement in the source map lies before its indentation and its opening parentheses. */
+const TOKEN_PREFIX = /^[\s(]*(0, )?$/;
 /** esbuild keeps some comments, each on lines of its own. */
 const COMMENT = /^\s*(\/\/|--|\*|\/\*(?!.*\*\/.))/;
 
@@ -88,23 +90,26 @@ export class ReadFinder {
         return isFixed ? { name: `${name}${suffix}()`, advice: ADVICE.file, index } : [];
       });
       for (const match of [...matchesIn(text, CODE_RULES), ...files]) {
-        const { isToken, line } = this.#originOf(path, firstLine + at, match.index);
+        const { isToken, line } = this.#originOf(path, firstLine + at, text.slice(0, match.index));
         if (isToken) yield { ...match, line };
       }
       for (const match of matchesIn(text, SQL_RULES)) {
-        const { isToken, line } = this.#originOf(path, firstLine + at, match.index);
+        const { isToken, line } = this.#originOf(path, firstLine + at, text.slice(0, match.index));
         if (!isToken) yield { ...match, line };
       }
     }
   }
 
-  /** The source map has an entry for the start of each name, and none within a string. That tells code from text. */
-  #originOf(path: string, line: number, column: number) {
+  /**
+   * The source map has an entry for the start of each name, and none within a string. That tells code from text.
+   * @param before the line up to the match
+   */
+  #originOf(path: string, line: number, before: string) {
     this.#map ??= new SourceMap(JSON.parse(this.sourceMap));
-    const entry = this.#map.findEntry(line, column);
+    const entry = this.#map.findEntry(line, before.length);
     if (!("originalLine" in entry)) return { isToken: false, line: undefined };
     return {
-      isToken: entry.generatedLine === line && entry.generatedColumn === column,
+      isToken: entry.generatedLine === line && TOKEN_PREFIX.test(before.slice(entry.generatedColumn)),
       // A compiled module may have a source map of its own, which leads to another file.
       line: [path, encodeURI(path)].includes(entry.originalSource) ? entry.originalLine + 1 : undefined,
     };

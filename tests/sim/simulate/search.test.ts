@@ -2,14 +2,16 @@
 
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
-import { defineMachine, type Machine } from "../../../host/index.js";
+import { defineDurableMachine, defineMachine, type Machine, sqliteStore } from "../../../host/index.js";
 import type { InputSchema } from "../../../host/machine/schema.js";
 import { type Past, type Random, simulate } from "../../../sim/index.js";
 import { warningsOf as listWarnings } from "../../../sim/simulate/checks/warnings.js";
 import { checkSimulation } from "../../../sim/simulate/options.js";
+import { Search } from "../../../sim/simulate/search.js";
 import { addSummary, emptySummary } from "../../../sim/simulate/summary.js";
 import { IN_MEMORY } from "../../bench/simulate/bugs/in-memory.js";
 import { longTest } from "../../support/extent.js";
+import { openDatabase, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { BRIEF, failureOf, none, warningsOf } from "./support.js";
 
 const taking = <Input>(schema: InputSchema<unknown, Input>, take: (input: Input) => unknown = none, state = {}) =>
@@ -172,6 +174,16 @@ describe("warnings", () => {
   it("say that a search was far too short", async () => {
     const warnings = await warningsOf(simulate(taking(v.null()), { members: 1, faults: "none", seconds: 0.001 }));
     expect(warnings).toEqual([expect.stringMatching(/too short.*runs or seconds/)]);
+  });
+
+  it("say so of a SQLite search that is cut short at 1,000 commands", async ({ skip }) => {
+    skip(...WITHOUT_SQLITE);
+    const machine = defineDurableMachine({ name: "slow", ...sqliteStore(openDatabase), commands: { run() {} } });
+    const simulation = checkSimulation(machine as Machine, {});
+    const summary = emptySummary(machine.commands);
+    await (await Search.start(simulation, { runs: undefined, deadline: 0 })).runEarlySolos(1, summary);
+    const warnings = listWarnings(simulation.coverage, { ...summary, soloCommands: 1000 });
+    expect(warnings.map(({ code }) => code)).toContain("short-search");
   });
 });
 

@@ -220,6 +220,6 @@ it.each([
       export const jobs = defineDurableMachine({ name: "jobs", ...store, initial() {}, commands: { run() {} } });`,
   });
   const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
-  expect(await build()).toMatchObject({ code: 0, stderr: expect.stringContaining(`can be opened here: ${reason}`) });
+  expect(await build()).toMatchObject({ code: 0, stderr: expect.stringContaining(`can be opened here (${reason}`) });
   expect(await build("--no-initial")).toMatchObject({ code: 0, stderr: "" });
 });

@@ -33,6 +33,9 @@ test.each([
   ["dayjs()", "dayjs()"],
   ["now.integer().defaultNow()", "defaultNow()"],
   ["newId()", "crypto.randomUUID()"],
+  ["() => { newId().split(now); }", "crypto.randomUUID()"],
+  ["() => { crypto.getRandomValues(now); }", "crypto.getRandomValues()"],
+  ["({ at: (Date.now() / 1000) | 0 })", "Date.now()"],
   ["crypto.randomUUID()", "crypto.randomUUID()"],
   ["nodeCrypto.randomBytes(8)", "crypto.randomBytes()"],
   ['() => { const { randomInt } = require("crypto"); return randomInt(6); }', "crypto.randomInt()"],
@@ -50,6 +53,7 @@ test.each([
 
 test.each([
   "[new Date(now), new Date(now).getUTCDate(), Date.UTC(2030), dayjs(now), random(), now.random(), randomInt(6)]",
+  "() => { random(); (random() + 1).toFixed(); return [\nrandom(),\n(random() * 6) | 0, -random()]; }",
   '["new Date()", `not Math.random()`, /Date.now/]',
   "{\n// Date.now() or CURRENT_TIMESTAMP\na: 1,\n/** random() */\nb: 2 }",
   '[readFileSync(join(here, "1.sql")), readFileSync(join(directory, "state")), Promise.resolve("a")]',

@@ -236,6 +236,8 @@ describe("a replica's backup", () => {
     const server = await startServer({ port });
     await runCli(["backup", path("kv"), "--node", `127.0.0.1:${port}`]).finally(() => server.stop());
     await expect(start(journal, { data: path("new"), restore: path("kv") })).rejects.toThrow("key-value server");
+    expect(await responseOf(["inspect", path("kv")])).toMatch(/key-value server.*metalraft restore/s);
+    expect(await complaintOf(["inspect", snapshot])).toContain("inspect its data directory");
     expect(existsSync(path("new"))).toBe(false);
   });
 
