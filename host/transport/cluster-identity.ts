@@ -58,9 +58,10 @@ export function isIdentityMismatch(reason: string | undefined): boolean {
 export function withClusterHint(reason: string): string {
   if (!isIdentityMismatch(reason)) return `${reason}: check the addresses of the peers, and the cluster's name`;
   return (
-    `${reason}. A member that starts with an empty directory and without join founds a second cluster. ` +
-    "To save the commands that such a member has acknowledged, end it with kill -9, list them with " +
-    '"metalraft inspect DIRECTORY --from 1 --json", and send them to the first cluster. ' +
+    `${reason}. A member that starts with an empty directory and without join founds a second cluster, ` +
+    "of which it is the only member. To save the commands that it has acknowledged, end it with kill -9, and " +
+    'list them with "metalraft inspect DIRECTORY --from 1 --json". Review each one before you send it to the first ' +
+    "cluster: its ids may name other records there, and the commands of timers and outboxes must be left out. " +
     "Other causes are a wrong address, and a member from before a restore or a recovery"
   );
 }

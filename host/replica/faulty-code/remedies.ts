@@ -36,6 +36,11 @@ export function remedyFor(handler: Handler, options: RemedyOptions): string {
   return `stop each member and run this with its directory: metalraft skip ${index} --data ${shellWord(directory)}`;
 }
 
+/** Whether a text ends with a variable whose newest value is among these. */
+export function isRemedyApplied(text: string, values: readonly string[]): boolean {
+  return values.includes(text.split(/[=,]/).at(-1) ?? "");
+}
+
 /** The log names the faulty bundle, so every start would run its migration again, whatever release it has. */
 function undoActivation(index: number, directory: string): string {
   return (

@@ -18,6 +18,7 @@ import type { Replica } from "../api.js";
 import { checkSignal, checkTimeout } from "../calls/limits.js";
 import type { Member } from "../cluster/membership.js";
 import { Events } from "../events.js";
+import { isRemedyApplied } from "../faulty-code/remedies.js";
 import { watchInitial } from "../faulty-code/stuck-handlers.js";
 import type { ReplicaNotice } from "../notices.js";
 import {
@@ -159,7 +160,8 @@ async function assemble(
   const openBundles = await bundleOf(platform, program, options);
   const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
   const watchdog = platform.openWatchdog?.(stallTimeout, data);
-  if (watchdog?.lastNote !== undefined)
+  const skipValues = readSkipValues();
+  if (watchdog?.lastNote !== undefined && !isRemedyApplied(watchdog.lastNote, skipValues))
     events.notice({ kind: "handler-interrupted", message: `on member ${id}, ${watchdog.lastNote}` });
   const watching = { events, runtime: PROCESS_RUNTIME, stallTimeout, watchdog };
   const release = (error: unknown): never => {
@@ -188,7 +190,7 @@ async function assemble(
     restore,
     writeBackup: platform.writeBackup,
     watchdog,
-    skipValues: readSkipValues(),
+    skipValues,
     release() {
       watchdog?.close();
       connection.stopMonitors?.();

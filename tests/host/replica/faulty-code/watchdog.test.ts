@@ -1,10 +1,13 @@
 /** The watchdog's thread and its note. watchdog.long.test.ts blocks real processes. */
 
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
-import { expect, it } from "vitest";
+import { readdirSync, writeFileSync } from "node:fs";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { startReplica } from "../../../../host/index.js";
+import { remedyFor } from "../../../../host/replica/faulty-code/remedies.js";
 import { openWatchdog } from "../../../../host/replica/faulty-code/watchdog.js";
 import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";
+import { journal } from "../machines.js";
 
 const HOUR_MS = 3_600_000;
 
@@ -26,4 +29,18 @@ it("keeps a note only while its handler runs, and ends its thread with the last 
   last?.close();
   await ended;
   expect(readdirSync(directory)).toEqual([]);
+});
+
+it.each([
+  ["list@1", true],
+  ["list@1,search@1", false],
+])("a start with METALRAFT_SKIP=%s reports a note about search: %s", async (variable, isReported) => {
+  const data = temporaryDirectory();
+  const remedy = remedyFor({ kind: "query", name: "search", bundle: "1" }, { values: ["list@1"], directory: data });
+  writeFileSync(`${data}/blocked`, remedy);
+  vi.stubEnv("METALRAFT_SKIP", variable);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const kinds: string[] = [];
+  await (await startReplica(journal, { data, onNotice: ({ kind }) => kinds.push(kind) })).stop();
+  expect(kinds.includes("handler-interrupted")).toBe(isReported);
 });
