@@ -82,7 +82,7 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   const start = async (id: number, file = environmentOf(id)) =>
     startService(terminal.directory, ExecStart.split(/ (?=--|dist)/), await variablesOf(id, file));
   await installStarter(terminal);
-  for (const wrong of ["ID=2", "MEMBERS=a:1,b:1", "MEMBERS=1=a:1,1=b:1", "HTTP=3000", "WEBHOOK=localhost"])
+  for (const wrong of ["ID=2", "MEMBERS=a:1,b:1", "MEMBERS=1=a:1,1=b:1", "HTTP=3000", "WEBHOOK=http://a:b@localhost"])
     expect(await terminal.run(`${wrong} node dist/server.js`, 1)).toContain(`Error: ${wrong.split("=")[0]} `);
   const single = terminal.start("npm start");
   await single.prints(/serves/);

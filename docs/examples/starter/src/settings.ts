@@ -16,7 +16,8 @@ function parseMembers(text: string) {
 if (ID && !MEMBERS && !JOIN && !ADDRESS) throw new Error("ID is for a member of a cluster: also set MEMBERS or JOIN");
 const [, host, port] = /^\[?(.+?)]?:(\d+)$/.exec(HTTP ?? `127.0.0.1:${PORT}`) ?? [];
 if (!port) throw new Error("HTTP must be host:port, and PORT must be a number");
-if (WEBHOOK && !/^https?:\/\/./.test(WEBHOOK)) throw new Error("WEBHOOK must begin with https:// or http://");
+if (WEBHOOK && !(URL.canParse(WEBHOOK) && /^https?:\/\/[^@/]+(\/|$)/.test(WEBHOOK)))
+  throw new Error("WEBHOOK must be an http or https URL without a password: send credentials as a header in server.ts");
 const development = process.argv.includes("--development");
 
 export const settings = {
