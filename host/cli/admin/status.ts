@@ -161,7 +161,12 @@ function bundleText(asked: readonly Asked[], leader: number): string[] | undefin
 /** For replicas: why a release is not activated. Members repeat the reasons that they hear from each other. */
 function failureText(asked: readonly Asked[]): string[] {
   const reasons = asked.flatMap(({ status }) => [status?.program?.bundleRefusal, status?.program?.activationFailure]);
-  return [...new Set(reasons)].filter((reason) => reason !== undefined).map(withNodeName);
+  const nodes = new Map<string, number[]>();
+  for (const reason of new Set(reasons.filter((each) => each !== undefined))) {
+    const [, id, text = withNodeName(reason)] = /^on member (\d+), (.*)/s.exec(reason) ?? [];
+    nodes.set(text, [...(nodes.get(text) ?? []), ...(id === undefined ? [] : [Number(id)])]);
+  }
+  return [...nodes].map(([text, ids]) => (ids.length === 0 ? text : `on ${nameNodes(ids)}, ${text}`));
 }
 
 /** For replicas: a line of its own, because scripts read the columns of the table. */

@@ -153,7 +153,8 @@ export class Upgrades implements LeaderDuties {
     const members = this.#awaited(wanted).filter((member) => !hasBundle(member));
     const isRefused = [...statuses.values()].some((status) => status?.bundleState === "refused");
     if (members.length === 0 || isRefused) return "";
-    return `${subject} for ${nameMembers(members)}: each member must be up with the new program, or be removed`;
+    const hint = "each member must be up with the new program, or be removed. If you are rolling it back, continue";
+    return `${subject} for ${nameMembers(members)}: ${hint}`;
   }
 
   /** A founding needs only a majority, so the members that are up decide. */

@@ -133,3 +133,8 @@ test("status explains a difference before the standings, speaks of nodes, and ha
   expect(shown).toMatch(/the nodes differ.*\n.*cannot tell which.*\nstandings: .*\nnode 2 lags\n/);
   expect(shown).not.toMatch(/http|member/);
 });
+
+test("status prints a failure that all nodes share once", async () => {
+  const node = await play([1, 2].map((id) => ({ ...FAILED, activationFailure: `on member ${id}, it fails` })));
+  expect(await responseOf(["status", ...node])).toMatch(/not active\non nodes 1, 2, it fails\n$/);
+});

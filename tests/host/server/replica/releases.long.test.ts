@@ -35,7 +35,7 @@ it("a deployment learns of a failed migration, of its rollback, and of a handler
 
   await deploy(bad);
   expect(await complaintOf(["rollout", bad.bundle, ...node])).toMatch(/^metalraft: on member \d, .*duplicate address/m);
-  expect(await responseOf(["status", ...node])).toMatch(/which is not active\non node \d, .*duplicate address/);
+  expect(await responseOf(["status", ...node])).toMatch(/which is not active\non nodes? \d, .*duplicate address/);
   await expect.poll(metrics).toContain('\nmetalraft_notices_total{kind="migration-failed"} 1\n');
   expect(await metrics()).toContain("\nmetalraft_release_active 0\n");
 
