@@ -10,7 +10,7 @@
  *   [ changes so far | the running handler's text, or 0 | its index | its seed ]
  */
 
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, unlinkSync } from "node:fs";
 import { resolve } from "node:path";
 import { Worker } from "node:worker_threads";
 import { INDEX, SEED, type Watchdog } from "../state/stall-monitor.js";
@@ -37,7 +37,7 @@ const SOURCE = `Promise.all([import("node:worker_threads"), import("node:fs")]).
     if (!replica.file || note === replica.note) return;
     try {
       if (note) fs.writeFileSync(replica.file, note, { mode: 0o600 });
-      else fs.rmSync(replica.file, { force: true });
+      else if (fs.existsSync(replica.file)) fs.unlinkSync(replica.file);
       replica.note = note;
     } catch {
       // The log is on the same disk, and reports its failure.
@@ -87,7 +87,7 @@ function takeNote(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   try {
     const note = readFileSync(file, "utf8");
-    rmSync(file);
+    unlinkSync(file);
     return note || undefined;
   } catch {
     return undefined;
