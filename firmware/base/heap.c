@@ -93,11 +93,14 @@ void *mr_heap_resize(mr_heap *heap, void *given, uint32_t bytes) {
   uint8_t *block = (uint8_t *)given - heap->head_bytes;
   const uint32_t held = length_of(heap, block) - heap->head_bytes;
   const uint32_t room = room_at(heap, block);
-  if (bytes <= room - heap->head_bytes && gap_for(heap, block, bytes) == 0) {
+  const int fits = bytes <= room - heap->head_bytes && gap_for(heap, block, bytes) == 0;
+  /* A block that shrinks takes an earlier place if it can: that undoes the move that its growth has made. */
+  uint8_t *moved = fits && length_for(heap, bytes) >= length_of(heap, block) ? NULL : mr_heap_take(heap, bytes);
+  if (fits && (moved == NULL || moved > block)) {
+    mr_heap_give(heap, moved);
     mr_heap_give(heap, given);
     return use(heap, block, room, length_for(heap, bytes));
   }
-  void *moved = mr_heap_take(heap, bytes);
   if (moved == NULL) return NULL;
   memcpy(moved, given, held < bytes ? held : bytes);
   mr_heap_give(heap, given);

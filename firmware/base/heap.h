@@ -25,8 +25,8 @@ void mr_heap_begin(mr_heap *heap, void *memory, uint32_t bytes);
 void *mr_heap_take(mr_heap *heap, uint32_t bytes);
 
 /*
- * Makes a block larger or smaller, in place if the memory after it is free; with NULL, takes one. NULL if there is no
- * room: the block stays.
+ * Makes a block larger or smaller; with NULL, takes one. It grows in place if the memory after it is free. NULL if
+ * there is no room: the block stays.
  */
 void *mr_heap_resize(mr_heap *heap, void *block, uint32_t bytes);
 

@@ -82,7 +82,9 @@ int main(void) {
   expect(mr_heap_needed(&heap) == 10 * 12 + 4, "a block takes 2 bytes more, rounded up to 4");
   void *last = mr_heap_take(&heap, 500);
   expect(mr_heap_resize(&heap, last, 800) == last, "the last block grows in place");
-  expect(mr_heap_resize(&heap, last, 200) == last && mr_heap_take(&heap, 600) != NULL, "shrinking it frees the rest");
+  expect(mr_heap_resize(&heap, last, 200) == last && mr_heap_take(&heap, 300) != NULL, "shrinking it frees the rest");
+  void *moved = mr_heap_resize(&heap, last, 300);
+  expect(moved != NULL && moved != last && mr_heap_resize(&heap, moved, 200) == last, "shrinking undoes a move");
   if (failures == 0) printf("heap: all well\n");
   return failures == 0 ? 0 : 1;
 }

@@ -64,7 +64,7 @@ uint32_t mr_engine_pool_needed(void);
 /* Takes memory from the pool; NULL if there is no room. */
 void *mr_engine_allocate(uint32_t bytes);
 void mr_engine_free(void *block);
-/* Changes the size of a block, in place if it can. NULL if there is no room: the block stays. */
+/* Changes the size of a block, which grows in place if it can. NULL if there is no room: the block stays. */
 void *mr_engine_resize(void *block, uint32_t bytes);
 
 /* WAMR only: the first call takes a block of the system's heap, and keeps it until the engine stops. A machine whose

@@ -298,7 +298,8 @@ static void run_refusals(void) {
 
   open_cluster(CLUSTER_SLOT_SECTORS);
   flash_first(LARGE);
-  cluster_limit_pool(12288);
+  /* These boards share a pool, so a module that is opened again may need a new place for its stack of 16 KiB. */
+  cluster_limit_pool(20000);
   announce(LARGE);
   expect_state(3, MR_DEPLOY_NO_ROOM, "a file is too large for the RAM");
   close_cluster(V1);

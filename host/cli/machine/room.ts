@@ -34,7 +34,7 @@ export function flashedPool(file: MachineFile, engine: Engine = "hybrid"): Pool 
 
 /** The pool that `machine project` chooses, in whole KiB. */
 export function projectPool(file: MachineFile, engine: Engine = "hybrid"): Pool {
-  const boards = "boards set up by machine project";
+  const boards = `boards set up by machine project with ${engine}`;
   const { bytes, reserve } = flashedPool(file, engine);
   const usual = { engine, bytes: PROJECT_POOL, reserve: 0, boards };
   if (roomOf(file, usual) >= MIN_ROOM) return usual;
