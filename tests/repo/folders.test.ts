@@ -72,7 +72,9 @@ describe("directories", () => {
 
   it(`have at most ${MAX_FILES} files`, () => {
     const all = ["assembly", "docs", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
-    expect(all.filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
+    // Readers find these pages by the index, and messages of released programs name their paths.
+    const unindexed = all.filter(({ directory }) => !["docs/guide", "docs/reference"].includes(directory));
+    expect(unindexed.filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
   });
 
   it("of tests mirror those of the sources", () => {
