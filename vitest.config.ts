@@ -89,6 +89,12 @@ export default defineConfig({
     maxWorkers: availableParallelism() + 1,
     // A line for each file, and none for a test that passes.
     slowTestThreshold: TIMEOUT,
+    coverage: {
+      include: ["{host,sim}/**/*.ts"],
+      exclude: ["**/{page,generated}/**"],
+      reporter: ["text-summary", "html"],
+      reportOnFailure: true,
+    },
     sequence: { sequencer: Sequencer },
     projects: [
       { test: { ...common, name: "apart", include: apart, exclude } },

@@ -64,7 +64,7 @@ jobs:
           - { parts: firmware spec vitest --shard=3/3, node: 26 }
           - { parts: wamr firmware firmware-c fuzz-targets guide upgrade }
           - { parts: campaign etcd kubernetes windows frameworks tsc }
-          - { parts: runtimes package reference explorer wine arm64 power-cuts }
+          - { parts: runtimes package site explorer wine arm64 power-cuts }
     runs-on: ubuntu-latest
     # The tests install Debian's packages, as root. This image also has cargo, which fetches the firmware's C dependencies.
     container:
@@ -85,6 +85,7 @@ jobs:
         with:
           # The part `runtimes` starts the newer releases of Node from the oldest.
           node-version: ${{ matrix.node || 20 }}
+      - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
       - uses: mamba-org/setup-micromamba@v2
       - run: npm test -- --all ${{ matrix.parts }}
       - uses: actions/upload-artifact@v4

@@ -14,8 +14,9 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   start [arguments]     build, then run a three-node durable cluster on loopback (metalraft cluster)
   cli [arguments]       build, then run the metalraft command
   bench [arguments]     build, then run benchmarks; --help lists them
-  test [part|path ...]  build, then run the quick tests, the named parts, or the tests under a path; --portable, --long and
-                        --all choose a larger tier, and the last two install the programs that it needs
+  test [part|path ...]  build, then run the quick tests, the named parts, or the tests under a path; --portable, --ci,
+                        --long and --all choose a larger tier, and the last three install the programs that it needs
+  coverage [path ...]   build, then write to coverage/ what the quick tests run, or the tests under the paths
   fuzz [target ...]     build, then feed damaged inputs to the project's own parsers; takes --seed n, --inputs n and --from n
   fuzz-firmware [target ...]
                         build, then run libFuzzer on the firmware's parsers; takes --seconds n
@@ -25,6 +26,8 @@ const USAGE = `usage: node host/tools/run.mjs <task> [arguments]
   generate [--check]    write (or compare) what is generated from assembly/abi/, the .proto files and the commands
   lint                  lint and check the format of everything
   format                rewrite everything in the project's format
+  docs [arguments]      serve the manual as a site; the arguments are for VitePress
+  docs-build            write that site to build/site/, and check its links; SITE_BASE is its path on a server
   reference             write the pages of the library's reference to build/reference/
   advisories            look up security advisories for the packages that users get
   set-version X.Y.Z [--previous COMMIT]
@@ -114,6 +117,23 @@ const TASKS = {
   async test(args) {
     const { test } = await import("./testing/test.mjs");
     process.exitCode = (await test(args)) ? 0 : 1;
+  },
+  async coverage(args) {
+    const { buildOrThrow } = await import("./build.mjs");
+    await buildOrThrow();
+    const { runNode } = await import("./process.mjs");
+    const { TIER_VARIABLE } = await import("./testing/tiers.mjs");
+    const env = { [TIER_VARIABLE]: args.length === 0 ? "quick" : "portable" };
+    const flags = ["--coverage", "--passWithNoTests"];
+    process.exitCode = (await runNode("node_modules/vitest/vitest.mjs", ["run", ...args, ...flags], { env })).status;
+  },
+  async docs(args) {
+    const { serveSite } = await import("./docs/site.mjs");
+    process.exitCode = await serveSite(args);
+  },
+  async "docs-build"() {
+    const { buildSite } = await import("./docs/site.mjs");
+    await buildSite();
   },
   async build() {
     const { buildOrThrow } = await import("./build.mjs");

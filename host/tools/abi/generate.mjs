@@ -4,6 +4,7 @@
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { wrap } from "../docs/wrap.mjs";
 import { emitC } from "./c.mjs";
 import { emitMarkdown } from "./markdown.mjs";
 import { readAbi } from "./parse.mjs";
@@ -22,7 +23,7 @@ export function generatedFiles(sources) {
   return new Map([
     ["host/core/abi.ts", emitTypeScript(abi, NOTICE)],
     ["firmware/include/metalraft_abi.h", emitC(abi, NOTICE)],
-    ["docs/reference/abi.md", emitMarkdown(abi, NOTICE)],
+    ["docs/reference/abi.md", wrap(emitMarkdown(abi, NOTICE))],
   ]);
 }
 

@@ -80,7 +80,9 @@ export async function produce(piece, core, jobs) {
   ];
   const isOlder = new RegExp(`^${piece.name}-[0-9a-f]+\\.md$`);
   for (const name of readdirSync(join(ROOT, DIRECTORY))) if (isOlder.test(name)) await rm(join(ROOT, DIRECTORY, name));
-  writeFileSync(join(ROOT, fileOf(piece, core)), `${report.join("\n")}\n`);
+  // A static import would come before the dependencies are installed.
+  const { wrap } = await import("../docs/wrap.mjs");
+  writeFileSync(join(ROOT, fileOf(piece, core)), wrap(`${report.join("\n")}\n`));
   progress(`wrote ${fileOf(piece, core)}`);
   return true;
 }

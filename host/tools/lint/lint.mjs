@@ -2,17 +2,18 @@
  * Lint and format of everything: the core's sources by way of a copy, everything else directly.
  */
 
+import { checkMarkdown } from "../docs/wrap.mjs";
 import { runNode } from "../process.mjs";
 import { BIOME, checkAssembly } from "./assembly-format.mjs";
 
 /**
  * @param {{ write: boolean }} options `write`: format, and repair what can be repaired, instead of only checking.
- * @returns {Promise<import("../process.mjs").Outcome[]>} Of everything but the core, and of the core.
+ * @returns {Promise<import("../process.mjs").Outcome[]>} Of the other code, of the core, and of the Markdown.
  */
 export async function style({ write }) {
   const command = write ? ["check", "--write"] : ["ci", "--error-on-warnings"];
   const everything = await runNode(BIOME, [...command, "--colors=off", "."], { capture: true });
-  return [everything, await checkAssembly({ write })];
+  return [everything, await checkAssembly({ write }), checkMarkdown({ write })];
 }
 
 /**

@@ -200,10 +200,10 @@ async function compileFirmware(images) {
   return sum(outcomes.map(({ name, ok, output }) => verdict(ok, `${name}:\n${output}`)));
 }
 
-/** The firmware that stands for a board in most tests. */
+/** The firmware that stands for a board in most tests, and the emulated board that runs the guide's door. */
 async function boardImages() {
   const { IMAGES } = await import("../firmware.mjs");
-  return IMAGES.filter(({ name }) => name === "posix-fast");
+  return IMAGES.filter(({ name }) => name === "posix-fast" || name === "qemu-rv32-classic");
 }
 
 async function guideToolsAreMissing() {
@@ -275,14 +275,17 @@ async function runPackageSmoke() {
 }
 
 /**
- * A check that passes if a program of a package does.
- * @param {string} program Below node_modules/.
+ * A check that passes if a program does.
+ * @param {string} program
+ * @param {string[]} args
  * @returns {Part["run"]}
  */
-const passes = (program) => async () => {
-  const { status, output } = await runNode(`node_modules/${program}`, [], { capture: true });
-  return verdict(status === 0, output);
-};
+const passes =
+  (program, ...args) =>
+  async () => {
+    const { status, output } = await runNode(program, args, { capture: true });
+    return verdict(status === 0, output);
+  };
 
 /**
  * A part with one file of tests/e2e/systems/.
@@ -311,7 +314,7 @@ export const PARTS = [
   {
     name: "wamr",
     tier: "long",
-    title: "the firmware compiles as a process, with WAMR",
+    title: "the firmware compiles with WAMR, as a process and for an emulated board",
     cores: 2,
     missing: async () => firmwareIsMissing(await boardImages()),
     run: async () => compileFirmware(await boardImages()),
@@ -339,8 +342,8 @@ export const PARTS = [
     tier: "long",
     title: "the guide's commands and programs, from its pages",
     cores: 0,
-    after: ["firmware", "explorer"],
-    needs: "wamr",
+    after: ["explorer"],
+    needs: "firmware",
     missing: guideToolsAreMissing,
     run: suite("guide"),
   },
@@ -423,7 +426,13 @@ export const PARTS = [
     cores: 1,
     run: () => runVitest("quick", "--config", "tests/host/storage/vitest.config.ts"),
   },
-  { name: "tsc", tier: "long", title: "the types hold for editors, too", cores: 1, run: passes("typescript/bin/tsc") },
+  {
+    name: "tsc",
+    tier: "long",
+    title: "the types hold for editors, too",
+    cores: 1,
+    run: passes("node_modules/typescript/bin/tsc"),
+  },
   { name: "style", tier: "portable", title: "lint and format", cores: 1, run: checkStyle },
   { name: "as-pect", tier: "quick", title: "white-box tests of the core", cores: 1, run: runAsPect },
   { name: "package", tier: "long", title: "the npm package, installed and used", cores: 1, run: runPackageSmoke },
@@ -452,10 +461,10 @@ export const PARTS = [
     run: checkGenerated,
   },
   {
-    name: "reference",
+    name: "site",
     tier: "long",
-    title: "the library's reference, and the links in it",
+    title: "the manual's site with the API pages, and their links",
     cores: 1,
-    run: passes("typedoc/bin/typedoc"),
+    run: passes("host/tools/run.mjs", "docs-build"),
   },
 ];

@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
+import { wrap } from "../../../host/tools/docs/wrap.mjs";
 import { classify, NAMED, REASONS, withTables } from "./modes.js";
 import { SCRIPTS } from "./scripts/index.js";
 
@@ -44,6 +45,6 @@ describe.skipIf(process.env["METALRAFT_MODULE"] !== undefined)("the modes of the
   });
 
   it("the README has the tables as they are: npx vitest run tests/contract/both/modes -u writes them", async () => {
-    await expect(withTables(readFileSync(README, "utf8"))).toMatchFileSnapshot(README);
+    await expect(wrap(withTables(readFileSync(README, "utf8")))).toMatchFileSnapshot(README);
   });
 });
