@@ -44,17 +44,22 @@ export const CI_LIST = {
   "tests/e2e/boards/released-data.test.ts": 0,
   "tests/e2e/library/released-types.long.test.ts": 0,
   "tests/e2e/upgrade/replicas.test.ts": 0,
+  "tests/host/groups/damage.long.test.ts": 0,
+  // The package and the starter
   package: 0,
-  // Storage, nodes and replicas
+  "tests/runtimes/starter/tutorial.test.ts": 0,
+  // Storage, nodes, replicas and a key-value cluster
   "tests/host/storage/": 0,
   "tests/host/node/": 0,
   "tests/runtimes/sqlite-strict.test.ts": 0,
   "tests/runtimes/sqlite-drizzle.test.ts": 0,
+  "tests/host/replica/outbox/world.long.test.ts": 0,
   "tests/e2e/server/cluster.long.test.ts": 0,
   // The core, in the simulator and under WAMR
   campaign: 0,
   wamr: 0,
   "tests/contract/": 0,
+  "tests/e2e/boards/wamr-door.test.ts": 0,
 };
 
 /** The files of vitest's main suite that run only from the long tier on. */
