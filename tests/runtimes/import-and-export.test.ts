@@ -1,4 +1,4 @@
-/** docs/guide/data/import-and-export.md, with the durable machine of the embedding guide. */
+/** docs/guide/import-and-export.md, with the durable machine of the embedding guide. */
 
 import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -6,7 +6,7 @@ import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
 import { Reader } from "../e2e/guide/reader.js";
 import { snippet } from "../e2e/guide/snippets.js";
 
-const block = (phrase: string) => snippet("guide/data/import-and-export", phrase);
+const block = (phrase: string) => snippet("import-and-export", phrase);
 
 it("imported rows reach a report and the copy of a backup, each of them once", async () => {
   const reader = new Reader({ "better-sqlite3": join(RUNTIMES_DIRECTORY, "node_modules/better-sqlite3") });
