@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 import { slug } from "github-slugger";
-import { defineConfig, type MarkdownRenderer } from "vitepress";
+import { defineConfig, type MarkdownRenderer, type Plugin } from "vitepress";
 import { ROOT } from "../../host/tools/process.mjs";
 import { EXPLORER, sidebar, siteLink } from "./pages.js";
 
@@ -21,6 +21,15 @@ function likeGitHub(md: MarkdownRenderer): void {
     }
   });
 }
+
+/** Only Mermaid has CommonJS modules. Vite's own search would take every HTML file of the repository for an entry. */
+const prebundleOnlyMermaid: Plugin = {
+  name: "prebundle-only-mermaid",
+  enforce: "post",
+  config(config) {
+    config.optimizeDeps = { ...config.optimizeDeps, include: ["mermaid"], noDiscovery: true };
+  },
+};
 
 /** Reports and decisions repeat the manual's words, and would push its pages out of the results. */
 const UNSEARCHED = /^(CHANGELOG|docs\/(adr|evidence)\/(?!README))/;
@@ -57,7 +66,7 @@ export default defineConfig({
     publicDir: join(ROOT, "build/site-public"),
     // Vite looks for packages beside the pages, which lie outside of this directory.
     resolve: { alias: { mermaid: join(ROOT, "site/node_modules/mermaid") } },
-    optimizeDeps: { include: ["mermaid"] },
+    plugins: [prebundleOnlyMermaid],
     server: { watch: { ignored: [join(ROOT, "{build,dist}/**")] } },
     // The search index and the diagrams' code are large, and load only when they are used.
     build: { chunkSizeWarningLimit: 2500 },
