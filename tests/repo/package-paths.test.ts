@@ -15,9 +15,10 @@ const PATH = /(?<![\w./-])(node_modules\/metalraft\/|(?=(?:assembly|docs|firmwar
 function pathsOn(page: string): string[] {
   const text = readFileSync(page, "utf8");
   const links = [...text.matchAll(/\]\(([\w./-]+)[#)]/g)].map(([, link = ""]) => posix.join(page, "..", link));
-  const named = text.split("\n").flatMap((line) => {
-    const needsClone = FOR_CLONES.test(page) || /\b(clone|repository)\b/.test(line);
-    return [...line.matchAll(PATH)].flatMap(([, prefix, path = ""]) =>
+  // A block is a paragraph, an item of a list, or a row of a table.
+  const named = text.split(/\n(?=[\n|-])/).flatMap((block) => {
+    const needsClone = FOR_CLONES.test(page) || /\b(clone|repository)\b/.test(block);
+    return [...block.matchAll(PATH)].flatMap(([, prefix, path = ""]) =>
       prefix === "" && (needsClone || SOURCES.test(path)) ? [] : path,
     );
   });
