@@ -1,6 +1,6 @@
 /** The process in which `metalraft bundle` runs a new bundle as a member will. Its one argument is a {@link CheckRequest} as JSON. */
 
-import { rmSync, writeFileSync } from "node:fs";
+import { unlinkSync, writeFileSync } from "node:fs";
 import { codeOf, describeError } from "../../base/fs-errors.js";
 import type { Machine } from "../machine.js";
 import { BundleError } from "./format.js";
@@ -64,7 +64,7 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
   };
   const afterOpening = () => {
     isOpening = false;
-    rmSync(report);
+    unlinkSync(report);
   };
   try {
     await machine.initialColumns?.(beforeOpening, afterOpening);
