@@ -116,7 +116,7 @@ export interface Storage {
   open(events: StorageEvents): Promise<Recovered>;
   /** Replaces the hard state. */
   writeHardState(state: HardState): void;
-  /** Removes all entries from `from` on, if there are any. */
+  /** Removes all entries from `from` on, if there are any. `from` may lie at or below the compaction point. */
   truncate(from: number): void;
   /** Appends a run of at least one whole entry. `first` is one above the last index, or above the compaction point if
    * the log is empty. A hard state must have been written before. `entries` is in the core's memory and valid only
@@ -124,7 +124,7 @@ export interface Storage {
   append(first: number, entries: Uint8Array): void;
   /**
    * Copies up to `count` whole entries, starting with `index`, into `into`, as many as fit. `into` has room for at
-   * least one.
+   * least one; if it has not, throw.
    * @returns the bytes copied (at least one entry), or READ_LATER, READ_COMPACTED or READ_FAILED.
    */
   read(index: number, count: number, into: Uint8Array): number;

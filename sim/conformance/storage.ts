@@ -281,6 +281,13 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     }
   },
 
+  "stops reading at the first entry that does not fit": async (subject) => {
+    await subject.open();
+    const entries = [entry(1, 8, 1), entry(1, 500, 2), entry(1, 8, 3)];
+    subject.write(EMPTY, VOTE, { kind: "append", entries });
+    deepEqual(await subject.read(1, 3, 200), entries.slice(0, 1));
+  },
+
   "reads what replaced a truncated suffix": async (subject) => {
     await subject.open();
     let model = subject.write(EMPTY, VOTE, APPEND_FIVE);

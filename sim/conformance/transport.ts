@@ -35,6 +35,8 @@ const SILENCE = 100;
 const LONG_BYTES = 200_000;
 /** Messages in a burst. They outnumber the attempts of `until`, so a receiver that lags behind does not catch up. */
 const BURST = 150;
+/** So many long messages overflow a socket's buffer, so the pieces of two connections alternate. */
+const LONG_BURST = 16;
 
 /** A node that records what arrives. */
 class Station implements TransportEvents {
@@ -178,6 +180,16 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
     await network.exchange(one, two, "short");
     const length = Math.min(LONG_BYTES, one.transport.maxMessageBytes ?? LONG_BYTES);
     await network.deliver(one, two, `${length} bytes`, { length });
+  },
+
+  "keeps the long messages of two peers apart": async (network) => {
+    const [one, two] = await network.pair();
+    const three = await network.make(3).start();
+    network.introduce(one, three);
+    for (const peer of [two, three]) await network.deliver(peer, one, `first of ${peer.id}`);
+    const length = Math.min(LONG_BYTES, two.transport.maxMessageBytes ?? LONG_BYTES);
+    for (let i = 0; i < LONG_BURST; i++) for (const peer of [two, three]) network.send(peer, 1, "long", { length });
+    for (const peer of [two, three]) await network.deliver(peer, one, `last of ${peer.id}`);
   },
 
   "keeps the messages of a burst apart": async (network) => {

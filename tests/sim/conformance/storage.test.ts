@@ -15,6 +15,7 @@ const BUGS = {
   "keeps the caller's bytes": "finds again what was written",
   "appends from the start of the buffer": "finds again what was written",
   "reads to the start of the buffer": "outside the caller's view",
+  "skips an entry that does not fit": "stops reading",
   "never reports a sync": "is never called",
   "ignores a sync during a sync": "is never called",
   "reports from inside a write": "inside a write",
@@ -83,6 +84,10 @@ class JournalStorage extends MemoryStorage {
   }
 
   override read(index: number, count: number, into: Uint8Array) {
+    if (this.bug === "skips an entry that does not fit" && count === 3 && into.length < 500) {
+      const length = super.read(index, 1, into);
+      return length + super.read(index + 2, 1, into.subarray(length));
+    }
     return super.read(index, count, this.bug === "reads to the start of the buffer" ? withoutOffset(into) : into);
   }
 

@@ -13,7 +13,8 @@ const BUGS = {
   "keeps the caller's bytes": "differ from every message",
   "sends bytes as text": "differ from every message",
   "has a length of 16 bits": "carries long messages",
-  "takes a chunk for one message": "burst",
+  "has one buffer for all connections": "two peers apart",
+  "takes a chunk for one message": "differ from every message",
   "reads one message of each chunk": "after the burst",
   "holds a message that may wait": "may wait",
   "forgets its peers at the start": "before its start",
@@ -90,6 +91,9 @@ class StreamTransport implements Transport {
   #receive() {
     this.#timer = undefined;
     const chunk = this.#inbox.splice(0, this.bug === "reads one message of each chunk" ? 1 : this.#inbox.length);
+    const [first, ...others] = chunk.filter(({ length }) => length > 0xffff);
+    const ofOtherPeer = others.find((other) => other[Header.from] !== first?.[Header.from]);
+    if (this.bug === "has one buffer for all connections") first?.set(ofOtherPeer?.subarray(0, 100) ?? [], 0xffff);
     const messages = this.bug === "takes a chunk for one message" ? [Buffer.concat(chunk)] : chunk;
     for (const message of messages) this.#events?.message(message);
   }
