@@ -20,7 +20,7 @@ import { RecordingMachine } from "./machine.js";
 import type { Envelope, Link } from "./network.js";
 import type { NodeSetup } from "./node/setup.js";
 import { TINY_CAPACITY } from "./run.js";
-import { type FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
+import { FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
 import { World } from "./world.js";
 
 /** If the network is not quiet after this many deliveries, there is a bug. */
@@ -241,6 +241,8 @@ export class Scenario {
   }
   /** Lets the next effect of this kind fail on a node. */
   fail(id: number, effect: FailingEffect): void {
+    if (!Object.values(FailingEffect).includes(effect))
+      throw new TypeError(`the effect is ${kindOf(effect)}: give one such as FailingEffect.APPEND`);
     this.world.failNext(this.node(id), effect);
   }
 

@@ -11,6 +11,7 @@ it.each<[string, (cluster: Scenario) => unknown]>([
   ["from 1 to 3", (cluster) => cluster.isolate([1, 2] as never)],
   ["from 1 to 3", (cluster) => cluster.drop(1, 4)],
   ["give a string", (cluster) => cluster.propose(1, { add: 1 } as never)],
+  ["FailingEffect.APPEND", (cluster) => cluster.fail(1, "disk" as never)],
   ["node 1 is running: crash it first", (cluster) => cluster.restart(1)],
   ["node 2 has no heartbeat timer running: it is FOLLOWER", (cluster) => cluster.heartbeat(2)],
 ])("refuses a mistake with %j", (message, step) => {
