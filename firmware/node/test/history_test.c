@@ -28,7 +28,7 @@ static void run(uint32_t beats) {
 }
 
 static void put(void) {
-  uint8_t command[32];
+  uint8_t command[32] = {0};
   mr_node_submit(cluster_board(1), command, mr_kv_encode_put(command, sizeof command, "key", command, 0), ignore, NULL);
   cluster_settle();
 }

@@ -48,7 +48,8 @@ export async function buildEarlierReleases(/** @type {string} */ tier) {
  * @param {string[]} args
  */
 async function step(cwd, program, ...args) {
-  // Without the optimizer, the firmware compiles in a third of the time.
-  const { status, output } = await run(program, args, { capture: true, cwd, env: { CMAKE_BUILD_TYPE: "None" } });
+  // Without the optimizer, the firmware compiles in a third of the time. A release's warnings can no longer be mended.
+  const env = { CMAKE_BUILD_TYPE: "None", CFLAGS: "-w" };
+  const { status, output } = await run(program, args, { capture: true, cwd, env });
   if (status !== 0) throw new Error(`${program} ${args.join(" ")} failed in ${cwd}:\n${output}`);
 }
