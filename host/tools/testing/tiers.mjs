@@ -40,26 +40,26 @@ export const CI_BUDGET = 1500;
 /** The parts and paths of the long tier that CI runs, each with about its seconds in build/timings/ci.json. */
 export const CI_LIST = {
   // Released data and programs
-  "tests/e2e/released/": 0,
-  "tests/e2e/boards/released-data.test.ts": 0,
-  "tests/e2e/library/released-types.long.test.ts": 0,
-  "tests/e2e/upgrade/replicas.test.ts": 0,
-  "tests/host/groups/damage.long.test.ts": 0,
+  "tests/e2e/released/": 140,
+  "tests/e2e/boards/released-data.test.ts": 5,
+  "tests/e2e/library/released-types.long.test.ts": 10,
+  "tests/e2e/upgrade/replicas.test.ts": 160,
+  "tests/host/groups/damage.long.test.ts": 20,
   // The package and the starter
-  package: 0,
-  "tests/runtimes/starter/tutorial.test.ts": 0,
+  package: 105,
+  "tests/runtimes/starter/tutorial.test.ts": 145,
   // Storage, nodes, replicas and a key-value cluster
-  "tests/host/storage/": 0,
-  "tests/host/node/": 0,
-  "tests/runtimes/sqlite-strict.test.ts": 0,
-  "tests/runtimes/sqlite-drizzle.test.ts": 0,
-  "tests/host/replica/outbox/world.long.test.ts": 0,
-  "tests/e2e/server/cluster.long.test.ts": 0,
+  "tests/host/storage/": 60,
+  "tests/host/node/": 110,
+  "tests/runtimes/sqlite-strict.test.ts": 25,
+  "tests/runtimes/sqlite-drizzle.test.ts": 40,
+  "tests/host/replica/outbox/world.long.test.ts": 25,
+  "tests/e2e/server/cluster.long.test.ts": 30,
   // The core, in the simulator and under WAMR
-  campaign: 0,
-  wamr: 0,
-  "tests/contract/": 0,
-  "tests/e2e/boards/wamr-door.test.ts": 0,
+  campaign: 20,
+  wamr: 100,
+  "tests/contract/": 100,
+  "tests/e2e/boards/wamr-door.test.ts": 60,
 };
 
 /** The files of vitest's main suite that run only from the long tier on. */
