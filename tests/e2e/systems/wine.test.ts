@@ -5,7 +5,6 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { WINDOWS_NODE, WINE_PREFIX } from "../../../host/tools/testing/systems.mjs";
-import { ROOT } from "../../support/processes/example.js";
 import { snippet } from "../guide/snippets.js";
 import { ALL, ListCluster } from "./list-cluster.js";
 
@@ -48,9 +47,11 @@ function control(program: string, ...args: string[]): number | null {
 beforeAll(() => expect(control("wine", "winecfg", "-v", "win10")).toBe(0));
 afterAll(() => void control("wineserver", "--kill"));
 
-test("the README's program runs twice", async () => {
-  const cluster = await ListCluster.plan({ valibot: join(ROOT, "node_modules/valibot") });
-  writeFileSync(join(cluster.project, "counter.mjs"), snippet("README", "// counter.mjs"));
+test("the README's program runs twice, and its machine is simulated", async () => {
+  const cluster = await ListCluster.plan();
+  const simulation = `import { simulate } from "metalraft/sim";
+    await simulate(counter, { generate: { add: () => 1 }, invariants: { positive: ({ count }) => count >= 0 } });`;
+  writeFileSync(join(cluster.project, "counter.mjs"), snippet("README", "// counter.mjs") + simulation);
   expect(cmd(cluster, "node counter.mjs")).toMatch(/^5$/m);
   expect(cmd(cluster, "node counter.mjs")).toMatch(/^10$/m);
 });

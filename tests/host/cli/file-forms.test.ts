@@ -102,6 +102,8 @@ test("no command reads a file in another way", () => {
       "host/cli/boards/boards.ts",
       "host/cli/boards/plan.ts",
       "host/cli/bundle.ts",
+      "host/cli/init/pack.ts",
+      "host/cli/init/starter.ts",
       "host/cli/machine/component.ts",
       "host/cli/machine/deploy.ts",
       "host/cli/machine/earlier.ts",
