@@ -28,7 +28,7 @@ const REQUIRED_FILES = [
   "dist/sim/index.d.ts",
 ];
 const ALLOWED_FILES =
-  /^(package\.json|(.+\/)?README\.md|LICENSE|(CHANGELOG|CONTRIBUTING|SECURITY)\.md|docs\/.+|firmware\/.+|host\/tools\/firmware\/firmware-wasm2c\.mjs|build\/metalraft\.wasm|build\/(explorer\/|packages\/|program\/page\.).+|dist\/(host|sim)\/.+)$/;
+  /^(package\.json|(.+\/)?README\.md|LICENSE|(CHANGELOG|CONTRIBUTING|SECURITY)\.md|docs\/.+|firmware\/.+|host\/deploy\/chart\/files\/.+|host\/tools\/firmware\/firmware-wasm2c\.mjs|build\/metalraft\.wasm|build\/(explorer\/|packages\/|program\/page\.).+|dist\/(host|sim)\/.+)$/;
 const FORBIDDEN_FILES =
   /^firmware\/.*(\/test\/|_test\.c$|Cargo|\/build\/)|^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
