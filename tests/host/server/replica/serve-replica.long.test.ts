@@ -105,8 +105,9 @@ describe("serveReplica", () => {
     const files = readdirSync("host/deploy", { recursive: true, encoding: "utf8" }).filter((name) =>
       /\.(json|yaml)$/.test(name),
     );
+    // Only a replica with an outbox or with TLS has samples of those. The next test and tls.test.ts check them.
     const used = files.flatMap(
-      (name) => readFileSync(`host/deploy/${name}`, "utf8").match(/metalraft_(?!store)\w+/g) ?? [],
+      (name) => readFileSync(`host/deploy/${name}`, "utf8").match(/metalraft_(?!store|outbox|certificate)\w+/g) ?? [],
     );
     expect(used.length).toBeGreaterThan(15);
     expect(used.filter((name) => !text.includes(`\n${name}`))).toEqual([]);
@@ -115,6 +116,32 @@ describe("serveReplica", () => {
     expect(text).toContain('metalraft_calls_total{kind="command",name="add"} 1');
     expect(text).toContain('metalraft_call_errors_total{kind="command",name="refuse",outcome="rejected"} 1');
     expect(text).toContain('metalraft_call_duration_seconds_count{kind="command",name="add"} 1');
+  });
+
+  it("counts the items of an outbox, and shows one that is stuck", async () => {
+    const remove = (items: object[]) => void items.shift();
+    const machine = defineMachine({
+      name: "mail",
+      initial: () => [{ id: 1 }, { id: 2 }, { id: 3 }],
+      commands: { remove },
+      queries: { first: (items) => items.slice(0, 1), broken: () => [{ id: null }] },
+    });
+    const replica = await startReplica(machine, { onNotice: () => undefined });
+    onTestFinished(() => replica.stop());
+    const served = await serveReplica(replica, { listen: "127.0.0.1:0" });
+    onTestFinished(() => served.stop());
+    const send = ({ id }: { id: unknown }) => expect(id).not.toBe(2);
+    replica.outbox({ pending: "first", send, done: "remove", failed: "remove" });
+    replica.outbox({ pending: "broken", send, done: "remove", failed: "remove" });
+    const samples = async () =>
+      (await (await fetch(`${served.url}/metrics`)).text()).match(/^metalraft_outbox.*[1-9]$/gm);
+    await expect
+      .poll(samples)
+      .toEqual([
+        'metalraft_outbox_stuck{name="broken"} 1',
+        'metalraft_outbox_sent_total{name="first"} 2',
+        'metalraft_outbox_failed_total{name="first"} 1',
+      ]);
   });
 
   it("fails its probes when the replica has stopped", async () => {
