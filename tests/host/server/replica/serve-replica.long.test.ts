@@ -119,7 +119,7 @@ describe("serveReplica", () => {
   });
 
   it("counts the items of an outbox, and shows one that is stuck", async () => {
-    const remove = (items: object[]) => void items.shift();
+    const remove = (items: { id: number }[]) => void items.shift();
     const machine = defineMachine({
       name: "mail",
       initial: () => [{ id: 1 }, { id: 2 }, { id: 3 }],
@@ -130,7 +130,7 @@ describe("serveReplica", () => {
     onTestFinished(() => replica.stop());
     const served = await serveReplica(replica, { listen: "127.0.0.1:0" });
     onTestFinished(() => served.stop());
-    const send = ({ id }: { id: unknown }) => expect(id).not.toBe(2);
+    const send = ({ id }: { id: unknown }) => (id === 2 ? Promise.reject(new Error("refused")) : "sent");
     replica.outbox({ pending: "first", send, done: "remove", failed: "remove" });
     replica.outbox({ pending: "broken", send, done: "remove", failed: "remove" });
     const samples = async () =>
