@@ -129,7 +129,8 @@ export interface ReplicaMembers<C, Q, Caller = unknown> {
    */
   leave(options?: CallOptions): Promise<void>;
   /**
-   * Gives pending commands and outbox items a moment to complete, hands over the leadership, and stops. It stays a member.
+   * Gives pending commands and outbox items a moment to complete, hands over the leadership, and stops. It stays a
+   * member.
    * @example await replica.stop();
    */
   stop(): Promise<void>;

@@ -1,4 +1,7 @@
-/** The manual as a site. It shows the Markdown where it lies, so all that differs from GitHub's rendering is decided here. */
+/**
+ * The manual as a site. It shows the Markdown where it lies, so all that differs from GitHub's rendering is decided
+ * here.
+ */
 
 import { join } from "node:path";
 import { slug } from "github-slugger";

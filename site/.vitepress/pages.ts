@@ -40,7 +40,9 @@ export function linkedSources(): string[] {
   return [...new Set(targets.filter(isSource))];
 }
 
-/** The manual's index decides the sidebar: a group for each section, and an item for each row that begins with a link. */
+/**
+ * The manual's index decides the sidebar: a group for each section, and an item for each row that begins with a link.
+ */
 export function sidebar(): DefaultTheme.SidebarItem[] {
   const [, ...sections] = read("docs/README.md").split(/^## /m);
   return sections.map((section, at) => ({

@@ -1,4 +1,6 @@
-/** Runs before vitest's tests. Started by hand, vitest would test the core of the last build, whatever its sources say. */
+/**
+ * Runs before vitest's tests. Started by hand, vitest would test the core of the last build, whatever its sources say.
+ */
 
 import type { TestProject } from "vitest/node";
 import { buildCore } from "../../host/tools/build.mjs";

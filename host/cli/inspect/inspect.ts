@@ -1,4 +1,7 @@
-/** `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. Backups and directories have their own files. */
+/**
+ * `metalraft inspect`: the contents of a compiled core, and whether it passes the gate. Backups and directories have
+ * their own files.
+ */
 
 import { existsSync, statSync } from "node:fs";
 import { Command } from "#included/commander";

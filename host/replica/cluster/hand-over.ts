@@ -1,8 +1,8 @@
 /**
  * A leader whose standing says so hands over the lead, to the voter with the best standing.
  *
- * The leader's own work moves with the lead, and may be the cause of its standing. So a leader that can still lead keeps the lead while
- * another member is stalled, and for a while after it has taken over from such a leader.
+ * The leader's own work moves with the lead, and may be the cause of its standing. So a leader that can still lead
+ * keeps the lead while another member is stalled, and for a while after it has taken over from such a leader.
  */
 
 import { MemberRole } from "../../core/abi.js";

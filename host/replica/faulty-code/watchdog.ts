@@ -3,7 +3,8 @@
  * The thread aborts nothing, and keeps no process alive. Where threads are forbidden, a replica runs without it.
  *
  * A handler may end the process before it is named, as by filling the heap. So once it has run for a tick, the thread
- * keeps a note in the data directory until it ends. The next start reads that note. Quick handlers never reach the disk.
+ * keeps a note in the data directory until it ends. The next start reads that note. Quick handlers never reach the
+ * disk.
  *
  * Each replica shares four numbers with the thread:
  *

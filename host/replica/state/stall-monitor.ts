@@ -26,7 +26,9 @@ export type Handler =
   | {
       readonly kind: "initial" | "migrate";
       readonly version: number;
-      /** The index of the entry that ties a migration to its bundle. Undefined in a rehearsal, or once it has finished. */
+      /**
+       * The index of the entry that ties a migration to its bundle. Undefined in a rehearsal, or once it has finished.
+       */
       readonly activation?: number | undefined;
     };
 
@@ -63,7 +65,10 @@ export interface StallSettings {
 }
 
 export interface StallListener {
-  /** The remedy for a handler that blocks the process, as a clause with {@link INDEX} and {@link SEED}. It must depend on nothing but the handler. */
+  /**
+   * The remedy for a handler that blocks the process, as a clause with {@link INDEX} and {@link SEED}. It must depend
+   * on nothing but the handler.
+   */
   advise?(handler: Handler): string;
   stalled(handler: Handler): void;
   /** A stalled handler has finished after all. */
