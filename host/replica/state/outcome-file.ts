@@ -61,13 +61,15 @@ export class OutcomeFile {
     await undefined;
     while (this.journal.hasChanges) {
       try {
+        this.#file ??= this.#open();
         for (const { at, bytes } of this.journal.takeChanges()) {
-          this.#file ??= this.#open();
           if (this.#file.writeNow === undefined) await this.#file.write(bytes, at);
           else this.#file.writeNow(bytes, at);
         }
       } catch {
-        // The log is on the same disk, and reports its failure.
+        // The log is on the same disk, and reports its failure. But it outlasts a shortage of file descriptors, so
+        // the changes then wait for the next flush. One of them may replace the record of a command that is skipped.
+        if (this.#file === undefined) break;
       }
     }
     this.#writing = undefined;

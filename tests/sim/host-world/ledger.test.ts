@@ -7,10 +7,15 @@ import {
   recordHostRun,
   runHostWorld,
 } from "../../../sim/host-world/index.js";
+import { SWARMS } from "../../../sim/host-world/swarm.js";
 import { findInWorlds, replicaWorlds } from "../../../sim/mutants/worlds.js";
 import { byExtent, longTest } from "../../support/extent.js";
 
 describe("a world of replicas", () => {
+  it("stops edited code after a forced skip during a shortage of file descriptors", async () => {
+    expect((await runHostWorld(SWARMS.replicas(950))).detail).toBeNull();
+  });
+
   it.each([
     ["log-loss", ["emptied replicas refused", "members replaced"]],
     [
