@@ -1,15 +1,11 @@
 /** Each table in the documents renders as one, and the tables of directories give the true order of their imports. */
 
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { markdownFiles } from "../../host/tools/docs/files.mjs";
 import { type ImportGraph, importGraph } from "./import-graph.js";
 
-const PAGES = [
-  ...readdirSync("."),
-  ...["assembly", "docs", "firmware", "host", "sim", "tests"].flatMap((directory) =>
-    readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => `${directory}/${name}`),
-  ),
-].filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
+const PAGES = markdownFiles();
 
 const DELIMITER_ROW = /^\|( *:?-+:? *\|)+$/;
 

@@ -3,13 +3,14 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { markdownFiles } from "../../host/tools/docs/files.mjs";
 
 const DIRECTORIES = ["assembly", "docs", "firmware", "host", "sim", "tests"];
 /** Every file and directory of the repository, with its path from the root. */
 const ENTRIES = DIRECTORIES.flatMap((directory) =>
   readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => `${directory}/${name}`),
 );
-const PAGES = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", ...ENTRIES.filter((name) => name.endsWith(".md"))];
+const PAGES = markdownFiles();
 
 /** The text without code blocks, in which brackets and signs mean something else. */
 function proseOf(page: string): string {
