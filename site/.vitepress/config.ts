@@ -25,12 +25,12 @@ function likeGitHub(md: MarkdownRenderer): void {
   });
 }
 
-/** Only Mermaid has CommonJS modules. Vite's own search would take every HTML file of the repository for an entry. */
-const prebundleOnlyMermaid: Plugin = {
-  name: "prebundle-only-mermaid",
+/** All packages are ES modules already, and prebundling them would reload the open page on the first start. */
+const noPrebundling: Plugin = {
+  name: "no-prebundling",
   enforce: "post",
   config(config) {
-    config.optimizeDeps = { ...config.optimizeDeps, include: ["mermaid"], noDiscovery: true };
+    config.optimizeDeps = { ...config.optimizeDeps, include: [], noDiscovery: true };
   },
 };
 
@@ -68,8 +68,9 @@ export default defineConfig({
   vite: {
     publicDir: join(ROOT, "build/site-public"),
     // Vite looks for packages beside the pages, which lie outside of this directory.
-    resolve: { alias: { mermaid: join(ROOT, "site/node_modules/mermaid") } },
-    plugins: [prebundleOnlyMermaid],
+    // Unlike its main file, this build of Mermaid imports no CommonJS modules.
+    resolve: { alias: { mermaid: join(ROOT, "site/node_modules/mermaid/dist/mermaid.esm.min.mjs") } },
+    plugins: [noPrebundling],
     server: { watch: { ignored: [join(ROOT, "{build,dist}/**")] } },
     // The search index and the diagrams' code are large, and load only when they are used.
     build: { chunkSizeWarningLimit: 2500 },
