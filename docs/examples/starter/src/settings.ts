@@ -1,6 +1,22 @@
 // The server's settings come from its environment. README.md lists the variables.
-const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = process.env;
-const { NODE_ENV, PORT = "3000", WEBHOOK } = process.env;
+
+/** An empty variable counts as unset. For these, that would silently select other data or turn off encryption. */
+const NEVER_EMPTY = ["DATA", "MEMBERS", "TLS"];
+
+/** Reads a variable without the quotes and spaces around it, which Docker's environment files keep. */
+function readVariable(name: string): string | undefined {
+  const raw = process.env[name]?.trim();
+  const value = raw?.replace(/^(["'])(.*)\1$/, "$2").trim();
+  if (value === "" && NEVER_EMPTY.includes(name)) throw new Error(`${name} is empty: give it a value, or remove it`);
+  if (value && /^["'`‘’“”„]|["'`‘’“”]$|\s#/.test(value))
+    throw new Error(`${name} has a stray quote or a comment: write only ${name}=value on its line`);
+  return value || undefined;
+}
+
+/** Read your own settings from here too, instead of from process.env. */
+export const env = new Proxy<NodeJS.ProcessEnv>({}, { get: (_, name) => readVariable(String(name)) });
+const { ADDRESS, ADMIN, ADMIN_TOKEN, DATA, HTTP, ID, JOIN, LISTEN, MEMBERS, REPLACES, RESTORE, TLS } = env;
+const { NODE_ENV, PORT = "3000", WEBHOOK } = env;
 
 function parseMembers(text: string) {
   const members: Record<string, string> = {};
