@@ -36,6 +36,7 @@ export const machine = defineDurableMachine({
     sent: v.object({ id: Positive }),
     notSent: v.object({ id: Positive, error: v.string() }),
     unsent: v.object({ now: v.number(), limit: Positive }),
+    dropMessage: v.object({ id: Positive }),
   },
   commands: {
     book(db, { name, seats }, { now }) {
@@ -50,10 +51,12 @@ export const machine = defineDurableMachine({
     },
     sent: (db, { id }) => void db.prepare("DELETE FROM outbox WHERE id = ?").run(id),
     notSent(db, { id, error }, { now }) {
-      // The pause doubles, from a second to about an hour. No message is ever given up.
-      const changes = "due = ? + (1000 << min(attempts, 12)), attempts = attempts + 1, error = ?";
+      // The pause doubles, from a second to about four minutes. Only an operator gives a message up.
+      const changes = "due = ? + (1000 << min(attempts, 8)), attempts = attempts + 1, error = ?";
       db.prepare(`UPDATE outbox SET ${changes} WHERE id = ?`).run(now, error, id);
     },
+    retryMessages: (db, _, { now }) => db.prepare("UPDATE outbox SET due = ? WHERE attempts > 0").run(now).changes,
+    dropMessage: (db, { id }) => db.prepare("DELETE FROM outbox WHERE id = ?").run(id).changes > 0,
   },
   queries: {
     overview: (db) => ({
@@ -62,6 +65,7 @@ export const machine = defineDurableMachine({
     }),
     unsent: (db, { now, limit }) =>
       db.prepare<number[], Message>("SELECT * FROM outbox WHERE due <= ? ORDER BY due, id LIMIT ?").all(now, limit),
+    waitingMessages: (db) => db.prepare<[], Message>("SELECT * FROM outbox ORDER BY id LIMIT 1000").all(),
   },
 });
 

@@ -1,5 +1,6 @@
 // One member of the cluster. It runs a replica of the machine, and serves the page and its calls.
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import express from "express";
 import { callHandler, startReplica } from "metalraft/replica";
 import { serveReplica } from "metalraft/server";
@@ -37,19 +38,40 @@ const handler = callHandler(replica, {
   // Your login goes here: check the request's session, and return undefined to refuse it. For now, anyone may call.
   authorize: (_request) => true,
 });
-const app = express().use("/api", handler.node).use(express.static(settings.page));
+const app = express();
+// A stop waits for your own routes. It does not wait for calls and live queries, which move to another member.
+const inFlight = new Set<express.Response>();
+app.use((request, response, next) => {
+  if (!request.path.startsWith("/api/v1/")) inFlight.add(response);
+  response.once("close", () => inFlight.delete(response));
+  next();
+});
+app.use("/api", handler.node);
+app.use(express.static(settings.page));
 const server = app.listen(settings.http);
 await once(server, "listening");
-// Probes, metrics and administration have a private port.
-const admin = settings.development ? undefined : await serveReplica(replica, settings.admin);
 
-function stop() {
+// Probes, metrics and administration have a private port. Beyond localhost, administration needs ADMIN_TOKEN.
+const { adminToken, listen } = settings.admin;
+const hasAdministrators = adminToken !== undefined || /^(127\.|localhost:|\[::1])/.test(listen);
+const adminOptions = {
+  ...settings.admin,
+  calls: hasAdministrators && (["waitingMessages", "retryMessages", "dropMessage"] as const),
+  token: adminToken && crypto.randomUUID(), // Nobody knows this token, so these calls need ADMIN_TOKEN too.
+};
+const admin = settings.development ? undefined : await serveReplica(replica, adminOptions);
+
+async function stop() {
   server.close();
+  for (const deadline = Date.now() + 5000; inFlight.size > 0 && Date.now() < deadline; ) {
+    await sleep(20);
+    server.closeIdleConnections();
+  }
   void replica.stop();
 }
 // scripts/cluster.ts stops a member by disconnecting from it, because Windows has no SIGTERM.
 for (const event of ["SIGINT", "SIGTERM", "disconnect"]) process.on(event, stop);
-if (process.connected === false) stop();
+if (process.connected === false) void stop();
 log(`serves version ${machine.version} at ${settings.url}`);
 
 await replica.stopped;
