@@ -1,8 +1,8 @@
 /**
  * A leader whose standing says so hands over the lead, to the voter with the best standing.
  *
- * The leader's own work moves with the lead, and may be the cause of its standing. So a leader that can still lead
- * keeps the lead while another member is stalled, and for a while after it has taken over from such a leader.
+ * The leader's own work moves with the lead, and may be the cause of its standing. So a leader that still appends
+ * commands keeps the lead while another member is stalled, and for a while after it has taken over from such a leader.
  */
 
 import { MemberRole } from "../../core/abi.js";
@@ -40,8 +40,8 @@ export class HandOver implements PeerSubscriber {
   /** Call this regularly, and when the leader changes. If a transfer fails, the next call tries again. */
   check(): void {
     const { node, runtime, standing } = this.context;
-    const { handsOverTo, leads } = standing();
-    if (!node.isLeader || handsOverTo === undefined || (leads && runtime.now() < this.#holdsUntil)) return;
+    const { appendsCommands, handsOverTo, leads } = standing();
+    if (!node.isLeader || handsOverTo === undefined || (appendsCommands && runtime.now() < this.#holdsUntil)) return;
     const best = this.#bestVoter();
     if (best === undefined || best.rank < STANDINGS.indexOf(handsOverTo)) return;
     if (leads) this.handedOverIn = node.term;

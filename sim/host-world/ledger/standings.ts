@@ -20,12 +20,19 @@ const STALLED_MS = 4000;
 const SLOW_MS = 9000;
 /** The operator's own items begin here, above those of the other tasks. */
 const OWN_ITEMS = 4e12;
+const SLOW_KINDS = ["append", "items", "all"] as const;
+type SlowKind = (typeof SLOW_KINDS)[number];
 
 /** The time for which a replica keeps one standing. */
 interface Period {
   readonly name: StandingName;
   /** Since when, in ms, it has been the leader although it could hand over. */
   clingsSince?: number | undefined;
+}
+
+/** A leader that may append no commands stops the whole cluster, so nothing excuses it from a hand-over. */
+function mayAppend({ handlers }: LedgerHost, name: StandingName): boolean {
+  return name === "stalled" ? handlers?.waiting?.isCommand !== true : name !== "wrong" && name !== "copying";
 }
 
 export class Standings {
@@ -49,9 +56,7 @@ export class Standings {
   watchEntries(host: LedgerHost, { node, operations }: RunningReplica, isAlive: () => boolean): void {
     const checked = (bytes: Uint8Array) => {
       const { name } = operations.standing;
-      const isBarred =
-        name === "wrong" || name === "copying" || (name === "stalled" && host.handlers?.waiting?.isCommand);
-      if (isBarred && isAlive() && node.isLeader && isEntry(bytes) && isCall(decodeEntry(bytes).kind))
+      if (!mayAppend(host, name) && isAlive() && node.isLeader && isEntry(bytes) && isCall(decodeEntry(bytes).kind))
         this.#violate(host, name, "appends a command");
       return bytes;
     };
@@ -69,7 +74,7 @@ export class Standings {
       if (successor && MAY_TRAVEL.includes(name) && host.up === replica) {
         const { milliseconds: now, settings } = this.world;
         const hasHeard = now > (this.#warnedSince.get(replica) ?? now) + HAND_OVER_MS && !settings.faults.has("drop");
-        if (hasHeard) this.#violate(host, name, "passes on a fault that may follow the lead");
+        if (hasHeard && mayAppend(host, name)) this.#violate(host, name, "passes on a fault that may follow the lead");
         this.#handOvers.set(node.term + 1, replica);
       }
       return transfer(successor);
@@ -91,7 +96,7 @@ export class Standings {
     if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name))
       this.#violate(host, name, "has a handler that does not finish");
     const canHandOver = replica.isLeader && this.#canHandOver(host, replica);
-    const mayKeep = this.#trackHold(replica, canHandOver) && MAY_TRAVEL.includes(name);
+    const mayKeep = this.#trackHold(replica, canHandOver) && mayAppend(host, name);
     const clings = HANDS_OVER.includes(name) && canHandOver && !mayKeep;
     period.clingsSince = clings ? (period.clingsSince ?? now) : undefined;
     if (now > (period.clingsSince ?? now) + HAND_OVER_MS)
@@ -138,11 +143,14 @@ export class Standings {
 }
 
 /** On one member, often the leader, a command or a query stalls, or all commands are slow for a while. */
-export async function slowDown(world: LedgerContext, random: Rng): Promise<void> {
+export function slowDown(world: LedgerContext, random: Rng): Promise<void> {
   const { members } = world;
   const leader = random.oneIn(3) ? undefined : members.find(({ up }) => up?.isLeader);
   const host = leader ?? (members[random.below(members.length)] as LedgerHost);
-  const kind = (["append", "items", "all"] as const)[random.below(3)];
+  return slowHandlers(world, host, SLOW_KINDS[random.below(SLOW_KINDS.length)] as SlowKind);
+}
+
+async function slowHandlers(world: LedgerContext, host: LedgerHost, kind: SlowKind): Promise<void> {
   const end = world.milliseconds + (kind === "all" ? SLOW_MS : STALLED_MS);
   const defect: Defect = (run) => {
     if (run.host !== host) return undefined;
@@ -163,7 +171,10 @@ export async function slowDown(world: LedgerContext, random: Rng): Promise<void>
   world.defects.delete(defect);
 }
 
-/** Each leader in turn runs a query that stalls, for a moment or to the end. At times, a follower has stalled first. */
+/**
+ * Each leader in turn runs a query that stalls, for a moment or to the end. At times, a follower has stalled first.
+ * Last, a command stalls on the leader, which by then has a reason to keep the lead.
+ */
 export async function stallLeaders(world: LedgerContext, random: Rng): Promise<void> {
   const rounds = 3;
   const end = world.milliseconds + rounds * STALLED_MS;
@@ -184,4 +195,6 @@ export async function stallLeaders(world: LedgerContext, random: Rng): Promise<v
   }
   world.defects.delete(defect);
   world.probe("stalls that follow the lead");
+  const leader = world.members.find(({ up }) => up?.isLeader);
+  if (leader !== undefined) await slowHandlers(world, leader, "append");
 }

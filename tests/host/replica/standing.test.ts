@@ -124,6 +124,24 @@ it.each<[StandingName, boolean]>([
   expect(successor.isLeader).toBe(false);
 });
 
+it.each([
+  ["its predecessor was stalled", 0, "sound"],
+  ["a follower is stalled", 1, "stalled"],
+] as const)("a leader whose command is stalled hands over although %s", async (_, at, later) => {
+  const cluster = new VirtualCluster(3);
+  let hanging = 0;
+  const machine = shop(ledgers(), (id) => id === hanging && never());
+  const replicas = await cluster.startAll(machine, () => ({ stallTimeout: 1000 }));
+  impose(replicas[at], "stalled");
+  await cluster.sleep(1500);
+  impose(replicas[at], later);
+  hanging = replicas[at].leader;
+  await cluster.settle(replicas[at].commands.add("slow"));
+  await cluster.sleep(3000);
+  expect(cluster.member(hanging).isLeader).toBe(false);
+  expect(await cluster.settle(replicas[at].commands.add("served"))).toBe("served");
+});
+
 it("no command enters the log behind one that hangs everywhere", async () => {
   const cluster = new VirtualCluster(3);
   const replicas = await cluster.startAll(shop(ledgers()), () => ({ stallTimeout: 2000 }));
