@@ -8,6 +8,9 @@
  *
  * Raft elects a leader with all committed entries only if a majority has them. After an edit of the list of members, or after a recovery, a majority
  * may be empty. So an empty member that meets the data notes how long a leader's log must be, and helps no candidate with a shorter one.
+ *
+ * That does not stop members that have restored an old backup, because their logs are not empty. They store a refusal
+ * instead, and so found no cluster while the member that knows them is down.
  */
 
 import { sleep, succeeds } from "../base/runtime.js";
@@ -62,6 +65,10 @@ export interface Admission {
   refuse(): void;
 }
 
+const REFUSED_RESTORE_HINT =
+  "The option restore has filled its directory from a backup, and the member stays out until that directory is " +
+  `emptied. To go back to the backup, and lose all later commands, ${RESTORE_HINT}`;
+
 /** A member id is used again, without the data that it had. */
 export class LostDataError extends Error {
   override readonly name = "LostDataError";
@@ -69,7 +76,7 @@ export class LostDataError extends Error {
     super(
       `member ${id} has run before, and its data is gone: ${evidence}. Under the same id it could undo acknowledged commands. Start it with its ` +
         "data directory, or remove the member and let it join under a new id, with an empty directory" +
-        (isRestoring ? `. To restore the backup once more, ${RESTORE_HINT}` : ""),
+        (isRestoring ? ` and without restore. ${REFUSED_RESTORE_HINT}` : ""),
     );
   }
 }
@@ -139,8 +146,10 @@ export class Roster<Program> {
   async begin(isNew: boolean): Promise<void> {
     const { id, record, runtime } = this.#context;
     this.#log = isNew ? "empty" : "present";
+    const { hasLog, refusedBy, storages } = record.facts;
+    // A recovery from this directory ends the restore, and so the refusal.
+    if (refusedBy !== undefined && this.isRestoring) return this.#refuse(refusedBy);
     if (!isNew) return;
-    const { hasLog, storages } = record.facts;
     if (hasLog) throw new LostDataError(id, "its directory has no log any more");
     await record.update({ storages: { ...storages, [id]: storages[id] ?? drawStorageId(runtime) } });
   }
@@ -158,10 +167,7 @@ export class Roster<Program> {
     const known = await Promise.all(open.map((peer) => this.#confirm(peer)));
     // Only now, because a leader among them may have accepted this directory.
     const peer = open.find((_, at) => provesLoss(known[at], record.facts.storages[id], this.#isNew));
-    if (peer !== undefined) {
-      this.#admission.refuse();
-      throw new LostDataError(id, `member ${peer} knows it with other data`, this.#restore.isActive);
-    }
+    if (peer !== undefined) return this.#refuse(peer);
     this.#restore.check(peers);
     const hasMajority = peers.length > 0 && 2 * (this.#confirmed.size + this.#mute.size + 1) > peers.length + 1;
     if (hasMajority || callers.some((peer) => this.#isSettled(peer))) this.#admission.admit();
@@ -226,6 +232,14 @@ export class Roster<Program> {
   get #storages(): Storages {
     const { id, record } = this.#context;
     return this.#log !== undefined ? { [id]: UNNAMED_STORAGE, ...record.facts.storages } : record.facts.storages;
+  }
+
+  /** @throws {LostDataError} also if the refusal cannot be stored */
+  async #refuse(peer: NodeId): Promise<never> {
+    const { id, record, signal } = this.#context;
+    this.#admission.refuse();
+    if (this.isRestoring && !signal.aborted) await record.update({ refusedBy: peer }).catch(() => undefined);
+    throw new LostDataError(id, `member ${peer} knows it with other data`, this.isRestoring);
   }
 
   async #noteLog(): Promise<void> {

@@ -35,6 +35,8 @@ export interface MemberFacts {
   readonly minLeaderIndex?: number;
   /** The index of the backup that this member began with. Up to there, its log counts as empty. */
   readonly restoredIndex?: number;
+  /** The peer that has refused this restored directory, because it knows the member with other data (roster.ts). */
+  readonly refusedBy?: NodeId;
   /** This member's address as the cluster last recorded it (address-registration.ts). */
   readonly advertised?: string;
   /** The cluster's identity, in decimal. A server has it here only if a recovery has found no node.json. */

@@ -63,6 +63,16 @@ export const REPLICA_MUTANTS: readonly HostMutant[] = [
     ...FOUND_BY_REPLICAS,
   },
   {
+    name: "replica-forgets-a-refused-restore",
+    rule: "A restored member that was refused for lost data stays out until its directory is emptied.",
+    file: "host/member/roster.ts",
+    text: "{ refusedBy: peer }",
+    instead: "{}",
+    replicas: true,
+    tests: ["tests/host/replica/operations/backup.test.ts"],
+    title: "a second time",
+  },
+  {
     name: "replica-backup-is-stale",
     rule: "A backup has everything that was acknowledged before it.",
     file: "host/replica/operations/operations.ts",

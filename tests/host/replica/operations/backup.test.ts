@@ -90,13 +90,22 @@ describe("a replica's backup", () => {
     await backUp();
     const shared = { network: new MemoryNetwork(), members: { 1: "a", 2: "b", 3: "c" }, restore: path("backup") };
     const member = (id: number) => start(journal, { ...shared, id, data: path(`${id}`) });
-    const [first] = await Promise.all([member(2), member(3)]);
+    const [first, second] = await Promise.all([member(2), member(3)]);
     await first.commands.add("new");
     const late = await member(1);
     expect(await late.queries.lines()).toEqual(["saved", "new"]);
     await late.stop();
     rmSync(path("1"), { recursive: true });
     await expect(member(1)).rejects.toThrow("its data is gone");
+
+    // The refusal holds without the members that know of the loss, and also without the option.
+    await Promise.all([first.stop(), second.stop()]);
+    const refusal = "stays out until that directory is emptied";
+    await expect(member(1)).rejects.toThrow(refusal);
+    await expect(start(journal, { ...shared, id: 1, data: path("1"), restore: undefined })).rejects.toThrow(refusal);
+    for (const id of ["1", "2"]) rmSync(path(id), { recursive: true });
+    const [again] = await Promise.all([member(1), member(2)]);
+    expect(await again.queries.lines()).toEqual(["saved"]);
   });
 
   longTest("gives two clusters if it is restored twice at the same addresses", async () => {
