@@ -49,6 +49,8 @@ export interface AdminRequest {
   readonly body?: unknown;
   /** See {@link BASE_HEADER}. */
   readonly base?: number;
+  /** The node sets no time limit for this request, so {@link RESPONSE_TIMEOUT_MS} does not shorten the caller's. */
+  readonly isLongRunning?: boolean;
 }
 
 export type AdminReply =
@@ -164,7 +166,7 @@ export class AdminClient {
     let refused: AdminReply | undefined;
     for (const node of [...this.nodes]) {
       try {
-        const timeout = Math.max(1, Math.min(timeoutMs, RESPONSE_TIMEOUT_MS));
+        const timeout = Math.max(1, asked.isLongRunning ? timeoutMs : Math.min(timeoutMs, RESPONSE_TIMEOUT_MS));
         const reply = parseResponse(await this.adminTransport(node, httpRequestOf(node, asked, timeout), timeout));
         if (reply.kind === "refused" && reply.status === MISDIRECTED) throw new UnsentError(reply.body.message);
         // A node that was removed or cut off knows no leader, but another one may.

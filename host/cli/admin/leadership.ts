@@ -8,7 +8,7 @@ import {
   type TransferredBody,
   transferredSchema,
 } from "../../client/admin-body.js";
-import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody } from "../../client/admin-client.js";
+import { AdminClient, askNode, failureOf, MIN_WRITE_MS, parseBody, TIMED_OUT } from "../../client/admin-client.js";
 import { expectLeader } from "../../server/desired-state/members.js";
 import { obstacleOf, Retrier, readMembers } from "../../server/desired-state/reconcile.js";
 import { nodeId } from "../flags/flags.js";
@@ -80,7 +80,12 @@ async function runSnapshot(flags: AdminFlags): Promise<void> {
   if (node === undefined || others.length > 0) {
     throw new UsageError("a snapshot is taken on one node: give --node once");
   }
-  const reply = await askNode(node, { method: "POST", path: SNAPSHOT_PATH, body: {} }, flags.timeout * 1000);
+  const request = { method: "POST", path: SNAPSHOT_PATH, body: {}, isLongRunning: true } as const;
+  const reply = await askNode(node, request, flags.timeout * 1000);
+  if (reply.kind === "silent" && reply.mayBeDone && reply.reason.includes(TIMED_OUT)) {
+    const hint = '"metalraft status" shows whether the node is still preparing it. To wait longer, raise --timeout';
+    throw new UsageError(`the snapshot has not finished within ${flags.timeout} s: ${hint}`, "no answer");
+  }
   if (reply.kind !== "done") throw failureOf(reply);
   const taken = parseBody(snapshotTakenSchema, reply.body);
   if (flags.json === true) sayJson(taken);
