@@ -82,6 +82,12 @@ function cNames(root: string): string[] {
   });
 }
 
+/** Operators route and silence alerts by name. */
+function alertNames(root: string): string[] {
+  return readFileSync(join(root, "host/deploy/chart/files/alerts.yaml"), "utf8").match(/(?<=^ *- )alert: \w+/gm) ?? [];
+}
+
 export async function publicNames(root: string): Promise<string[]> {
-  return [await exportNames(root), await metricNames(), await commandNames(), typeNames(root), cNames(root)].flat();
+  const loaded = [await exportNames(root), await metricNames(), await commandNames()];
+  return [...loaded, typeNames(root), cNames(root), alertNames(root)].flat();
 }
