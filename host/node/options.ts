@@ -119,6 +119,8 @@ export interface NodeNotice {
     | "states-agree"
     /** A snapshot could not be taken, received or removed. The node will try again. */
     | "snapshot-failed"
+    /** A peer's snapshot is still being received or loaded. The notice repeats every ten seconds. */
+    | "snapshot-progress"
     /** The log did not continue the newest snapshot, which covers it, and was discarded. */
     | "log-superseded"
     /** Leader: a follower lost entries that it had acknowledged. The leader sends them again. */

@@ -280,7 +280,7 @@ export class RaftNode<Result> {
   /** The status, with the members and, on a leader, the progress of each. */
   report(): NodeReport {
     const members = membersOf(this.#engine.core, this.#engine.changes.configuration, this.#engine.now());
-    return { ...this.status, members, staleness: this.staleness() };
+    return { ...this.status, members, staleness: this.staleness(), snapshotActivity: this.#engine.snapshots.activity };
   }
 
   get isLeader(): boolean {

@@ -53,6 +53,8 @@ export interface NodeReport extends NodeStatus {
   readonly members: readonly MemberReport[];
   /** See `RaftNode.staleness`. */
   readonly staleness: number;
+  /** Describes a snapshot that the node is preparing, receiving or loading. The text is for operators. */
+  readonly snapshotActivity?: string | undefined;
 }
 
 export interface HostState {

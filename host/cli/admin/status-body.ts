@@ -1,8 +1,8 @@
 /** The response to `GET /v1/status`, as `status`, `rollout` and `resync` read it. Earlier releases lack some fields. */
 
 import * as v from "#included/valibot";
+import { count, raftStatusEntries } from "../../server/cluster/cluster-body.js";
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const text = v.optional(v.string());
 const flag = v.optional(v.boolean());
 
@@ -31,15 +31,9 @@ export const memberStatusSchema = v.looseObject({
   /** Only replicas have a machine and a program. */
   machine: text,
   program: v.optional(v.looseObject(programSchema.entries)),
-  id: count,
-  role: v.string(),
-  term: count,
-  leader: count,
-  commit: count,
-  applied: count,
-  lastIndex: count,
+  ...raftStatusEntries,
   snapshotIndex: v.optional(count),
-  core: v.string(),
+  snapshotActivity: text,
   running: flag,
   diskDamaged: flag,
   /** Whether its state differs from a majority's. */

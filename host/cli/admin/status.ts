@@ -23,7 +23,7 @@ a majority of the voters agrees on the leader, which can be reached.`;
 
 const RESYNC_HINT = 'run "metalraft resync --from ID", where ID is a node whose state is right';
 const SILENT = "it does not answer";
-const BLOCKED_HINT = "a handler may be blocking it: its standard error then names the handler and the remedy";
+const BLOCKED_HINT = "a handler or other code may be blocking it: look at its standard error, which may name the cause";
 
 /** A member, and the result of asking it. */
 interface Asked {
@@ -62,6 +62,8 @@ async function runStatus(flags: AdminFlags): Promise<void> {
     for (const status of [...asked.map((member) => member.status), ...(isListed ? [] : [answered])]) {
       for (const line of healthText(status)) say(line);
     }
+    for (const { id, status } of asked)
+      if (status?.snapshotActivity !== undefined) say(`node ${id} is ${escapeControls(status.snapshotActivity)}`);
     for (const { id, problem } of seen.machine === undefined ? [] : asked)
       if (problem === SILENT) say(`node ${id} does not answer. If its process runs, ${BLOCKED_HINT}`);
     for (const line of bundleText(asked, leader) ?? previousText(asked)) say(line);

@@ -8,6 +8,7 @@ import { StatusCode } from "../../core/abi.js";
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from "../../storage/snapshot/store.js";
 import type { NodeContext } from "../context.js";
 import type { PreparedSnapshot } from "./loader.js";
+import { describeReceived } from "./progress.js";
 
 /** Bytes that may wait to be written. A chunk beyond that is refused, and arrives again after a heartbeat interval. */
 const MAX_WAITING = 16 << 20;
@@ -53,6 +54,14 @@ export class SnapshotReceiver {
 
   get isIdle(): boolean {
     return this.#transfer === undefined && this.#finishing === 0;
+  }
+
+  /** See `NodeReport.snapshotActivity`. */
+  get activity(): string | undefined {
+    const transfer = this.#transfer;
+    // A new leader may have sent the log instead, and then the rest of the snapshot never comes.
+    if (transfer === undefined || (!transfer.isWhole && transfer.index <= this.#context.core.applied)) return undefined;
+    return `${transfer.isWhole ? "loading" : "receiving"} the leader's snapshot: ${describeReceived(transfer.offset)}`;
   }
 
   /** Effect: a chunk. */

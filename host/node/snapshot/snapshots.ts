@@ -21,6 +21,7 @@ import type { SnapshotThresholds } from "../options.js";
 import type { Runtime } from "../runtime.js";
 import { isRestorable, needsRoom, type PreparedSnapshot, StatePreparation } from "./loader.js";
 import { SnapshotSchedule } from "./policy.js";
+import { PREPARING, SnapshotProgress } from "./progress.js";
 import { SnapshotReceiver } from "./receiver.js";
 
 /** Bytes of a snapshot that are written at a time. */
@@ -80,6 +81,8 @@ export class Snapshots {
   /** The next snapshot that is begun replaces all others; the one that does so. */
   #wantsRenewal = false;
   #renewal: KeptSnapshot | undefined;
+  /** Defined while a snapshot from the leader is received or loaded. */
+  #progress: SnapshotProgress | undefined;
   #isClosed = false;
   #warnedOfNoStore = false;
   /** Nobody has been told yet that the machine takes no snapshots. */
@@ -112,6 +115,11 @@ export class Snapshots {
   /** Whether no snapshot is being taken or received. */
   get isIdle(): boolean {
     return this.#taking === undefined && this.#receiver?.isIdle !== false;
+  }
+
+  /** See `NodeReport.snapshotActivity`. */
+  get activity(): string | undefined {
+    return this.#receiver?.activity ?? (this.#taking === undefined ? undefined : PREPARING);
   }
 
   /** Like {@link demand}, but the snapshot is always written anew, and no older snapshot or entry is kept: they may be damaged. */
@@ -177,6 +185,7 @@ export class Snapshots {
   /** After a flush: starts a snapshot if one is due. */
   settle(): void {
     this.#receiver?.settle();
+    this.#reportProgress();
     if (this.#lacksMethod) this.#tellOfMissingMethod();
     if (this.#untold !== undefined && !this.#isHeldBack(this.#untold)) {
       this.#context.input(() => this.#tell());
@@ -250,6 +259,13 @@ export class Snapshots {
     for (const { reject } of this.#demands.splice(0)) reject(error);
     await this.#receiver?.abort();
     await this.#options.store?.close();
+  }
+
+  #reportProgress(): void {
+    const activity = this.#receiver?.activity;
+    if (activity === undefined) this.#progress = undefined;
+    else if (this.#progress === undefined) this.#progress = new SnapshotProgress(this.#context);
+    else this.#progress.report(activity);
   }
 
   #checkTake(): string | undefined {

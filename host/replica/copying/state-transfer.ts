@@ -9,6 +9,7 @@ import { sleep } from "../../base/runtime.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { decodeData, encodeData } from "../../machine/codec.js";
 import { serve } from "../../member/context.js";
+import { describeReceived, SnapshotProgress } from "../../node/snapshot/progress.js";
 import type { NodeId } from "../../traits/transport.js";
 import { PeerRequestError, RequestKind } from "../../transport/requests/peer-requests.js";
 import { isResyncSource, type ProgramContext } from "../context.js";
@@ -77,8 +78,15 @@ export class StateTransfer {
   }
 
   async #receiveFrom(peer: NodeId, index: number): Promise<Response> {
-    const transfer = this.#context.runtime.random();
-    const fetch = (piece: number) => this.#fetch(peer, { transfer, piece, index });
+    const { id, notice, runtime } = this.#context;
+    const transfer = runtime.random();
+    const progress = new SnapshotProgress({ id, notice, now: () => runtime.now() });
+    let bytes = 0;
+    const onResponse = (response: Response) => {
+      if (typeof response !== "string") bytes += response.length;
+      progress.report(`copying the state of member ${peer}: ${describeReceived(bytes)}`);
+    };
+    const fetch = (piece: number) => this.#fetch(peer, { transfer, piece, index }, onResponse);
     let failure: Response | undefined;
     async function* pieces(): AsyncGenerator<Uint8Array> {
       for (let piece = 0; failure === undefined; piece++) {
@@ -98,12 +106,13 @@ export class StateTransfer {
     return failure ?? "end";
   }
 
-  async #fetch(peer: NodeId, request: Request): Promise<Response> {
+  async #fetch(peer: NodeId, request: Request, onResponse: (response: Response) => void): Promise<Response> {
     const { electionTimeout: timeout, node, signal } = this.#context;
     for (let silence = 0; silence < MAX_SILENCE && !signal.aborted; ) {
       try {
         const bytes = await node.requests.request(peer, RequestKind.STATE, encodeData(request), { timeout });
         const response = decodeData(bytes) as Response;
+        onResponse(response);
         if (response !== "pending") return response;
         silence = 0;
       } catch (error) {

@@ -8,6 +8,7 @@ import type { ResyncOrder } from "../../member/directory/record.js";
 import { checkReadiness, STATE_DIFFERS } from "../../member/readiness.js";
 import { BadChangeError, CorruptError, StoppedError } from "../../node/errors.js";
 import type { RaftNode } from "../../node/raft-node.js";
+import { PREPARING } from "../../node/snapshot/progress.js";
 import type { SnapshotInfo } from "../../storage/snapshot/store.js";
 import type { NodeId } from "../../traits/transport.js";
 import { type CallOptions, checkCallOptions, NotAppliedError } from "../calls/limits.js";
@@ -43,7 +44,12 @@ export class Operations {
     this.calls = new CallMonitor(context.runtime);
     this.admin = new RemoteAdmin(
       context.node,
-      () => ({ applied: this.appliedIndex, program: this.#programView() }),
+      () => ({
+        applied: this.appliedIndex,
+        program: this.#programView(),
+        // The node does not know of a snapshot that goes straight to a peer.
+        ...(context.queue.isTakingSnapshot && { snapshotActivity: PREPARING }),
+      }),
       (from, after) => guards.resync.begin(from, after),
     );
   }

@@ -76,7 +76,7 @@ class RemoteError extends RaftError {
 export class RemoteAdmin {
   constructor(
     private readonly node: RaftNode<void>,
-    private readonly replicaView: () => Pick<MemberView, "applied" | "program">,
+    private readonly replicaView: () => Pick<MemberView, "applied" | "program" | "snapshotActivity">,
     private readonly resync: (from: NodeId, after: number) => Promise<void>,
   ) {}
 

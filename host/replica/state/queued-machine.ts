@@ -98,6 +98,11 @@ export class QueuedMachine implements StateMachine<void>, QueuesWork, MakesRoom 
     return this.#readers.size > 0;
   }
 
+  /** Whether a snapshot reads the state, for the disk or for a peer. */
+  get isTakingSnapshot(): boolean {
+    return this.#snapshots > 0;
+  }
+
   /** The ms so far in which entries had to wait for a snapshot, a comparison, a rehearsal or the like. */
   get pausedMs(): number {
     const { ms, since } = this.#pauses;

@@ -7,10 +7,10 @@ import * as v from "#included/valibot";
 
 export const CLUSTER_PATH = "/v1/cluster";
 
-const count = v.pipe(v.number(), v.minValue(0));
+export const count = v.pipe(v.number(), v.minValue(0));
 
-/** The displayed part of a member's status. A member of another version may have more fields, or fewer. */
-const memberStatusSchema = v.object({
+/** The fields that the status of every member has, whatever its kind and its release. */
+export const raftStatusEntries = {
   id: count,
   role: v.string(),
   term: count,
@@ -18,11 +18,16 @@ const memberStatusSchema = v.object({
   commit: count,
   applied: count,
   lastIndex: count,
+  core: v.string(),
+};
+
+/** The displayed part of a member's status. A member of another version may have more fields, or fewer. */
+const memberStatusSchema = v.object({
+  ...raftStatusEntries,
   snapshotIndex: v.optional(count, 0),
   /** Boards do not report it. */
   durable: v.optional(count),
   keys: v.optional(count, 0),
-  core: v.string(),
   quiet: v.optional(v.boolean(), false),
   running: v.optional(v.boolean(), true),
   diskHangs: v.optional(v.boolean(), false),

@@ -42,6 +42,7 @@ const NOTICE_LEVELS: Partial<Record<NodeNotice["kind"], "info" | "error">> = {
   "entries-lost": "error",
   corrupt: "error",
   "states-agree": "info",
+  "snapshot-progress": "info",
 };
 
 export class NodeEvents {

@@ -23,6 +23,7 @@ function ofRelease6(program: ProgramView): ProgramView {
 }
 
 const DONE = member(NEW, NEW);
+const PREPARING = member(NEW, NEW);
 const WAITING = member(NEW, "old");
 const FAILED = member("bad", "old", { activationFailure: "migrate has failed" });
 const check = (...programs: (ProgramView | undefined)[]) =>
@@ -65,7 +66,8 @@ async function play(...steps: (readonly (ProgramView | "silent")[] | number | "h
     const members = step.map((_, place) => ({ id: place + 1, role: "voter", http: null }));
     const indexes = { term: 1, leader: 1, commit: 1, applied: 1, lastIndex: 1 };
     const node = { cluster: "0x1", machine: "shop", role: "FOLLOWER", core: "", ...indexes };
-    response.end(JSON.stringify({ ...node, id, members, program: step[id - 1] }));
+    const snapshotActivity = step[id - 1] === PREPARING ? "preparing a snapshot" : undefined;
+    response.end(JSON.stringify({ ...node, id, members, program: step[id - 1], snapshotActivity }));
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
@@ -132,6 +134,11 @@ test("status explains a difference before the standings, speaks of nodes, and ha
   const shown = await responseOf(["status", ...(await play([differing, { ...differing, fault: "member 2 lags" }]))]);
   expect(shown).toMatch(/the nodes differ.*\n.*cannot tell which.*\nstandings: .*\nnode 2 lags\n/);
   expect(shown).not.toMatch(/http|member/);
+});
+
+test("status mentions a snapshot in progress", async () => {
+  const shown = await responseOf(["status", ...(await play([PREPARING, DONE]))]);
+  expect(shown.match(/^node \d is .*/gm)).toEqual(["node 1 is preparing a snapshot"]);
 });
 
 test("status prints a failure that all nodes share once", async () => {

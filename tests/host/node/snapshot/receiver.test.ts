@@ -1,4 +1,7 @@
-/** Snapshots that get their name and cannot be kept, while another one of the same index comes by the other way. */
+/**
+ * Snapshots that get their name and cannot be kept, while another one of the same index comes by the other way; and
+ * the progress of slow ones.
+ */
 
 import { describe, expect, it } from "vitest";
 import { TIME_SLICER } from "../../../../host/base/time-slicer.js";
@@ -89,7 +92,7 @@ function made() {
       return until(() => store.ends[others]);
     },
   };
-  return { begin, core, notices, store };
+  return { begin, context, core, notices, snapshots, store };
 }
 
 describe.each([
@@ -126,6 +129,26 @@ describe.each([
       expect(await store.open()).toEqual(newer === undefined ? [5] : [newer, 5]);
     }
   });
+});
+
+it.each(["loaded", "overtaken by the log"])("a slow snapshot reports its progress until it is %s", async (end) => {
+  const { context, core, notices, snapshots, store } = made();
+  const flushAt = (seconds: number) => {
+    context.now = () => 1000 * seconds;
+    snapshots.settle();
+    return notices.splice(0);
+  };
+  snapshots.writeChunk(9, TERM, 0, CONFIGURATION, false);
+  expect([100, 109].flatMap(flushAt)).toEqual([]);
+  const message = "after 10 s, member 1 is receiving the leader's snapshot: 0.0 MiB received";
+  expect([110, 119].flatMap(flushAt)).toEqual([{ kind: "snapshot-progress", message }]);
+  if (end === "loaded") {
+    snapshots.writeChunk(9, TERM, CONFIGURATION.length, Buffer.from("[]".padEnd(3 << 19)), true);
+    expect(flushAt(120)).toMatchObject([{ message: expect.stringMatching(/20 s.* loading .* 1.5 MiB/) }]);
+    (await until(() => store.ends[0]))();
+    await until(() => core.snapshotIndex === 9);
+  } else core.applied = 9;
+  expect([flushAt(200), snapshots.activity]).toEqual([[], undefined]);
 });
 
 it("what could not be removed goes with the next that is not needed, once", async () => {

@@ -5,6 +5,7 @@ import { defineMachine, type Machine } from "../../../../host/index.js";
 import { describePlatforms } from "../../../../host/replica/cluster/platforms.js";
 import { mergeOrders } from "../../../../host/replica/divergence/resync.js";
 import type { RunningReplica } from "../../../../host/replica/replica.js";
+import { never, shop } from "../faulty-code/shop.js";
 import { durableJournal, ledgers } from "../machines.js";
 import { Deployment } from "../upgrades/deployment.js";
 
@@ -188,6 +189,24 @@ describe("resync", () => {
     await cluster.settle(adding);
     await cluster.until(() => cluster.told.match(/now has the state/g)?.length === 2);
     expect(await cluster.queryAll("lines")).toEqual(new Array(3).fill(["stray", "a", "b", "c"]));
+  });
+
+  it("reports the progress of a slow copy, while its source says that it prepares a snapshot", async () => {
+    async function* snapshot({ file }: { file: object }, resume: () => void) {
+      const bytes = Buffer.from(JSON.stringify(file).padEnd(1 << 19));
+      resume();
+      yield bytes;
+      await new Promise((done) => setTimeout(done, 12_000));
+    }
+    const cluster = new Cluster(2);
+    await cluster.startAll(shop(ledgers(), never, { snapshot }));
+    await cluster.command(1, "add", "a");
+    await cluster.resync(2);
+    await cluster.until(() => cluster.told.includes("member 1 is copying the state of member 2: 0.5 MiB received"));
+    const { admin } = (cluster.member(2) as unknown as RunningReplica).operations;
+    expect(await admin.send(2, { kind: "view" }, 1000)).toMatchObject({ snapshotActivity: "preparing a snapshot" });
+    await cluster.sleep(20_000);
+    expect((await admin.send(2, { kind: "view" }, 1000)).snapshotActivity).toBeUndefined();
   });
 
   it("spreads the later order, and the progress of equal ones", () => {
