@@ -462,8 +462,9 @@ METALRAFT_ABI_ASSERT(metalraft_read_reply_size, offsetof(metalraft_read_reply, i
 #define METALRAFT_MESSAGE_FORMAT_READ_REPLY UINT32_C(56)
 
 /*
- * The fixed part of a node. A host may read any field between two calls, but must not write any. The fields up to
- * `inboxOffset` keep their meaning within an ABI version. Later fields may change with the algorithm.
+ * The fixed part of a node. A host may read any field between two calls, but may write only `busy`, within
+ * `machine.apply`. The fields up to `inboxOffset` keep their meaning within an ABI version. Later fields may change
+ * with the algorithm.
  */
 typedef struct metalraft_node {
   /* NodeFormat.MAGIC: marks a node, and names the version of this layout. */

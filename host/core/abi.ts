@@ -468,8 +468,9 @@ export const MessageFormat = {
 export type MessageFormat = (typeof MessageFormat)[keyof typeof MessageFormat];
 
 /**
- * The fixed part of a node. A host may read any field between two calls, but must not write any. The fields up to
- * `inboxOffset` keep their meaning within an ABI version. Later fields may change with the algorithm.
+ * The fixed part of a node. A host may read any field between two calls, but may write only `busy`, within
+ * `machine.apply`. The fields up to `inboxOffset` keep their meaning within an ABI version. Later fields may change
+ * with the algorithm.
  * Byte offsets of the fields; `size` is where the last one ends.
  */
 export const Node = {

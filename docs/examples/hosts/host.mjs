@@ -22,7 +22,7 @@ const words = (...values) => Buffer.from(Uint32Array.from(values).buffer);
 const join = (low, high) => (low >>> 0) + high * 2 ** 32;
 const split = (number) => [number >>> 0, Math.floor(number / 2 ** 32)];
 const align = (size) => Math.ceil(size / 8) * 8;
-const now = () => split(performance.now());
+const now = () => split(performance.now()); // monotonic, unlike Date.now()
 
 function check(status) {
   if (status < 0) throw new Error(`the core returned status ${status}`);

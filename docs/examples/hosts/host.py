@@ -15,6 +15,7 @@ ABI_VERSION = 2
 OK, MORE, READY = 0, 1, 3  # StatusCode
 TAKEN, VOTER, LEADER, READ_INDEX = 0, 1, 3, 0  # StorageResult, MemberRole, Role, ReadKind
 ROLE, APPLIED, READ_TICKET, INBOX_OFFSET = (12, 4), (40, 8), (152, 8), (188, 4)  # fields of Node: offset and size
+KIND, INSTALL_SNAPSHOT = 3, 5  # a field of Header, and a MessageKind
 ENTRY = struct.Struct("<QI4x")  # the header of an entry: its term, and the length of its payload
 MEMBERS = struct.pack("<8I", 3, 0, 1, VOTER, 2, VOTER, 3, VOTER)  # count, flags, then each id and role
 MAX_MESSAGE = 1024
@@ -40,7 +41,7 @@ def align(size):
 class Host:
     def __init__(self, engine, module, node_id, db, now):
         self.db = db
-        self.now = now
+        self.now = now  # in ms; in real time, take it from time.monotonic()
         self.timers = {}  # when each kind is due
         self.outbox = []
         self.written = None  # the index and term of the last entry that this tick has appended
@@ -87,24 +88,30 @@ class Host:
             self.snapshot(*self.received)
         elif applied >= self.load("snapshot_index") + SNAPSHOT_EVERY:
             term, _ = ENTRY.unpack_from(self.entry(applied))
+            # If members could change, this would need the configuration as of `applied`.
             self.snapshot(applied, term, MEMBERS + str(self.total).encode())
         self.received = self.written = None
+        self.outbox = []
         # 1. Inputs.
         for message in messages:
             if len(message) <= MAX_MESSAGE:
-                self.offer("receive", *split(now), *self.into_inbox(message))
+                status = self.offer("receive", *split(now), *self.into_inbox(message))
+                if status == OK and message[KIND] == INSTALL_SNAPSHOT:
+                    self.flush()  # The core holds only one chunk.
         for kind in [kind for kind, due in self.timers.items() if due <= now]:
             del self.timers[kind]
             self.call("timer", *split(now), kind)
         # 2. Flush.
-        self.outbox = []
-        while self.call("flush", *split(now)) == MORE:
-            pass
+        self.flush()
         # 3. Sync. All messages wait for this, although only those with a barrier have to.
         self.db.commit()
         if self.written:
             self.call("durable", *self.written)
         return self.outbox
+
+    def flush(self):
+        while self.call("flush", *split(self.now)) == MORE:
+            pass
 
     def snapshot(self, index, term, image):
         is_ahead = index > self.field(APPLIED)
@@ -136,6 +143,7 @@ class Host:
 
     def storage_truncate(self, _node, low, high):
         self.db.execute("DELETE FROM log WHERE position >= ?", [join(low, high)])
+        self.written = None
         return TAKEN
 
     def storage_compact(self, _node, low, high):

@@ -12,6 +12,10 @@ import { emitTypeScript } from "./typescript.mjs";
 
 const NOTICE = "Generated from assembly/index.ts and assembly/abi/ by `npm run generate`: change those.";
 
+/** Corrects a comment of assembly/abi/node.ts. The core is frozen together with its comments. */
+const corrected = (/** @type {string} */ source) =>
+  source.replace("but must not write any.", "but may write only `busy`, within `machine.apply`.");
+
 /**
  * The generated files.
  * @param {ReadonlyMap<string, string>} sources Text by path: assembly/index.ts and every file of assembly/abi/.
@@ -19,7 +23,7 @@ const NOTICE = "Generated from assembly/index.ts and assembly/abi/ by `npm run g
  * @throws {import("./reader.mjs").AbiError} naming file and line of whatever is not understood.
  */
 export function generatedFiles(sources) {
-  const abi = readAbi(sources);
+  const abi = readAbi(new Map([...sources].map(([path, source]) => [path, corrected(source)])));
   return new Map([
     ["host/core/abi.ts", emitTypeScript(abi, NOTICE)],
     ["firmware/include/metalraft_abi.h", emitC(abi, NOTICE)],
