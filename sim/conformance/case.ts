@@ -1,6 +1,7 @@
 /** Tests of a trait that run under any test runner. */
 
 import { ok } from "node:assert/strict";
+import { warn } from "../../host/base/warning.js";
 
 /** ms after which a test stops waiting. */
 const TIMEOUT_MS = 10_000;
@@ -14,6 +15,16 @@ export interface ConformanceCase {
   readonly name: string;
   /** Resolves if it holds; rejects with an AssertionError that shows the difference. */
   readonly run: () => Promise<void>;
+}
+
+/**
+ * Marks the running test as skipped, or warns if the runner cannot do that.
+ * @param contexts the test function's argument (node:test, Vitest) and its `this` (Mocha)
+ */
+export function skip(contexts: readonly ({ skip?(reason: string): void } | undefined)[], reason: string): void {
+  const context = contexts.find((each) => typeof each?.skip === "function");
+  if (context?.skip) context.skip(reason);
+  else warn("test-skipped", `a conformance test was skipped: ${reason}`);
 }
 
 /** Repeats an attempt, with growing pauses, until it returns true. After the timeout, it fails with the message. */

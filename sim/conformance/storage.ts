@@ -9,7 +9,7 @@ import { EntryKind } from "../../host/core/abi.js";
 import { rereadable } from "../../host/node/recovery.js";
 import { READ_COMPACTED, READ_LATER, type Recovered, type Storage } from "../../host/traits/storage.js";
 import { encodeEntries } from "../base/messages.js";
-import { type ConformanceCase, lend, sleep, until } from "./case.js";
+import { type ConformanceCase, lend, skip, sleep, until } from "./case.js";
 import {
   after,
   afterCrash,
@@ -32,7 +32,7 @@ export interface StorageFixture {
   next(): Storage;
   /**
    * Ends a storage as a power cut would: drops what it has not synced, and releases its files and locks. Without this
-   * method, the tests close the storage instead, and cannot find a write that is reported as durable too early.
+   * method, the tests of crashes only close the storage, and count as skipped unless they fail.
    */
   crash?(storage: Storage): void | Promise<void>;
   /** Called at the end of the test. */
@@ -42,6 +42,8 @@ export interface StorageFixture {
 /** @deprecated Use {@link StorageFixture}. */
 export type StoragePlace = StorageFixture;
 
+/** Ends the name of each test that needs {@link StorageFixture.crash}. */
+const NEEDS_CRASH = "(if the fixture can crash)";
 /** Entries of a first term, each with other bytes and another length. */
 const FIVE = [1, 2, 3, 4, 5].map((i) => entry(1, 10 * i, i));
 const VOTE = { kind: "hardState", term: 1, vote: 1 } as const;
@@ -202,7 +204,7 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     await subject.expectAfterRestart(model, "crash");
   },
 
-  "keeps each kind of write in a crash once it is durable (if the fixture can crash)": async (subject) => {
+  [`keeps each kind of write in a crash once it is durable ${NEEDS_CRASH}`]: async (subject) => {
     await subject.open();
     let model = EMPTY;
     for (const write of HISTORY) {
@@ -212,7 +214,7 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
     }
   },
 
-  "keeps a prefix of the writes in a crash, with all durable ones (if the fixture can crash)": async (subject) => {
+  [`keeps a prefix of the writes in a crash, with all durable ones ${NEEDS_CRASH}`]: async (subject) => {
     await subject.open();
     let model = EMPTY;
     for (let term = 1; term < 16; term += 2) {
@@ -401,7 +403,7 @@ const CASES: Readonly<Record<string, (subject: Subject) => Promise<void>>> = {
 export function storageConformance(makeFixture: () => StorageFixture): readonly ConformanceCase[] {
   return Object.entries(CASES).map(([name, test]) => ({
     name,
-    run: async () => {
+    async run(this: object) {
       const fixture = makeFixture();
       const subject = new Subject(fixture);
       try {
@@ -410,6 +412,9 @@ export function storageConformance(makeFixture: () => StorageFixture): readonly 
         await subject.storage.close();
         await fixture.cleanUp?.();
       }
+      if (fixture.crash !== undefined || !name.endsWith(NEEDS_CRASH)) return;
+      // biome-ignore lint/complexity/noArguments: runners take a declared parameter for a callback or for fixtures
+      skip([arguments[0], this], "the fixture has no `crash` method");
     },
   }));
 }

@@ -8,6 +8,7 @@
 
 import { deepEqual, ok } from "node:assert/strict";
 import { EntryFrame, MessageFormat } from "../../host/core/abi.js";
+import { SERVER_CAPACITY } from "../../host/core/plan.js";
 import type { NodeId, Transport, TransportEvents } from "../../host/traits/transport.js";
 import { encodeAppend } from "../base/messages.js";
 import { type ConformanceCase, lend, sleep, until } from "./case.js";
@@ -31,12 +32,14 @@ export type TransportPlace = TransportFixture;
 
 /** ms after which a message that must not arrive would have arrived. */
 const SILENCE = 100;
-/** The longest message of the tests. A stream splits it, and its length needs more than 16 bits. */
+/** A stream splits a message of this length. */
 const LONG_BYTES = 200_000;
 /** Messages in a burst. They outnumber the attempts of `until`, so a receiver that lags behind does not catch up. */
 const BURST = 150;
 /** So many long messages overflow a socket's buffer, so the pieces of two connections alternate. */
 const LONG_BURST = 16;
+/** Repeated in each payload. Its length is odd, so that a misplaced piece shows. */
+const FILLER = Uint8Array.from({ length: 257 }, (_, i) => 255 - i);
 
 /** A node that records what arrives. */
 class Station implements TransportEvents {
@@ -133,7 +136,7 @@ class Network {
   /** Sends a message as the core writes it. Its payload is the name, followed by bytes that are not text. */
   send(from: Station, to: NodeId, name: string, { length = 160, mayWait = false }: SendOptions = {}): void {
     const room = length - (length % EntryFrame.ALIGNMENT) - MessageFormat.APPEND - EntryFrame.HEADER;
-    const payload = new Uint8Array(room).map((_, i) => 255 - (i % 257));
+    const payload = Buffer.alloc(room, FILLER);
     payload.set(Buffer.from(name));
     const header = { from: from.id, to, term: 1, cluster: this.fixture.cluster };
     const message = encodeAppend(header, { entries: [{ term: 1, payload }] });
@@ -178,7 +181,8 @@ const CASES: Readonly<Record<string, (network: Network) => Promise<void>>> = {
   "carries long messages, or names its limit in maxMessageBytes": async (network) => {
     const [one, two] = await network.pair();
     await network.exchange(one, two, "short");
-    const length = Math.min(LONG_BYTES, one.transport.maxMessageBytes ?? LONG_BYTES);
+    const { maxMessage } = SERVER_CAPACITY;
+    const length = Math.min(maxMessage, one.transport.maxMessageBytes ?? maxMessage);
     await network.deliver(one, two, `${length} bytes`, { length });
   },
 

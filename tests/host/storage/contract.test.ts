@@ -23,9 +23,12 @@ function inMemory(): StorageFixture {
   return { next: () => storage };
 }
 
-function withPowerCuts(): StorageFixture {
+function withPowerCuts(options: { segmentBytes?: number } = {}): StorageFixture {
   const [disk, draw] = [new FaultyDisk(512), drawFrom(1)];
-  return { next: () => new WalStorage({ directory: "/log", fileSystem: disk.mount() }), crash: () => disk.crash(draw) };
+  return {
+    next: () => new WalStorage({ ...options, directory: "/log", fileSystem: disk.mount() }),
+    crash: () => disk.crash(draw),
+  };
 }
 
 describe.each([
@@ -33,8 +36,10 @@ describe.each([
   ["WalStorage", onDisk((directory) => new WalStorage({ directory: join(directory, "a", "log") }))],
   ["WalStorage with small segments", onDisk((directory) => new WalStorage({ directory, segmentBytes: 256 }))],
   ["WalStorage with power cuts", withPowerCuts],
-])("%s", (_, makeFixture) => {
-  for (const { name, run } of storageConformance(makeFixture)) test(name, run);
+  ["WalStorage with small segments and power cuts", () => withPowerCuts({ segmentBytes: 256 })],
+])("%s", (title, makeFixture) => {
+  for (const { name, run } of storageConformance(makeFixture))
+    if (title.includes("power cuts") || !name.includes("can crash")) test(name, run);
 
   it("says what was wrong with a call that only a mistake can bring about", async () => {
     const place = makeFixture();

@@ -1,6 +1,6 @@
 /** `storageConformance` passes a user's storage, and finds each bug that is planted in it. */
 
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { MemoryStorage } from "../../../host/storage/memory.js";
 import type { HardState, StorageEvents } from "../../../host/traits/storage.js";
 import { storageConformance } from "../../../sim/conformance/storage.js";
@@ -140,4 +140,27 @@ it("passes a correct storage", async () => {
 
 it.each(Object.keys(BUGS) as Bug[])("fails a storage that %s", async (bug) => {
   expect(await firstFailure(suiteWith(bug))).toContain(BUGS[bug]);
+});
+
+it.each([
+  ["an argument", 2, 0],
+  ["this", 2, 0],
+  ["nothing", 0, 2],
+])("skips the tests of crashes without `crash`, in a runner that passes %s", async (passed, skips, warnings) => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const context = { skip: vi.fn() };
+  const withoutCrash = storageConformance(() => {
+    const storage = new MemoryStorage();
+    return { next: () => storage };
+  });
+  const cases = [...withoutCrash, ...suiteWith()].map(({ name, run }) => ({
+    name,
+    run: () => Reflect.apply(run, passed === "this" ? context : undefined, passed === "an argument" ? [context] : []),
+  }));
+  expect(await firstFailure(cases)).toBeUndefined();
+  expect(context.skip).toHaveBeenCalledTimes(skips);
+  expect(warn).toHaveBeenCalledTimes(warnings);
+  // Jest and Mocha would wait for a callback.
+  expect(withoutCrash.filter(({ run }) => run.length > 0)).toEqual([]);
 });

@@ -13,6 +13,7 @@ const BUGS = {
   "keeps the caller's bytes": "differ from every message",
   "sends bytes as text": "differ from every message",
   "has a length of 16 bits": "carries long messages",
+  "drops the longest message of a node": "1048576 bytes",
   "has one buffer for all connections": "two peers apart",
   "takes a chunk for one message": "differ from every message",
   "reads one message of each chunk": "after the burst",
@@ -70,6 +71,7 @@ class StreamTransport implements Transport {
     const peer = this.#connections.get(to) ?? this.#waysBack.get(to);
     if (!peer?.isUp && this.bug === "reports a dead peer from inside send") this.#events?.unreachable(to, "closed");
     if (peer === undefined || this.#random.below(5) === 0) return;
+    if (this.bug === "drops the longest message of a node" && bytes.length >= 2 ** 20) return;
     const from = Buffer.from(bytes).readUInt32LE(Header.from);
     if (this.bug !== "keeps the first way back" || !peer.#waysBack.has(from)) peer.#waysBack.set(from, this);
     peer.#inbox.push(this.#encode(bytes));
