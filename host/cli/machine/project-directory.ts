@@ -34,6 +34,7 @@ export const PRESET_FILES = ["sdkconfig.defaults", ProjectFile.CLUSTER, ProjectF
 export const HTTP_PORT = 8201;
 
 const CLASSIC = "WAMR_INTERP_CLASSIC";
+const APP_FRAMEWORK = "WAMR_ENABLE_APP_FRAMEWORK";
 const MEMORY_IN_POOL = "METALRAFT_MEMORY_IN_POOL";
 const OWNER_ONLY = 0o600;
 /** Hexadecimal digits of each token. The page's token may have to be typed on a phone. */
@@ -94,6 +95,14 @@ export class Project {
         (name) => `sdkconfig overrides CONFIG_${name} of ${file}: give it the same value in both`,
       );
     });
+  }
+
+  /** @returns a warning if WAMR's App framework is on, which is its default, although no preset asks for it */
+  checkAppFramework(): string[] {
+    const isWanted = readSwitch(APP_FRAMEWORK, ...PRESET_FILES.map((file) => this.path(file)));
+    if (isWanted || readSwitch(APP_FRAMEWORK, ...this.#configFiles()) === false) return [];
+    const hint = `set CONFIG_${APP_FRAMEWORK}=n in sdkconfig.defaults, and in sdkconfig if that exists`;
+    return [`WAMR's App framework takes 21 KB of flash, and offers its host functions to every module: ${hint}`];
   }
 
   /** Changes presets, and also the `sdkconfig` that would override them. */

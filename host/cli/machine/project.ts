@@ -124,6 +124,7 @@ async function runProject(source: string, directory: string, flags: ProjectFlags
   const { pool } = project;
   say(`  ${pool ? describeRoom(file, pool) : "this engine takes no deployments: flash each new version"}`);
   warnings.push(...written.warnings, ...project.checkPresets(), ...checkMain(project.path("main")));
+  if (written.engine !== "wasm2c") warnings.push(...project.checkAppFramework());
   for (const warning of warnings) say(`warning: ${warning}`);
   if (!isNew) return;
   say(`next:  cd ${shellWord(directory)}`);

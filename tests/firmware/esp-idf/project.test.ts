@@ -109,7 +109,10 @@ describe.each(TARGETS)("the settings for %s", (target) => {
     const kconfig = readFileSync(join(WAMR ?? "", "build-scripts/esp-idf/wamr/Kconfig"), "utf8");
     const known = symbolsOf(kconfig);
     const own = [...defaultsOf(target)].filter(([name]) => name.startsWith("WAMR_"));
-    expect(own.filter(([name]) => !known.has(name))).toEqual([]);
+    // Espressif's component has this option, and turns it on.
+    const framework = "WAMR_ENABLE_APP_FRAMEWORK";
+    expect(own).toContainEqual([framework, "n"]);
+    expect(own.filter(([name]) => !known.has(name) && name !== framework)).toEqual([]);
     const isOnByItself = [...kconfig.matchAll(/config (WAMR_ENABLE_\w+)\n\s+bool .*\n\s+default y/g)];
     const on = isOnByItself.flatMap(([, name = ""]) => (defaultsOf(target).get(name) === "n" ? [] : [name]));
     expect(on).toEqual(["WAMR_ENABLE_INTERP"]);

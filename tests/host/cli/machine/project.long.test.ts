@@ -72,6 +72,19 @@ test("a project keeps its main/, hears what that lacks, and gets a new one once 
   expect(existsSync(at("p/main/pins.c"))).toBe(true);
 });
 
+test("a new project turns WAMR's App framework off, and an older one is told how", patient, async () => {
+  const { at, run } = desk();
+  const setting = "CONFIG_WAMR_ENABLE_APP_FRAMEWORK";
+  expect(await run("project", at("p"), "--wifi", "")).not.toContain(setting);
+  writeFileSync(at("p/sdkconfig.defaults"), "");
+  expect(await run("project", at("p"))).toContain(`set ${setting}=n`);
+  writeFileSync(at("p/sdkconfig"), `${setting}=y`);
+  for (const [preset, warnings] of Object.entries({ n: 1, y: 0 })) {
+    writeFileSync(at("p/sdkconfig.defaults"), `${setting}=${preset}`);
+    expect(new Project(at("p")).checkAppFramework()).toHaveLength(warnings);
+  }
+});
+
 /** A project for a machine that is too large for the fast interpreter. */
 async function largeProject(...flags: string[]) {
   const { at, run } = desk();
