@@ -21,7 +21,7 @@ const CORE = "core.wasm";
  */
 export function expectPage(): void {
   if (new PageFiles().isBuilt) return;
-  throw new UsageError("the explorer is not built: run npm run explorer, then repeat this command");
+  throw new UsageError("the explorer is not built: run npm run explorer in a clone, and repeat this command there");
 }
 
 /**

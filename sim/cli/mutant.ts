@@ -2,7 +2,8 @@
 
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { say, tell, UsageError } from "../../host/cli/process/output.js";
+import { shellWord } from "../../host/base/text.js";
+import { packageDirectory, say, tell, UsageError } from "../../host/cli/process/output.js";
 import { makeTemporaryDirectory, removeTemporary } from "../../host/cli/process/temporary-directory.js";
 import { coreSimulator } from "../campaign/core-simulator.js";
 import { V8Core } from "../engines/v8-core.js";
@@ -13,7 +14,15 @@ import type { SimFlags } from "./sim-flags.js";
 
 const MINUTE = 60_000;
 
+/** The package lacks the core's sources, and the modules that this file imports on demand. */
+function expectClone(flag: string, name: string): void {
+  if (existsSync(join(packageDirectory(), "assembly/index.ts"))) return;
+  const command = `npm run sim -- ${flag} ${shellWord(name)}`;
+  throw new UsageError(`${flag} compiles the core, so it needs a clone of MetalRaft: run \`${command}\` there`);
+}
+
 export async function showMutant(name: string, flags: SimFlags): Promise<void> {
+  expectClone("--mutant", name);
   const core = await compileMutant(name, flags.out);
   const simulator = coreSimulator(() => new V8Core(moduleOf(core)), []);
   const tally = simulator.emptyTally();
@@ -39,6 +48,7 @@ export async function showMutant(name: string, flags: SimFlags): Promise<void> {
 
 /** Plays a situation of the guide to Raft without its rule, and with it. If the reader has edited the core, it plays that core. */
 export async function showSituation(name: string): Promise<void> {
+  expectClone("--situation", name);
   const { situationNamed } = await import("../explorer/situations/situations.js");
   const { drawSituation, playSituation } = await import("../explorer/situations/diagram.js");
   const situation = situationNamed(name);

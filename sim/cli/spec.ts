@@ -11,5 +11,5 @@ import type { Trace } from "../trace/index.js";
 export function writeSpecTrace(file: string, trace: Trace, core: CoreUnderTest): void {
   const recorded = recordSpecTrace(trace, core);
   writeFileSync(file, formatSpecTrace(recorded));
-  tell(`${recorded.lines.length} lines written: node host/tools/tlc.mjs --trace ${shellWord(file)}`);
+  tell(`${recorded.lines.length} lines written. In a clone, run: node host/tools/tlc.mjs --trace ${shellWord(file)}`);
 }

@@ -90,7 +90,8 @@ export function engineCommand(name: Exclude<EngineName, "v8">): Command {
   const image = firmwareImage(PROCESSES[name]);
   if (image === undefined) {
     throw new EngineError(
-      `the firmware for --core ${name} is not built, or with another core: run \`${HOW_TO_BUILD}\``,
+      `the firmware for --core ${name} is not built, or with another core: ` +
+        `run \`${HOW_TO_BUILD}\` in a clone of MetalRaft, and repeat this command there`,
     );
   }
   return PROCESSES[name].command(image);

@@ -32,6 +32,18 @@ const ALLOWED_FILES =
 const FORBIDDEN_FILES =
   /^firmware\/.*(\/test\/|_test\.c$|Cargo|\/build\/)|^dist\/host\/tools\/|\.tsbuildinfo$|\.map$|^dist\/.*\.test\./;
 
+const COMMAND = "node_modules/metalraft/dist/host/cli/main.js";
+/** These need sources or firmware images that the package lacks, and must say so. */
+const NEED_A_CLONE = [
+  "sim --situation figure-8",
+  "sim --mutant no-pre-vote",
+  "sim --core wamr",
+  "bench --core rv32",
+  "boards",
+];
+/** The only module that may import files which the package lacks. It asks for a clone first. */
+const GUARDED_MODULE = "dist/sim/cli/mutant.js";
+
 /** Uses every entry of the exports map. Runs in a process of its own. */
 const CONSUMER_JS = `
 import { readFileSync } from "node:fs";
@@ -126,6 +138,23 @@ function deadLinks(directory, files) {
 }
 
 /**
+ * @param {string} directory The unpacked package.
+ * @param {readonly string[]} files
+ * @returns {string | undefined} The imports that it lacks, even if only one flag loads them.
+ */
+function missingModules(directory, files) {
+  const reference = /(?:^(?:import|export) .*|\bimport\()"(\.[^"]+\.js)"/gm;
+  const missing = files
+    .filter((file) => /^dist\/.*\.js$/.test(file) && file !== GUARDED_MODULE)
+    .flatMap((file) =>
+      [...readFileSync(join(directory, file), "utf8").matchAll(reference)]
+        .filter(([, path = ""]) => !existsSync(join(directory, dirname(file), path)))
+        .map(([, path]) => `${file}: ${path}`),
+    );
+  return missing.length > 0 ? `modules outside the package:\n${missing.join("\n")}` : undefined;
+}
+
+/**
  * Lays out a project that depends on the package. Only declared dependencies are linked, so that one used without being
  * declared is missed.
  * @param {string} project
@@ -168,11 +197,17 @@ export async function packageChecks() {
       const { status, output } = await runNode(file, args, { capture: true, cwd: project });
       return { name, problem: status === 0 ? undefined : output };
     };
+    const asksForClone = async (/** @type {string} */ line) => {
+      const { problem = "it ran" } = await use(line, COMMAND, line.split(" "));
+      return { name: `${line} asks for a clone`, problem: problem.includes("a clone of") ? undefined : problem };
+    };
     return [
       { name: "the files in the package", problem: checkFiles(files) },
       { name: "the links of its pages", problem: deadLinks(join(project, "node_modules/metalraft"), files) },
+      { name: "the imports of its modules", problem: missingModules(join(project, "node_modules/metalraft"), files) },
       await use("imports by the exports map", "consumer.mjs", []),
-      await use("the command", "node_modules/metalraft/dist/host/cli/main.js", ["--help"]),
+      await use("the command", COMMAND, ["--help"]),
+      ...(await Promise.all(NEED_A_CLONE.map(asksForClone))),
       await use("the types", join(ROOT, "node_modules/typescript-native/bin/tsc"), [
         "--project",
         ".",
