@@ -252,6 +252,38 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: m, name: mail }
             exp_annotations: { summary: "Every send of the outbox mail of m fails." }
+  - name: a quiet outbox fails at minute 10, and its alert fires without a gap until the success at minute 120
+    interval: 1m
+    input_series:
+      # One failure, and then a long pause; or the operator has dropped the message.
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="pause"}', values: "0x9 1x140" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="pause"}', values: "3x119 4x30" }
+      # The former leader keeps its counts, and is unreachable for a while before and after the success.
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="election"}', values: "0x9 5x40 _x20 5x50 _x10 5x20" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="election"}', values: "3x50 _x20 3x50 _x10 3x20" }
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="b", name="election"}', values: "0x150" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="b", name="election"}', values: "0x119 1x30" }
+      # The only member is gone. Its replacement sends before its first scrape.
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="replaced"}', values: "0x9 5x80 stale" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="replaced"}', values: "3x90 stale" }
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="b", name="replaced"}', values: "_x120 0x30" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="b", name="replaced"}', values: "_x120 1x30" }
+      # A restart changes nothing; another one is followed by as many successes as there were before it.
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="restart"}', values: "0x9 5x30 0x110" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="restart"}', values: "3x40 0x78 1x30" }
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="corrected"}', values: "0x9 5x109 0x30" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="corrected"}', values: "1x150" }
+      # This outbox is removed at minute 60, and another recovers in time.
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="removed"}', values: "0x9 5x49 stale" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="removed"}', values: "3x59 stale" }
+      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="brief"}', values: "0x9 5x140" }
+      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="brief"}', values: "3x24 4x125" }
+    promql_expr_test:
+      - expr: count_values("minutes", count_over_time(ALERTS{alertstate="firing", name!="removed"}[3h]))
+        eval_time: 150m
+        exp_samples: [{ labels: '{minutes="90"}', value: 5 }]
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: [{ labels: "{}", value: 6 }] }
+      - { expr: ALERTS, eval_time: 120m, exp_samples: [] }
   - name: one outbox stays stuck under the next leader, and another recovers
     interval: 1m
     input_series:

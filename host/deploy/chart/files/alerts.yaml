@@ -111,10 +111,26 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The {{ $labels.port }} certificate of {{ $labels.instance }} expires within three weeks, or has expired.
-      - alert: MetalraftOutboxFailing
+      # A failed send on any member sets this to 1, and only a successful one sets it to 0. Otherwise it keeps its value
+      # while the outbox exists, so pauses, restarts and elections change nothing. A counter is compared with its value
+      # at the last evaluation, because increase() misses the first sends of a new process. A count of failures that
+      # has fallen reveals a restart.
+      - record: metalraft:outbox_failing
         expr: >-
-          sum by (namespace, job, name) (rate(metalraft_outbox_failed_total[15m])) > 0
-          unless sum by (namespace, job, name) (rate(metalraft_outbox_sent_total[15m])) > 0
+          0 * group by (namespace, job, name) (
+            metalraft_outbox_sent_total > 0 unless (
+              metalraft_outbox_sent_total == last_over_time(metalraft:outbox_sent:previous[1d])
+              unless metalraft_outbox_failed_total < last_over_time(metalraft:outbox_failed:previous[1d])))
+          or group by (namespace, job, name) (
+            metalraft_outbox_failed_total > 0
+            unless metalraft_outbox_failed_total == last_over_time(metalraft:outbox_failed:previous[1d]))
+          or last_over_time(metalraft:outbox_failing[1d])
+            and on (namespace, job, name) last_over_time(metalraft_outbox_failed_total[1h])
+      # These two must follow the rule that reads them.
+      - { record: "metalraft:outbox_sent:previous", expr: metalraft_outbox_sent_total }
+      - { record: "metalraft:outbox_failed:previous", expr: metalraft_outbox_failed_total }
+      - alert: MetalraftOutboxFailing
+        expr: metalraft:outbox_failing == 1
         for: 20m
         labels: { severity: warning }
         annotations:
