@@ -166,6 +166,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
     this.#guards = guards;
     this.operations = new Operations(context, parts, guards, snapshots);
     this.outboxes = new Outboxes(context, {
+      stalls,
       isDevelopment: parts.development === true,
       stampTime: () => guards.stampTime(),
       onFailure: fail,

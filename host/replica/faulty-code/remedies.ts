@@ -22,11 +22,17 @@ export function remedyFor(handler: Handler, options: RemedyOptions): string {
       ? restart
       : undoActivation(handler.activation, options.directory);
   if (handler.kind === "schema") return restart;
-  const { bundle, kind, name } = handler;
+  const { bundle, name } = handler;
+  const kind = handler.kind === "send" ? "query" : handler.kind;
   const turnOff = (place: string) => {
     const values = new Set([...options.values, skipValueOf(kind, name, place)]);
     return `kill all members and start them with ${SKIP_VARIABLE}=${[...values].join()}`;
   };
+  // A corrected `send` is part of the server, so it leaves the bundle's digest as it is.
+  if (handler.kind === "send")
+    return bundle === undefined
+      ? "correct send(), and then kill and restart all members"
+      : `turn the outbox off, and remove the variable once send() is corrected: ${turnOff(bundle)}`;
   if (handler.kind !== "command") return bundle === undefined ? restart : turnOff(bundle);
   if (handler.seed === undefined)
     return "restart the member. The command has finished before, and its caller may have the result";

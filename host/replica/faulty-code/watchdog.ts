@@ -6,20 +6,26 @@
  * keeps a note in the data directory until it ends. The next start reads that note. Quick handlers never reach the
  * disk.
  *
- * Each replica shares four numbers with the thread:
+ * The outboxes' sends in flight (send-table.ts) are suspects while the event loop is blocked, unless the synchronous
+ * part of a handler blocks it. They are also noted while the heap is filling up.
  *
- *   [ changes so far | the running handler's text, or 0 | its index | its seed ]
+ * Each replica shares these numbers with the thread:
+ *
+ *   cells   [ changes so far | the running handler's text, or 0 | its index | its seed | 1 after its first await ]
+ *   noted   [ the subjects of the note on the disk, as bits; or WRITING ]
  */
 
 import { readFileSync, unlinkSync } from "node:fs";
 import { resolve } from "node:path";
 import { Worker } from "node:worker_threads";
-import { INDEX, SEED, type Watchdog } from "../state/stall-monitor.js";
+import { INDEX, ITEMS, SEED, type Watchdog } from "../state/stall-monitor.js";
+import { ROW_LENGTH, SendTable } from "./send-table.js";
 
 const NOTE_FILE = "blocked";
 const TICK_MS = 100;
 /** These further ticks let the stall monitor's timer come first, if the handler only waits. */
 const GRACE_TICKS = 10;
+const Noted = { HANDLER: 1, SENDS: 2, WRITING: -1 } as const;
 
 /**
  * A text, so that no bundler has to find a file. The thread counts its own ticks, because a clock would also count the time for which the
@@ -27,36 +33,64 @@ const GRACE_TICKS = 10;
  */
 const SOURCE = `Promise.all([import("node:worker_threads"), import("node:fs")]).then(([{ parentPort }, fs]) => {
   const replicas = new Map();
-  parentPort.on("message", ({ id, cells, limit, file, text, note }) => {
-    if (cells) replicas.set(id, { cells, limit, file, texts: [""], notes: [undefined], changes: 0, ticks: 0 });
+  parentPort.on("message", ({ id, shared, text, note }) => {
+    if (shared) replicas.set(id, { ...shared, texts: [""], notes: [undefined], note: "", ticks: 0, loopTicks: 0 });
     else if (text) {
       replicas.get(id)?.texts.push(text);
       replicas.get(id)?.notes.push(note);
     } else replicas.delete(id);
   });
-  function keepNote(replica, note) {
-    if (!replica.file || note === replica.note) return;
+  function describeSends({ rows }, texts) {
+    const outboxes = new Map();
+    for (let at = 0; at < rows.length; at += ${ROW_LENGTH}) {
+      const text = texts[rows[at]];
+      if (!text) continue;
+      const id = JSON.stringify(String.fromCharCode(...rows.subarray(at + 2, at + 2 + rows[at + 1]))).slice(1, -1);
+      outboxes.set(text, (outboxes.get(text) ?? new Set()).add(id));
+    }
+    return [...outboxes].map(([text, ids]) => text.split(${JSON.stringify(ITEMS)}).join([...ids].join(", ")));
+  }
+  function keepNote(replica, handlerNote, suspectsSends) {
+    const { cells, file, noted } = replica;
+    if (!file || !(handlerNote || suspectsSends || replica.note)) return;
+    // Work that has ended by now is left out. Work that ends later waits for the note, and removes it.
+    Atomics.store(noted, 0, ${Noted.WRITING});
+    const handlers = handlerNote && cells[0] === replica.changes ? [handlerNote] : [];
+    const sends = suspectsSends ? describeSends(replica, replica.notes) : [];
+    const note = [...handlers, ...sends].join("\\n");
     try {
-      if (note) fs.writeFileSync(replica.file, note, { mode: 0o600 });
-      else if (fs.existsSync(replica.file)) fs.unlinkSync(replica.file);
+      const exists = fs.existsSync(file);
+      if (note && (note !== replica.note || !exists)) fs.writeFileSync(file, note, { mode: 0o600 });
+      else if (!note && exists) fs.unlinkSync(file);
       replica.note = note;
     } catch {
       // The log is on the same disk, and reports its failure.
     }
+    Atomics.store(noted, 0, (handlers.length && ${Noted.HANDLER}) | (sends.length && ${Noted.SENDS}));
+    Atomics.notify(noted, 0);
+  }
+  function printAtLimit(replica, counter, compose) {
+    try {
+      if (replica[counter] === replica.limit) fs.writeSync(2, compose());
+    } catch {
+      // The pipe may be full. The next tick tries again.
+      replica[counter]--;
+    }
   }
   setInterval(() => {
     for (const replica of replicas.values()) {
-      const [changes, text, index, seed] = replica.cells;
+      const [changes, text, index, seed, hasAwaited] = replica.cells;
+      const [sends, beats, isHeapFilling] = replica.pulse;
       replica.ticks = text > 0 && changes === replica.changes ? replica.ticks + 1 : 0;
+      const maySendRun = sends > 0 && (replica.ticks === 0 || hasAwaited);
+      replica.loopTicks = maySendRun && beats === replica.beats ? replica.loopTicks + 1 : 0;
       replica.changes = changes;
-      keepNote(replica, replica.ticks > 0 ? replica.notes[text] : undefined);
-      if (replica.ticks !== replica.limit) continue;
-      try {
-        fs.writeSync(2, replica.texts[text].replaceAll(${JSON.stringify(INDEX)}, index).replaceAll(${JSON.stringify(SEED)}, seed));
-      } catch {
-        // The pipe may be full. The next tick tries again.
-        replica.ticks--;
-      }
+      replica.beats = beats;
+      const suspectsSends = replica.loopTicks > 0 || (maySendRun && isHeapFilling);
+      keepNote(replica, replica.ticks > 0 ? replica.notes[text] : undefined, suspectsSends);
+      printAtLimit(replica, "ticks", () =>
+        replica.texts[text].replaceAll(${JSON.stringify(INDEX)}, index).replaceAll(${JSON.stringify(SEED)}, seed));
+      printAtLimit(replica, "loopTicks", () => describeSends(replica, replica.texts).join(""));
     }
   }, ${TICK_MS});
 });`;
@@ -97,27 +131,45 @@ function takeNote(file: string | undefined): string | undefined {
 
 function connect(worker: Worker, limit: number, file: string | undefined): Watchdog {
   const id = ++lastId;
-  const cells = new Float64Array(new SharedArrayBuffer(4 * Float64Array.BYTES_PER_ELEMENT));
+  const cells = new Float64Array(new SharedArrayBuffer(5 * Float64Array.BYTES_PER_ELEMENT));
+  const noted = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  const sends = new SendTable();
+  /** Removes a note about work that has just ended, because the process may exit before the thread's next tick. */
+  const retract = (subject: number) => {
+    if (((noted[0] ?? 0) & subject) === 0) return;
+    const hasDiskStalled = Atomics.wait(noted, 0, Noted.WRITING, TICK_MS) === "timed-out";
+    if ((Atomics.and(noted, 0, ~subject) & subject) !== 0 && !hasDiskStalled) takeNote(file);
+  };
   let changes = 0;
   let texts = 0;
-  worker.postMessage({ id, cells, limit, file });
+  worker.postMessage({ id, shared: { cells, noted, pulse: sends.pulse, rows: sends.rows, limit, file } });
   watched.add(id);
   return {
-    lastNote: takeNote(file),
+    lastNotes: takeNote(file)?.split("\n"),
     register(text, note) {
       worker.postMessage({ id, text, note });
       return ++texts;
     },
-    show(text, index, seed) {
+    show(text, index, seed, hasAwaited) {
       cells[0] = ++changes;
       cells[1] = text;
       cells[2] = index;
       cells[3] = seed;
+      cells[4] = hasAwaited ? 1 : 0;
+      retract(Noted.HANDLER);
+    },
+    showSend(text, item) {
+      const row = sends.add(text, item);
+      return () => {
+        sends.remove(row);
+        retract(Noted.SENDS);
+      };
     },
     close() {
       if (!watched.delete(id)) return;
-      // The thread may not have seen the last handler end.
-      takeNote(file);
+      sends.close();
+      this.show(0, 0, 0);
+      retract(Noted.SENDS);
       if (watched.size > 0) return worker.postMessage({ id });
       thread = undefined;
       void worker.terminate();

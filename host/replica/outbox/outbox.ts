@@ -9,6 +9,7 @@ import { textOf } from "../calls/handler-monitor.js";
 import { Throttle } from "../calls/throttle.js";
 import type { ProgramContext } from "../context.js";
 import type { ReplicaNoticeKind } from "../notices.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import type { OutboxItem, OutboxPorts, OutboxSettings } from "./options.js";
 import { Slot } from "./slot.js";
 
@@ -32,6 +33,7 @@ export class Outbox {
     public settings: OutboxSettings,
     readonly ports: OutboxPorts,
     private readonly context: ProgramContext,
+    private readonly stalls: StallMonitor,
     private readonly time: () => number | undefined,
   ) {
     this.#throttle = new Throttle(ports, IDLE_SHARE);
@@ -75,6 +77,10 @@ export class Outbox {
       }
     }
     this.#state = "following";
+  }
+
+  watchSend(id: OutboxItem["id"]): (() => void) | undefined {
+    return this.stalls.watchSend(this.settings.pending, this.context.interpreter.versions.runningBundle, String(id));
   }
 
   report(kind: ReplicaNoticeKind, topic: string, text: string): void {

@@ -2,6 +2,7 @@
 
 import { sleep } from "../../base/runtime.js";
 import type { ProgramContext } from "../context.js";
+import type { StallMonitor } from "../state/stall-monitor.js";
 import { type OutboxPorts, settingsOf } from "./options.js";
 import { Outbox } from "./outbox.js";
 
@@ -9,6 +10,7 @@ import { Outbox } from "./outbox.js";
 const DRAIN_MS = 4000;
 
 interface OutboxesOptions {
+  readonly stalls: StallMonitor;
   readonly isDevelopment: boolean;
   stampTime(): number | undefined;
   onFailure(error: Error): void;
@@ -28,7 +30,7 @@ export class Outboxes {
     const settings = settingsOf(options, this.context.machine);
     const earlier = this.byQuery.get(settings.pending);
     if (earlier === undefined) {
-      const outbox = new Outbox(settings, ports, this.context, () => this.#time());
+      const outbox = new Outbox(settings, ports, this.context, this.options.stalls, () => this.#time());
       this.byQuery.set(settings.pending, outbox);
       ports.whileLeader((signal, token) => outbox.run(signal, token)).catch(this.options.onFailure);
     } else if (this.options.isDevelopment) earlier.settings = settings;

@@ -10,8 +10,9 @@
  */
 
 import { invariant } from "../../base/invariant.js";
+import { checkData } from "../../machine/codec.js";
 import { DataError } from "../../machine/plain-data.js";
-import { OutcomeUnknownError } from "../../node/errors.js";
+import { OutcomeUnknownError, TooLargeError } from "../../node/errors.js";
 import { textOf } from "../calls/handler-monitor.js";
 import type { Outcome } from "../state/outcome.js";
 import type { OutboxItem, OutboxPorts, OutboxSettings } from "./options.js";
@@ -45,6 +46,7 @@ interface SlotOwner {
   readonly ports: OutboxPorts;
   readonly counts: { sent: number; failed: number };
   wake(): void;
+  watchSend(id: OutboxItem["id"]): (() => void) | undefined;
   report(kind: "outbox-failed" | "outbox-stuck", topic: string, text: string): void;
 }
 
@@ -129,7 +131,16 @@ export class Slot {
         if (signal.aborted) void this.#record(done, { result });
         else end({ result });
       };
-      (async () => send(item, { signal, token }))().then(succeed, (error) => signal.aborted || end({ error }));
+      const sending = async () => {
+        // The watch outlasts the signal, because a loop of retries may begin to spin when that is aborted.
+        const endWatch = this.outbox.watchSend(this.id);
+        try {
+          return checkResponse(await send(item, { signal, token }));
+        } finally {
+          endWatch?.();
+        }
+      };
+      sending().then(succeed, (error) => signal.aborted || end({ error }));
     });
   }
 
@@ -139,9 +150,16 @@ export class Slot {
       await this.outbox.ports.commands[command]?.({ id: this.id, ...outcome }, { timeout: Number.POSITIVE_INFINITY });
       return true;
     } catch (error) {
-      const hint = error instanceof DataError ? ". Both send and the command must return plain data, or nothing" : "";
+      if (error instanceof OutcomeUnknownError) return false;
+      const problem = "result" in outcome ? checkResult(outcome.result, error) : undefined;
+      if (problem !== undefined) {
+        const text = `drops the result of item ${textOf(this.id)}, because send must return plain data, or nothing`;
+        this.outbox.report("outbox-stuck", "result", `${text}: ${problem}`);
+        return this.#record(command, { result: undefined });
+      }
+      const hint = error instanceof DataError ? ". The command must return plain data, or nothing" : "";
       const text = `cannot record item ${textOf(this.id)} with command "${command}": ${textOf(error)}${hint}`;
-      if (!(error instanceof OutcomeUnknownError)) this.#reportStuck(command, text);
+      this.#reportStuck(command, text);
       return false;
     }
   }
@@ -154,5 +172,27 @@ export class Slot {
   #enter(state: State): void {
     invariant(TRANSITIONS[this.#state].includes(state), "an outbox's item follows the table of transitions");
     this.#state = state;
+  }
+}
+
+/** `fetch` also resolves for status 500, and for a login page after a redirect. Neither may remove the item. */
+function checkResponse(result: unknown): unknown {
+  if (Object.prototype.toString.call(result) !== "[object Response]") return result;
+  const { ok, redirected, status } = result as Response;
+  if (ok && !redirected) return result;
+  throw new Error(`send returned a response with status ${status}${redirected ? ", after a redirect" : ""}`);
+}
+
+/**
+ * Why the log cannot hold a result; undefined if it can. This is asked only after `done` has failed, because the
+ * command's schema may turn the result into plain data.
+ */
+function checkResult(result: unknown, failure: unknown): string | undefined {
+  if (failure instanceof TooLargeError && result !== undefined) return textOf(failure);
+  try {
+    checkData({ result }, "the command", "input");
+    return undefined;
+  } catch (error) {
+    return textOf(error);
   }
 }

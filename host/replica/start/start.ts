@@ -161,8 +161,9 @@ async function assemble(
   const parts = data === undefined ? dataInMemory(program, id) : await platform.openData(data, program, id, options);
   const watchdog = platform.openWatchdog?.(stallTimeout, data);
   const skipValues = readSkipValues();
-  if (watchdog?.lastNote !== undefined && !isRemedyApplied(watchdog.lastNote, skipValues))
-    events.notice({ kind: "handler-interrupted", message: `on member ${id}, ${watchdog.lastNote}` });
+  for (const note of watchdog?.lastNotes ?? [])
+    if (!isRemedyApplied(note, skipValues))
+      events.notice({ kind: "handler-interrupted", message: `on member ${id}, ${note}` });
   const watching = { events, runtime: PROCESS_RUNTIME, stallTimeout, watchdog };
   const release = (error: unknown): never => {
     watchdog?.close();

@@ -22,7 +22,7 @@ export type Handler =
       readonly seed: number | undefined;
       readonly bundle: string | undefined;
     }
-  | { readonly kind: "query" | "due" | "schema"; readonly name: string; readonly bundle?: string | undefined }
+  | { readonly kind: "query" | "due" | "schema" | "send"; readonly name: string; readonly bundle?: string | undefined }
   | {
       readonly kind: "initial" | "migrate";
       readonly version: number;
@@ -35,18 +35,22 @@ export type Handler =
 /** In a text of the watchdog, these stand for the index and the seed of the running command. */
 export const INDEX = "\x01";
 export const SEED = "\x02";
+/** This stands for the ids of an outbox's items in flight. */
+export const ITEMS = "\x03";
 
 /** A replica's end of the watchdog. */
 export interface Watchdog {
-  /** The note of the handler during which the last run has ended. */
-  readonly lastNote?: string | undefined;
+  /** The notes of the handler and the sends during which the last run has ended. */
+  readonly lastNotes?: readonly string[] | undefined;
   /**
    * @param note for the next start, if the process ends while the text is shown
    * @returns the number of the text
    */
   register(text: string, note: string | undefined): number;
   /** @param text is printed if nothing else is shown in time; 0 while no handler runs */
-  show(text: number, index: number, seed: number): void;
+  show(text: number, index: number, seed: number, hasAwaited?: boolean): void;
+  /** @param text is printed if the event loop is blocked before the returned function is called */
+  showSend?(text: number, item: string): () => void;
   close(): void;
 }
 
@@ -56,6 +60,7 @@ export function nameHandler(handler: Handler, index?: string): string {
   const name = escapeControls(handler.name);
   if (handler.kind === "command") return `command "${name}" at index ${index ?? handler.index}`;
   if (handler.kind === "schema") return `the schema of "${name}"`;
+  if (handler.kind === "send") return `send() of the outbox "${name}"`;
   return handler.kind === "due" ? `due.${name}` : `query "${name}"`;
 }
 
@@ -121,8 +126,13 @@ export class StallMonitor {
       return isAwaited && isPromise(result) ? this.#await(handler, result) : result;
     } finally {
       // An asynchronous handler may block the thread after an `await`.
-      this.#show(this.#run?.state === "running" ? this.#run.handler : undefined);
+      this.#show(this.#run?.state === "running" ? this.#run.handler : undefined, true);
     }
+  }
+
+  /** Makes an outbox's `send` a suspect until the returned function is called. Unlike handlers, sends overlap. */
+  watchSend(name: string, bundle: string | undefined, item: string): (() => void) | undefined {
+    return this.#watchdog?.showSend?.(this.#textOf({ kind: "send", name, bundle }, this.#watchdog), item);
   }
 
   #await<Result>(handler: Handler, result: Result): Result {
@@ -173,11 +183,12 @@ export class StallMonitor {
     }
   }
 
-  #show(handler: Handler | undefined): void {
+  #show(handler: Handler | undefined, hasAwaited = false): void {
     const watchdog = this.#watchdog;
     if (watchdog === undefined) return;
-    if (handler?.kind === "command") watchdog.show(this.#textOf(handler, watchdog), handler.index, handler.seed ?? 0);
-    else watchdog.show(handler === undefined ? 0 : this.#textOf(handler, watchdog), 0, 0);
+    const text = handler === undefined ? 0 : this.#textOf(handler, watchdog);
+    if (handler?.kind === "command") watchdog.show(text, handler.index, handler.seed ?? 0, hasAwaited);
+    else watchdog.show(text, 0, 0, hasAwaited);
   }
 
   #textOf(handler: Handler, watchdog: Watchdog): number {
@@ -186,12 +197,18 @@ export class StallMonitor {
     for (const each of known) if (hasSameText(each.handler, handler)) return each.text;
     const advice = this.listener.advise?.(handler) ?? "correct it, and kill this process";
     const named = nameHandler(handler, INDEX);
+    const blocked = `has blocked this process for ${this.limit / 1000} s`;
+    const suspect = `The suspect is ${named}, with these items in flight: ${ITEMS}`;
+    const [report, ending] =
+      handler.kind === "send"
+        ? [`something ${blocked}. ${suspect}`, `while it was blocked or short of memory. ${suspect}`]
+        : [`${named} ${blocked}`, `during ${named}, which may loop or exhaust the heap`];
     const text = watchdog.register(
-      `metalraft: ${named} has blocked this process for ${this.limit / 1000} s.\nIf it does not finish, ${advice}\n`,
+      `metalraft: ${report}.\nIf it does not finish, ${advice}\n`,
       // faulty-code/replay-tracer.ts finds commands, and knows whether they may be skipped.
       handler.kind === "command"
         ? undefined
-        : `the last run ended during ${named}, which may loop or exhaust the heap. If that happens again, ${advice}`,
+        : `the last run ended ${ending}. An ordinary kill can also cause this notice. If it comes again, ${advice}`,
     );
     this.#texts.set(name, [{ handler, text }, ...known]);
     return text;

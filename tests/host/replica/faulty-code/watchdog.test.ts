@@ -1,11 +1,12 @@
 /** The watchdog's thread and its note. watchdog.long.test.ts blocks real processes. */
 
 import { once } from "node:events";
-import { readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { startReplica } from "../../../../host/index.js";
 import { remedyFor } from "../../../../host/replica/faulty-code/remedies.js";
 import { openWatchdog } from "../../../../host/replica/faulty-code/watchdog.js";
+import { ITEMS } from "../../../../host/replica/state/stall-monitor.js";
 import { eventually, temporaryDirectory } from "../../../support/processes/harness.js";
 import { journal } from "../machines.js";
 
@@ -29,6 +30,33 @@ it("keeps a note only while its handler runs, and ends its thread with the last 
   last?.close();
   await ended;
   expect(readdirSync(directory)).toEqual([]);
+});
+
+it("suspects sends unless a handler blocks by itself, and removes a note as soon as its work has ended", async () => {
+  const directory = temporaryDirectory();
+  const file = `${directory}/blocked`;
+  const watchdog = openWatchdog(HOUR_MS, directory) ?? expect.unreachable();
+  onTestFinished(() => watchdog.close());
+  const read = () => (existsSync(file) ? readFileSync(file, "utf8") : "");
+  const blockUntil = (note: string) => {
+    for (let tries = 0; tries < 3000 && read() !== note; tries++)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
+    expect(read()).toBe(note);
+  };
+  const [query, send] = [watchdog.register("text", "query"), watchdog.register("text", `send ${ITEMS}`)];
+  const [endFirst, endLast] = ["7", "$&\n"].map((id) => watchdog.showSend?.(send, id));
+  watchdog.show(query, 0, 0);
+  blockUntil("query");
+  watchdog.show(query, 0, 0, true);
+  blockUntil("query\nsend 7, $&\\n");
+  watchdog.show(0, 0, 0);
+  expect(read()).not.toContain("query");
+  endLast?.();
+  blockUntil("send 7");
+  await eventually("no note while the event loop turns", () => !existsSync(file) || undefined);
+  blockUntil("send 7");
+  endFirst?.();
+  expect(read()).toBe("");
 });
 
 it.each([

@@ -98,10 +98,29 @@ describe("an outbox", () => {
     expect([sent, recorded, await metric("stuck")]).toEqual([[1], [["sent", { id: 1, result: "receipt" }]], 0]);
   });
 
-  it("keeps an item whose send returns an unchecked response, and names the remedy", async () => {
-    const { cluster, post, recorded } = await setUp(() => new Response(null, { status: 500 }));
+  it.each([
+    ["a response", new Response(), {}],
+    ["a response that the schema refuses", new Response(), { sent: v.looseObject({ result: v.undefined() }) }],
+    ["an object with a method", { close() {} }, {}],
+    ["too much", new Uint8Array(20_000_000), {}],
+  ])("drops the result if send returns %s, and names the remedy", async (_, result, inputs) => {
+    const { cluster, metric, post, recorded, sent } = await setUp(
+      () => result,
+      { concurrency: 1 },
+      variant({ inputs }),
+    );
+    await post([1, 2], 1000);
+    expect([sent, recorded, await metric("stuck")]).toEqual([[1, 2], range(2).map((id) => ["sent", { id }]), 0]);
+    expect(cluster.notices).toEqual([expect.stringContaining("must return plain data, or nothing")]);
+  });
+
+  it.each([
+    ["500", new Response(null, { status: 500 })],
+    ["200, after a redirect", Object.defineProperty(new Response(), "redirected", { value: true })],
+  ])("keeps an item whose send returns an unchecked response with status %s", async (status, response) => {
+    const { post, recorded } = await setUp(() => response);
     await post([1]);
-    expect([recorded, cluster.notices]).toEqual([[], [expect.stringContaining("must return plain data, or nothing")]]);
+    expect(recorded).toEqual([["notSent", { id: 1, error: `send returned a response with status ${status}` }]]);
   });
 
   it.each([
