@@ -32,7 +32,8 @@ replica.on("leader", ({ isLeader }) => {
 replica.outbox({
   pending: "unsent",
   async send(mail, { signal }) {
-    const response = await fetch(`${OUTSIDE}/mail`, { method: "POST", body: JSON.stringify(mail), signal });
+    const body = JSON.stringify(mail);
+    const response = await fetch(`${OUTSIDE}/mail`, { method: "POST", body, signal, redirect: "error" });
     if (!response.ok) throw new Error(`status ${response.status}`);
   },
   done: "mailed",

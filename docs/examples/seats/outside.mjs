@@ -8,7 +8,8 @@ const mailed = new Set();
 async function pay(hold) {
   const body = JSON.stringify({ id: `payment-${hold}`, hold });
   const deliver = async (site) => {
-    const response = await fetch(`${site}/webhook/${process.env.WEBHOOK_SECRET}`, { method: "POST", body });
+    const url = `${site}/webhook/${process.env.WEBHOOK_SECRET}`;
+    const response = await fetch(url, { method: "POST", body, redirect: "error" });
     const outcome = await response.text();
     console.log(`webhook payment-${hold} to ${site}: ${outcome}`);
     if (!response.ok) throw new Error(outcome);

@@ -48,7 +48,8 @@ function draw() {
 
 async function holdOrPay() {
   if (!mine.hold) return client.commands.hold([...chosen]).then(() => chosen.clear());
-  const response = await fetch(`${OUTSIDE}/pay`, { method: "POST", body: `${mine.hold.id}` }).catch(() => undefined);
+  const request = { method: "POST", body: `${mine.hold.id}`, redirect: "error" };
+  const response = await fetch(`${OUTSIDE}/pay`, request).catch(() => undefined);
   if (!response?.ok) throw new Error("The payment is not confirmed yet. Please try again.");
 }
 

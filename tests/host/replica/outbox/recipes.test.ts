@@ -1,6 +1,9 @@
 /** The recipes of docs/guide/applications.md, as printed. */
 
-import { expect, it } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect, it, onTestFinished } from "vitest";
 import { defineDurableMachine, sqliteStore } from "../../../../host/index.js";
 import { snippet } from "../../../e2e/guide/snippets.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
@@ -12,6 +15,19 @@ interface Recipes {
   commands: Record<"post" | "sent" | "notSent", (db: Database, input: object) => void>;
   queries: { unsent(db: Database, input: object): { id: number; body: string }[] };
 }
+
+it("the guide's send does not take a redirect to a login page for success", async () => {
+  const server = createServer(({ url }, response) =>
+    response.writeHead(url === "/" ? 200 : 302, { location: "/" }).end(),
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const source = `${snippet("applications", "async function sendTicket")} return sendTicket({ id: 1 }, {});`;
+  const sendTo = (path: string) => new Function("replica", "MAIL_URL", source)({ outbox() {} }, origin + path);
+  await sendTo("/");
+  await expect(sendTo("/mail")).rejects.toThrow();
+});
 
 it("the guide's outbox backs off, gives up, and keeps each receiver's order", async ({ skip }) => {
   skip(...WITHOUT_SQLITE);
@@ -32,11 +48,11 @@ it("the guide's outbox backs off, gives up, and keeps each receiver's order", as
   replica.outbox({ ...NAMES, send: ({ body }) => tried.push(body) && body === "a1" && Promise.reject("refused") });
   await cluster.sleep(12_000);
   expect(tried.splice(0)).toEqual(["a1", "b1", "b2", "a1", "a1", "a1"]);
-  for (let attempts = 4; attempts < 16; attempts++) {
-    cluster.setTimeOfDay(Date.now() + 500 * 2 ** attempts);
+  for (let attempts = 4; attempts < 135; attempts++) {
+    cluster.setTimeOfDay(Date.now() + 300_000);
     await cluster.sleep(1500);
   }
-  expect(tried).toEqual([...Array(12).fill("a1"), "a2"]);
+  expect(tried).toEqual([...Array(131).fill("a1"), "a2"]);
   await cluster.settle(replica.commands.sent({ id: 1 }));
   await cluster.settle(replica.commands.notSent({ id: 1, error: "again" }));
   expect(await cluster.settle(replica.queries.undelivered())).toEqual([
