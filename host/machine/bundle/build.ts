@@ -7,11 +7,12 @@
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { createRequire, isBuiltin } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import type * as Esbuild from "esbuild";
 import { reasonOf } from "../../base/fs-errors.js";
 import { type Bundle, BundleError, bundleOf, CODE, INCLUDED } from "./format.js";
 import type { Imports } from "./load.js";
-import { mapSubpath, packageNameOf, readPackage } from "./packages.js";
+import { findPackage, mapSubpath, packageNameOf, readPackage } from "./packages.js";
 import { holds, parentsOf, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
 import { findWarnings, isOwnSource, type Warning } from "./warnings.js";
 
@@ -148,11 +149,8 @@ function rootOf(entry: string, included: readonly string[]): string {
 }
 
 function esbuildFor(entry: string): typeof Esbuild {
-  for (const from of [entry, import.meta.url]) {
-    const require = createRequire(from);
-    const paths = require.resolve.paths("esbuild") ?? [];
-    if (paths.some((modules) => existsSync(join(modules, "esbuild")))) return require("esbuild");
-  }
+  for (const from of [entry, fileURLToPath(import.meta.url)])
+    if (findPackage("esbuild", dirname(from)) !== undefined) return createRequire(from)("esbuild");
   throw new BundleError("esbuild is not installed: run npm install --save-dev esbuild");
 }
 
@@ -208,17 +206,10 @@ function locateModules(root: string, located: string[]): Esbuild.Plugin {
 }
 
 function isNative(name: string, importer: string): boolean {
-  const directory = parentsOf(join(importer, name))
-    .map((parent) => join(parent, "node_modules", name))
-    .find((each) => existsSync(join(each, "package.json")));
+  const directory = findPackage(name, importer);
   if (directory === undefined) return false;
-  const {
-    binary,
-    dependencies = {},
-    gypfile,
-    napi,
-  } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-  const hasLoader = Object.keys(dependencies).some((each) => NATIVE_LOADERS.test(each));
+  const { binary, dependencies, gypfile, napi } = readPackage(directory) ?? {};
+  const hasLoader = Object.keys(dependencies ?? {}).some((each) => NATIVE_LOADERS.test(each));
   return hasLoader || (binary ?? gypfile ?? napi) !== undefined || existsSync(join(directory, "binding.gyp"));
 }
 

@@ -68,7 +68,7 @@ export class ApplicationPackages {
     for (const directory of this.#startingPoints(packageNameOf(specifier))) {
       const require = requireIn(directory);
       try {
-        return (kind === "import" ? findExport(require, specifier) : undefined) ?? require.resolve(specifier);
+        return (kind === "import" ? findExport(directory, specifier) : undefined) ?? require.resolve(specifier);
       } catch (error) {
         if (codeOf(error) !== "MODULE_NOT_FOUND") throw error;
       }
@@ -112,13 +112,27 @@ function requireIn(directory: string): NodeJS.Require {
   return createRequire(resolve(directory, "index.js"));
 }
 
-/** The file that a package's `exports` give to an `import`. */
-function findExport(require: NodeJS.Require, specifier: string): string | undefined {
-  const name = packageNameOf(specifier);
-  const directory = require.resolve
+/** The directory of a package, as the modules in `from` see it; undefined if it is not installed for them. */
+export function findPackage(name: string, from: string): string | undefined {
+  const require = requireIn(from);
+  if ("pnp" in process.versions) {
+    // Yarn's Plug'n'Play has no node_modules directories.
+    try {
+      return require("pnpapi").resolveToUnqualified(name, resolve(from) + sep) ?? undefined;
+    } catch (error) {
+      if (codeOf(error) !== "MODULE_NOT_FOUND") throw error;
+    }
+  }
+  return require.resolve
     .paths(name)
     ?.map((modules) => join(modules, name))
     .find(existsSync);
+}
+
+/** The file that a package's `exports` give to an `import`. */
+function findExport(from: string, specifier: string): string | undefined {
+  const name = packageNameOf(specifier);
+  const directory = findPackage(name, from);
   if (directory === undefined) return undefined;
   const target = mapSubpath(readPackage(directory)?.["exports"], `.${specifier.slice(name.length)}`, "import");
   return target === undefined ? undefined : realpathSync(join(directory, target));

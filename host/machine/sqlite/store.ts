@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { codeOf, reasonOf } from "../../base/fs-errors.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
+import { syncHandle } from "../../storage/fs/sync-handle.js";
 import { IN_USE, isWindows } from "../../storage/fs/windows.js";
 import type { DurableDefinition, DurableEnvironment } from "../durable.js";
 import { ISOLATION, type Isolation } from "../durable-store.js";
@@ -178,7 +179,7 @@ async function writeDurably(path: string, pieces: AsyncIterable<Uint8Array>): Pr
   const file = await open(path, "w");
   try {
     for await (const piece of pieces) await file.appendFile(piece);
-    await file.sync();
+    await syncHandle(file);
   } finally {
     await file.close();
   }

@@ -12,6 +12,7 @@ import { isLocal } from "./local-disk.js";
 import { type LockWaiting, lockDirectory, lockDirectoryWhenFree } from "./lock/directory-lock.js";
 import { prefetch } from "./prefetch.js";
 import { removeFile } from "./remove-file.js";
+import { syncHandle } from "./sync-handle.js";
 import { readWhole, writeWhole } from "./whole.js";
 import { isRefusedFlush, isWindows, renameOnWindows, WindowsDirectorySync } from "./windows.js";
 
@@ -89,7 +90,7 @@ export class NodeFileSystem implements FileSystem {
     if (this.windowsSync !== undefined) return this.windowsSync.sync(directory);
     const handle = await fs.promises.open(directory, "r");
     try {
-      await handle.sync();
+      await syncHandle(handle);
     } finally {
       await handle.close();
     }

@@ -4,6 +4,7 @@ import * as fs from "node:fs";
 import { codeOf } from "../../base/fs-errors.js";
 import { withDescriptor } from "./descriptors.js";
 import type { FileSystem } from "./file-system.js";
+import { syncHandle } from "./sync-handle.js";
 
 /** The errors of a file system that cannot flush a directory, or of a path that may not be written. */
 const NO_FLUSH = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
@@ -19,7 +20,7 @@ export function isWindows(): boolean {
 /** Windows flushes only handles with write access. */
 async function flush(path: string): Promise<void> {
   const handle = await fs.promises.open(path, "r+");
-  await handle.sync().finally(() => handle.close());
+  await syncHandle(handle).finally(() => handle.close());
 }
 
 /**

@@ -22,8 +22,13 @@ function imitateWindows(code: string): void {
     renameSync(from, to);
   });
   vi.spyOn(fs.promises, "open").mockImplementation(async (path, flags = "r", mode) => {
-    if (flags !== "r" && !fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return open(path, flags, mode);
-    return Object.assign(await open(path, "r"), { sync: () => Promise.reject(new DiskError(code)) });
+    const granted = fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() ? "r" : flags;
+    const handle = await open(path, granted, mode);
+    flagsOf.set(handle.fd, granted);
+    return handle;
+  });
+  vi.spyOn(fs, "fsync").mockImplementation((descriptor, done) => {
+    done(flagsOf.get(descriptor) === "r" ? new DiskError(code) : null);
   });
   vi.spyOn(fs, "openSync").mockImplementation((path, flags, mode) => {
     const descriptor = openSync(path, flags, mode);
