@@ -9,6 +9,7 @@ import { buildSync } from "esbuild";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connect } from "../../host/client/replica/index.js";
 import { RUNTIMES_DIRECTORY } from "../../host/tools/testing/runtimes.mjs";
+import { deployFile } from "../e2e/guide/hosts.js";
 import { snippet } from "../e2e/guide/snippets.js";
 import { serve } from "../host/server/replica/served.js";
 import { EXAMPLE_TIMEOUT, makeProject, ROOT } from "../support/processes/example.js";
@@ -51,7 +52,7 @@ it("users call through nginx, and a live query outlasts a restart", { timeout: E
     const app = express();
     const secret = Buffer.from("${SECRET}");
     ${block('name: "seats"')}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
-  const site = snippet("operating-replicas", "proxy_pass")
+  const site = deployFile("nginx.conf")
     .replace(/listen 443.*(\s+ssl_.*)+/, `listen 127.0.0.1:${proxy};`)
     .replace("10.0.0.1:3000", `127.0.0.1:${member}`)
     .replace(/10\.0\.0\.\d:3000/g, `127.0.0.1:${absent}`);

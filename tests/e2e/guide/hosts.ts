@@ -15,6 +15,7 @@ type Handlers = Pick<Machine<unknown, unknown, unknown>, "commands" | "queries">
 
 export const IDS = [1, 2, 3];
 export const block = (phrase: string) => snippet("operating-replicas", phrase);
+export const deployFile = (name: string) => readFileSync(join(ROOT, "docs/examples/starter/deploy", name), "utf8");
 export const settingsOf = (ini: string): Record<string, string> =>
   Object.fromEntries([...ini.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]));
 
@@ -103,7 +104,7 @@ export class Hosts {
 
   #start(id: number): void {
     const cwd = this.reader.directory;
-    const { Environment } = settingsOf(block("[Service]"));
+    const { Environment } = settingsOf(deployFile("app.service"));
     const env = settingsOf(`${Environment}\n${readFileSync(join(cwd, `env-${id}`), "utf8")}`);
     this.#services.set(id, new CliProcess([], { cwd, env, node: this.node, script: "server.mjs" }));
   }

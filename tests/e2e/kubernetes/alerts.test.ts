@@ -1,11 +1,14 @@
 /** Prometheus' own tool takes a node's metrics and the alerts, and the alerts go off when they should. */
 
 import { execFile, spawn } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { ServeCluster } from "../../support/processes/cluster.js";
+import { temporaryDirectory } from "../../support/processes/harness.js";
+import { deployFile } from "../guide/hosts.js";
 
 const DEPLOY = fileURLToPath(new URL("../../../host/deploy/", import.meta.url));
 
@@ -15,6 +18,12 @@ test("alerts are valid, and go off when they should", async () => {
   expect(checked.stdout).toContain("SUCCESS");
   const tested = await run("promtool", ["test", "rules", `${DEPLOY}alerts.test.yaml`]);
   expect(tested.stdout).toContain("SUCCESS");
+});
+
+test("the starter's configuration of Prometheus loads the alerts", async () => {
+  const file = `${temporaryDirectory()}/prometheus.yml`;
+  writeFileSync(file, deployFile("prometheus.yml").replace("/opt/app/node_modules/metalraft/host/deploy/", DEPLOY));
+  expect((await promisify(execFile)("promtool", ["check", "config", file])).stdout).toMatch(/SUCCESS: \d+ rules found/);
 });
 
 test("promtool finds nothing to say about a node's metrics", async () => {

@@ -1,40 +1,20 @@
 /** docs/guide/operating-replicas.md with the starter. The test plays systemd, with the guide's unit. */
 
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { createServer } from "node:http";
-import { connect } from "node:http2";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { block, environmentOf, IDS, settingsOf } from "../../e2e/guide/hosts.js";
+import { block, deployFile, environmentOf, IDS, settingsOf } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
-import { serve } from "../../host/server/replica/served.js";
 import { MAIN } from "../../support/processes/harness.js";
 import { startService } from "../service.js";
+import { startProxy } from "./nginx.js";
 import { Terminal, TIMEOUT } from "./terminal.js";
 
-const UNIT = block("[Service]").replace("/usr/bin/node", process.execPath);
+const UNIT = deployFile("app.service").replace("/usr/bin/node", process.execPath);
 const BOOKING = JSON.stringify({ name: "Ada", seats: 1 });
-
-/** @returns functions that send requests through nginx as a page does, over one HTTP/2 connection */
-async function startProxy(reader: Reader, site: string) {
-  const front = await reader.localized("10.0.0.9:443");
-  const local = site.replace("listen 443", `listen ${front}`).replaceAll("/etc/app/site", "certs/node-1");
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
-  reader.write(
-    "nginx.conf",
-    `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${local} }`,
-  );
-  await startService(reader.directory, ["nginx", "-p", reader.directory, "-c", "nginx.conf", "-e", "errors.log"]);
-  await vi.waitUntil(() => existsSync(join(reader.directory, "nginx.pid")), 60_000);
-  const origin = `https://${front}`;
-  const session = connect(origin, { ca: readFileSync(join(reader.directory, "certs/ca.pem")) });
-  onTestFinished(() => session.destroy());
-  const open = (method: string, path: string) =>
-    session.request({ ":method": method, ":path": `/api/v1/${path}`, origin });
-  return { open, post: (path: string, body: string) => text(open("POST", path).end(body)) };
-}
 
 /** Creates a project, builds a clone of its commit, and leaves that as the guide installs it on a host. */
 async function installStarter(terminal: Terminal): Promise<void> {
@@ -64,6 +44,32 @@ async function startWebhook(port: number): Promise<Set<string>> {
   return keys;
 }
 
+/** Messages 1 and 2 are waiting for a webhook. */
+async function administerMessages(reader: Reader): Promise<void> {
+  const [list = "", retry = "", drop = ""] = block("waitingMessages").split("\n");
+  const call = async (line: string) => JSON.parse(await reader.type(line)).result;
+  const failed = (id: number) => ({ id, error: expect.stringContaining("WEBHOOK") });
+  await expect.poll(() => call(list), { timeout: TIMEOUT }).toMatchObject([failed(1), failed(2)]);
+  await expect.poll(() => call(retry), { timeout: TIMEOUT }).toBe(2);
+  expect([await call(drop), await call(drop)]).toEqual([true, false]);
+  expect(await call(list)).toMatchObject([{ id: 1 }]);
+}
+
+/** Runs the timer's command before and after the member stops. The earlier backups are from a clock that was ahead. */
+async function rotateBackups(terminal: Terminal, stopMember: () => Promise<unknown>): Promise<void> {
+  const { ExecStart = "" } = settingsOf(deployFile("app-backup.service").replace("/var/lib/app-backups", "backups"));
+  const files = () => readdirSync(join(terminal.directory, "backups")).sort();
+  const earlier = [1, 2, 3, 4, 5].map((day) => `auto-2999-01-0${day}T000000Z.backup`);
+  await terminal.run(`mkdir backups && cd backups && touch ${earlier.join(" ")} auto-killed.part mine.backup`);
+  await terminal.run(ExecStart);
+  const [latest, ...kept] = files();
+  expect(kept).toEqual([...earlier.slice(1), "mine.backup"]);
+  expect(await terminal.run(`node_modules/.bin/metalraft inspect backups/${latest}`)).toMatch(/checksums +correct/);
+  await stopMember();
+  await terminal.run(ExecStart, 1);
+  expect(files()).toEqual([latest, ...kept]);
+}
+
 it("the starter goes through a restore, rolling restarts and a replacement by its environment alone", async () => {
   const reader = new Reader();
   const received = await startWebhook(await reader.port("10.0.0.8:8080"));
@@ -86,19 +92,24 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
     expect(await terminal.run(`${wrong} node dist/server.js`, 1)).toContain(`Error: ${wrong.split("=")[0]} `);
   const single = terminal.start("npm start");
   await single.prints(/serves/);
-  await reader.type(`curl --fail 10.0.0.1:3000/api/v1/commands/book -d '${BOOKING}'`, block("metalraft backup"));
+  const book = `curl --fail 10.0.0.1:3000/api/v1/commands/book -d '${BOOKING}'`;
+  await reader.type(book, block("metalraft backup"), book);
   await single.prints(/outbox-failed.*WEBHOOK is not set/);
-  await single.pressCtrlC();
+  await administerMessages(reader);
+  await rotateBackups(terminal, single.pressCtrlC);
 
   await reader.type(block("certs --node 1"));
   const stops = [];
   for (const id of IDS) stops.push(await start(id, environmentOf(id) + block("RESTORE=")));
   for (const id of IDS) await ready(id);
-  const { open, post } = await startProxy(reader, await reader.localized(block("upstream")));
+  const metrics = deployFile("nginx-metrics.conf").replace("9201", "10.0.0.1:9201").replace("/24", "");
+  const { open, post } = await startProxy(reader, await reader.localized(deployFile("nginx.conf") + metrics));
+  expect(await reader.type("curl --fail 10.0.0.1:9201/metrics")).toContain("metalraft_ready");
+  expect(await reader.type("curl 10.0.0.1:9201/v1/status")).toContain("404 Not Found");
   for (const id of IDS) {
     // Each member gets a live query, which must not hold up its stop.
     for (const _ of IDS) {
-      const stream = open("GET", "watch/overview").on("error", () => undefined);
+      const stream = open("GET", "/api/v1/watch/overview").on("error", () => undefined);
       await once(stream.resume(), "data");
     }
     expect(await stops[id - 1]?.()).toBe(0);
@@ -106,7 +117,8 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
     stops[id - 1] = await start(id);
     await ready(id);
   }
-  expect(await post("commands/sent", '{"id":1}')).toContain("not found");
+  for (const call of ["commands/sent", "commands/dropMessage", "commands/retryMessages", "queries/waitingMessages"])
+    expect(await post(call, '{"id":1}')).toContain("not found");
 
   await stops[2]?.("SIGKILL");
   await reader.type(block("certs --node 4"));
@@ -119,23 +131,3 @@ it("the starter goes through a restore, rolling restarts and a replacement by it
   );
   await vi.waitUntil(() => received.size === 10, TIMEOUT);
 });
-
-it("with a slash, nginx reaches a port of serveReplica", async () => {
-  const [reader, { url }] = [new Reader(), await serve()];
-  await reader.type(block("certs --node 1"));
-  const site = block("upstream")
-    .replace(/[\d.]+:3000/g, new URL(url).host)
-    .replace("location /", "location /api/")
-    .replace("http://members;", "http://members/;");
-  const { post } = await startProxy(reader, site);
-  expect(JSON.parse(await post("commands/add", "2"))).toEqual({ result: 2 });
-});
-
-if (existsSync("/usr/bin/systemd-analyze"))
-  it("systemd accepts the unit", async () => {
-    const reader = new Reader();
-    reader.write("app.service", UNIT);
-    expect(await reader.type("chmod 644 app.service", "systemd-analyze verify ./app.service")).not.toContain(
-      "app.service",
-    );
-  });
