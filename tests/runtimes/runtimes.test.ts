@@ -28,9 +28,8 @@ const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/ho
 const LEFT_OUT: Readonly<Record<string, string>> = {
   // It lacks the cipher of encrypted datagrams.
   Bun: "udp with a key",
-  // It refuses the flag of Node's permission model, with which the test forbids threads. And `simulate` fails there,
-  // because `once` of Deno's MessagePort does not return the port.
-  Deno: "(where no thread can be started|simulate|simulation)",
+  // It refuses the flag of Node's permission model, with which the test forbids threads.
+  Deno: "where no thread can be started",
 };
 
 describe.each(Object.entries(COMMANDS))("%s", (name, [program, ...flags]) => {

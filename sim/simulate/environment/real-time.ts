@@ -33,7 +33,11 @@ export function suspendFakeTimers(patches: Patches): void {
 /** Lets the process handle its timers and messages. */
 export function yieldToEventLoop(): Promise<void> {
   const { port1 } = new MessageChannel();
-  return new Promise((resolve) => port1.once("close", () => resolve()).close());
+  return new Promise((resolve) => {
+    // On Deno, `once` does not return the port.
+    port1.once("close", () => resolve());
+    port1.close();
+  });
 }
 
 /** In ms. No test runner fakes this clock. */
