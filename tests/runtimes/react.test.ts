@@ -23,7 +23,7 @@ const PAGE = `${HOOK}
   import { connect } from "metalraft/client";
   import { Component, StrictMode } from "react";
   import { createRoot } from "react-dom/client";
-  const client = connect("/api");
+  const client = connect("/api", { timeout: 100 });
   const root = createRoot(document.querySelector("main"));
   function Task({ id }) {
     const text = id + ": " + useLive(client.watch.tasks, new Set([BigInt(id)]));
@@ -45,7 +45,7 @@ const board = defineMachine({
   queries: { tasks: ({ label }, ids: Set<bigint>) => `${label} ${[...ids]}` },
 });
 
-it("under StrictMode, shows only results of the present input, and reports an expired login", async () => {
+it("under StrictMode, awaits a late result, shows none of an earlier input, and reports an expired login", async () => {
   const resolveDir = makeProject({ react: installed("react"), "react-dom": installed("react-dom") });
   const stdin = { contents: PAGE, loader: "tsx", resolveDir } as const;
   const { outputFiles } = buildSync({ stdin, bundle: true, jsx: "automatic", write: false });
@@ -53,8 +53,10 @@ it("under StrictMode, shows only results of the present input, and reports an ex
   onTestFinished(() => replica.stop());
   const handler = callHandler(replica, { calls: true, prefix: "/api" });
   let isLoggedIn = true;
+  let calls = 0;
   const server = createServer((request, response) => {
-    if (isLoggedIn) handler.node(request, response, () => response.end("<!doctype html><main></main>"));
+    if (request.method === "POST" && calls++ === 0) response.writeHead(503, { "retry-after": "1" }).end();
+    else if (isLoggedIn) handler.node(request, response, () => response.end("<!doctype html><main></main>"));
     else response.writeHead(401).end();
   });
   await once(server.listen(0, "127.0.0.1"), "listening");

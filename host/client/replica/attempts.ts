@@ -42,6 +42,8 @@ export class Attempts {
   #nextSilence = 0;
   /** At most one is waiting. */
   readonly #attempts = new Set<Attempt>();
+  /** By member, the time at which its `Retry-After` ends. */
+  readonly #retryAt: number[] = [];
 
   constructor(private readonly endpoints: Endpoints) {}
 
@@ -53,7 +55,7 @@ export class Attempts {
 
   /** Never rejects. */
   async send(request: EndpointRequest): Promise<Reply> {
-    const { attemptTimeout, current, runtime, urls } = this.endpoints;
+    const { attemptTimeout, runtime, urls } = this.endpoints;
     const grace = Math.min(GRACE_MS, attemptTimeout >> 1);
     // The member's time doubles when all members have exceeded it, so that slow commands complete too.
     const doubled = (attemptTimeout - grace) * 2 ** Math.floor(this.#timeouts / urls.length);
@@ -61,7 +63,7 @@ export class Attempts {
     const begun = runtime.now();
     const headTimeout = Math.max(limit + grace, attemptTimeout, this.#nextSilence);
     const resumed = [...this.#attempts].find(({ state }) => state === "waiting");
-    const attempt = resumed ?? this.#open(this.#next ?? current, request, limit, headTimeout);
+    const attempt = resumed ?? this.#open(this.#next ?? this.#chooseMember(), request, limit, headTimeout);
     [this.#used, this.#next, this.#nextSilence] = [attempt.member, undefined, 0];
     const reply = await attempt.reply;
     if (runtime.now() - begun > limit / 2) this.#timeouts++;
@@ -92,7 +94,23 @@ export class Attempts {
       this.#timeouts = Math.max(this.#timeouts + urls.length - 1, SLOW_CHECK_DOUBLINGS * urls.length);
     if (endpoints.current === this.#used) endpoints.current = next;
     const pause = Math.min(MIN_PAUSE_MS * 2 ** Math.floor(this.#failures++ / urls.length), MAX_PAUSE_MS);
-    return sleep(runtime, Math.ceil((pause * (1 + runtime.random())) / 2), signal);
+    const waits = this.#waits();
+    const wait = this.#next === undefined ? Math.min(...waits) : (waits[this.#next] ?? 0);
+    return sleep(runtime, Math.ceil(wait + (pause * (1 + runtime.random())) / 2), signal);
+  }
+
+  /** By member, the ms that are left of its `Retry-After`. */
+  #waits(): number[] {
+    const now = this.endpoints.runtime.now();
+    return this.endpoints.urls.map((_, member) => Math.max(0, (this.#retryAt[member] ?? now) - now));
+  }
+
+  /** Moves the client past members that have asked for a pause, so that they do not delay a failover. */
+  #chooseMember(): number {
+    const { endpoints } = this;
+    const waits = this.#waits();
+    endpoints.current = [...waits, ...waits].indexOf(Math.min(...waits), endpoints.current) % waits.length;
+    return endpoints.current;
   }
 
   /** @param headTimeout ms until the head of the response must arrive */
@@ -132,11 +150,15 @@ export class Attempts {
       cancel();
       if (attempt.state === "waiting") cancel = runtime.after(maxSilence(), onSilence);
     };
+    const onRetryAfter = (ms: number) => {
+      this.#retryAt[member] = runtime.now() + ms;
+    };
     const attempt: Attempt = { member, state: "waiting", isStarted: false, reply: nextReply(), abort };
     let cancel = runtime.after(headTimeout, onSilence);
     this.#attempts.add(attempt);
     signal.addEventListener("abort", abort);
-    void sendRequest(this.endpoints, member, request, limit, connection, { onProgress, onStart }).then(end);
+    const listener = { onProgress, onRetryAfter, onStart };
+    void sendRequest(this.endpoints, member, request, limit, connection, listener).then(end);
     return attempt;
   }
 }

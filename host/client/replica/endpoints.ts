@@ -21,6 +21,8 @@ const BUSY_SHARE = 2 / 3;
 const MIN_MISSES = 5;
 /** Node's codes for a request that has reached no server. */
 const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN)$/;
+/** A longer `Retry-After` is cut to this, which leaves a call further attempts within its default time limit. */
+const MAX_RETRY_AFTER_MS = 10_000;
 
 export type Credentials = "omit" | "same-origin" | "include";
 
@@ -100,16 +102,18 @@ export interface RequestListener {
   onStart(): void;
   /** The head or a part of the response has arrived. */
   onProgress(): void;
+  /** The response is an error, and asks for this pause before the next request to its URL. */
+  onRetryAfter(ms: number): void;
 }
 
 /** Never rejects. */
 export async function sendRequest(
-  { fetch, headers, urls }: Endpoints,
+  { fetch, headers, runtime, urls }: Endpoints,
   member: number,
   { accept = CBOR_TYPE, body, onEvents, path }: EndpointRequest,
   limit: number,
   connection: AbortController,
-  { onProgress, onStart }: RequestListener,
+  { onProgress, onRetryAfter, onStart }: RequestListener,
 ): Promise<Reply> {
   let isSent = false;
   try {
@@ -122,9 +126,11 @@ export async function sendRequest(
     const chunks = chunksOf(response, onProgress);
     const type = response.headers.get("content-type") ?? "";
     if (type === CBOR_SEQUENCE_TYPE) onStart();
-    if (onEvents === undefined || !type.startsWith(EVENT_STREAM_TYPE))
-      return await replyOf(response.status, type, chunks);
-    return await onEvents(chunks).finally(() => connection.abort());
+    if (onEvents !== undefined && type.startsWith(EVENT_STREAM_TYPE))
+      return await onEvents(chunks).finally(() => connection.abort());
+    const reply = await replyOf(response.status, type, chunks);
+    if ("error" in reply) onRetryAfter(retryAfterOf(response, reply, runtime.timeOfDay()));
+    return reply;
   } catch (error) {
     const { code = "", message } = Object((error as Error | undefined)?.cause ?? error) as {
       code?: string;
@@ -133,6 +139,17 @@ export async function sendRequest(
     const reason = isSent ? message || code : `the option headers has failed: ${message || String(error)}`;
     return { status: 503, error: "unreachable", message: reason, definite: !isSent || NOT_SENT.test(code) };
   }
+}
+
+/** In ms; 0 if the header is missing or malformed. */
+function retryAfterOf({ headers }: FetchResponse, { error, status }: Failure, timeOfDay: number): number {
+  const value = headers.get("retry-after") ?? "";
+  // Every 503 of a member has this value. Waiting would slow a failover, above all behind a load balancer.
+  if (status === 503 && error !== NOT_FROM_REPLICA && value === "1") return 0;
+  // A date is by the server's clock, which may differ from the client's.
+  const sentAt = Date.parse(headers.get("date") ?? "") || timeOfDay;
+  const ms = /^[\d.]+$/.test(value) ? 1000 * Number(value) : Date.parse(value) - sentAt;
+  return ms > 0 ? Math.min(ms, MAX_RETRY_AFTER_MS) : 0;
 }
 
 /** @param onProgress called before each wait for a part */

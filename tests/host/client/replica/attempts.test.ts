@@ -3,10 +3,39 @@
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { connect, NotAppliedError } from "../../../../host/client/replica/index.js";
+import { CBOR_TYPE } from "../../../../host/client/replica/protocol.js";
 import { decodeData } from "../../../../host/machine/codec.js";
 import { BUSY, pass, type ScriptedRequest, scriptedClient, UNKNOWN_NAME } from "./scripted-members.js";
 
 const outcomeOf = (call: Promise<unknown>) => call.catch((error: unknown) => error);
+
+describe("Retry-After", () => {
+  it.each<[Record<string, string>, number]>([
+    [{ "retry-after": "3" }, 3000],
+    [{ "retry-after": "3600" }, 10_000],
+    [{ "retry-after": "Tue, 01 Jan 2030 00:00:04 GMT" }, 4000],
+    [{ "retry-after": "Mon, 01 Jan 2001 00:00:02 GMT", date: "Mon, 01 Jan 2001 00:00:00 GMT" }, 2000],
+    [{ "retry-after": "soon" }, 0],
+  ])("%o delays commands, queries and live queries by %d ms", async (headers, ms) => {
+    const { asked, client } = scriptedClient((each) => each.begin("text/html", 429, headers).end(), {}, ["http://a"]);
+    vi.setSystemTime("2030-01-01");
+    for (const call of [client.commands.add(), client.queries.one(), client.watch.one().next()]) void outcomeOf(call);
+    await pass(ms + 10);
+    expect(asked()).toBe("aaa");
+    await pass(20);
+    expect(asked()).toBe("aaaaaa");
+  });
+
+  it("of one URL, or of a member's 503, does not slow a failover", async () => {
+    const { asked, client } = scriptedClient((request) => {
+      if (request.url.startsWith("http://a")) request.begin("text/html", 503, { "retry-after": "1" }).end();
+      else request.begin(CBOR_TYPE, 503, { "retry-after": "1" }).reply(BUSY);
+    });
+    void outcomeOf(client.queries.one());
+    await pass(150);
+    expect(asked()).toBe("abcbcbc");
+  });
+});
 
 describe("a silent member", () => {
   it("is left after 3.5 s, or after the caller's limit", async () => {

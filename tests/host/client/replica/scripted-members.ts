@@ -53,13 +53,13 @@ export class ScriptedRequest {
     return (decodeData(this.init.body) as { queries: StreamQuery[] }).queries;
   }
 
-  begin(type = EVENT_STREAM_TYPE, status = 200): this {
+  begin(type = EVENT_STREAM_TYPE, status = 200, headers: Record<string, string> = {}): this {
     const body = new ReadableStream<Uint8Array>({
       start: (controller) => {
         this.#body = controller;
       },
     });
-    this.respond(new Response(body, { status, headers: { "content-type": type } }));
+    this.respond(new Response(body, { status, headers: { "content-type": type, ...headers } }));
     return this;
   }
 
