@@ -153,15 +153,15 @@ async function check({ bundle, warnings }: Build, entry: string, { initial, out 
   }
 }
 
-function explain({ code, failure, isOfInitial }: Extract<CheckReport, { failure: string }>, build: Build): string {
+function explain({ code, failure, step }: Extract<CheckReport, { failure: string }>, build: Build): string {
   const suspects = suspectsOf(build);
-  const sentences = [isOfInitial === true ? `initial() fails: ${failure}` : failure];
+  const sentences = [step === undefined ? failure : `${step} fails: ${failure}`];
   if (code === "ENOENT")
     sentences.push("Add a file that the machine reads with --include, and locate it from import.meta.dirname");
   // pino looks for the package of a transport from the file that calls it.
   if (failure.includes("transport target")) sentences.push('Give the target as import.meta.resolve("NAME")');
   if (suspects.length > 0) sentences.push(`If a package is the cause, add ${externalFlags(suspects)}`);
-  if (isOfInitial === true) sentences.push("If initial() can only run on a member, add --no-initial");
+  if (step !== undefined) sentences.push(`If ${step} works only on a member, add --no-initial`);
   return sentences.join(". ");
 }
 

@@ -10,6 +10,9 @@ import { loadBundle } from "./load.js";
 const GRACE_MS = 2000;
 /** A driver without its binary lists every path that it has tried. */
 const MAX_REASON_LENGTH = 200;
+/** The codes and messages of Node, of the loaders of native drivers, and of SQLite. Many such errors have no code. */
+const MISSING_DRIVER = /MODULE_NOT_FOUND|UNKNOWN_BUILTIN|DLOPEN|NODE_MODULE_VERSION|bindings file|native (build|bind)/;
+const MISSING_FILE = /ENOENT|EACCES|no such file|unable to open database|directory does not exist|could not be found/i;
 
 export interface CheckRequest {
   readonly bundle: string;
@@ -23,7 +26,9 @@ export interface CheckRequest {
 /** `openFailure` says why the database could not be opened. Members may have the driver or the file that it needs. */
 export type CheckReport =
   | { readonly name: string; readonly version: number; readonly isWasm: boolean; readonly openFailure?: string }
-  | { readonly failure: string; readonly code?: string | undefined; readonly isOfInitial?: boolean };
+  | { readonly failure: string; readonly code?: string | undefined; readonly step?: Step | undefined };
+
+type Step = "opening the database" | "initial()";
 
 const { application, bundle, report, scratch }: CheckRequest = JSON.parse(process.argv.pop() ?? "");
 
@@ -34,9 +39,14 @@ function finish(result: CheckReport): never {
   process.exit();
 }
 
-function fail(error: unknown, isOfInitial = false): never {
+function fail(error: unknown, step?: Step): never {
   const cause = error instanceof BundleError ? (error.cause ?? error) : error;
-  finish({ failure: describeError(cause), code: codeOf(cause), isOfInitial });
+  finish({ failure: describeError(cause), code: codeOf(cause), step });
+}
+
+function lacksDriverOrFile(error: unknown): boolean {
+  const text = `${codeOf(error)} ${codeOf(Object(error).cause)} ${describeError(error)}`;
+  return MISSING_DRIVER.test(text) || MISSING_FILE.test(text);
 }
 
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */
@@ -70,7 +80,8 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
     await machine.initialColumns?.(beforeOpening, afterOpening);
     return passed;
   } catch (error) {
-    if (!isOpening) fail(error, true);
+    if (!isOpening) fail(error, "initial()");
+    if (!lacksDriverOrFile(error)) fail(error, "opening the database");
     afterOpening();
     return { ...passed, openFailure: describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ") };
   }

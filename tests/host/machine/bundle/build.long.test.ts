@@ -211,15 +211,18 @@ it("the reference's machine builds without a warning, and its server logs and se
 });
 
 it.each([
-  ['throw new Error("no driver", { cause: "no binary" })', "no driver: no binary"],
-  ["process.exit(7)", "the process ends"],
-])("only warns if the database cannot be opened: %s", async (open, reason) => {
+  ['throw new Error("no driver", { cause: "Could not locate the bindings file" })', 0, "opened here (no driver: Could"],
+  ['require("node:fs").statSync("key")', 0, "opened here (ENOENT"],
+  ["process.exit(7)", 0, "opened here (the process ends"],
+  ["new Databse()", 1, "opening the database fails: Databse is not defined"],
+  [`throw new Error('near "PRAGM": syntax error')`, 1, "opening the database fails: near"],
+])("forgives only a missing driver or file when it opens the database: %s", async (open, code, message) => {
   const project = new Project().write({
     "src/machine.ts": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
       const store = sqliteStore(() => { ${open}; });
       export const jobs = defineDurableMachine({ name: "jobs", ...store, initial() {}, commands: { run() {} } });`,
   });
   const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
-  expect(await build()).toMatchObject({ code: 0, stderr: expect.stringContaining(`can be opened here (${reason}`) });
+  expect(await build()).toMatchObject({ code, stderr: expect.stringContaining(message) });
   expect(await build("--no-initial")).toMatchObject({ code: 0, stderr: "" });
 });
