@@ -28,6 +28,11 @@ export const INCLUDED = {
   cborg: [{ from: "cborg" }, { from: "cborg/taglib" }],
   commander: [{ from: "commander", types: "commander/typings/index.d.ts" }],
   "eventsource-parser": [{ from: "eventsource-parser" }],
+  "javascript-parser": [
+    { from: "acorn", names: ["parse"] },
+    { from: "acorn-walk", names: ["fullAncestor"] },
+    { from: "eslint-scope", names: ["analyze"] },
+  ],
   "lru-cache": [{ from: "lru-cache", names: ["LRUCache"] }],
   opentelemetry: [
     {

@@ -1,9 +1,12 @@
 /**
  * Finds where the application's own modules read a clock, a random number or a file that the bundle does not pin.
- * This is a search for the usual spellings, which cannot tell a command from a log line. So it only gives warnings.
+ * It knows the usual functions, but cannot tell a command from a log line. So it only gives warnings.
  */
 
 import { SourceMap } from "node:module";
+import type { AnyNode } from "#included/javascript-parser";
+import { COMMENT } from "../sqlite/sql-text.js";
+import { SyntaxTree } from "./syntax.js";
 
 const ADVICE = {
   clock: "which reads each member's own clock: take the time from the command's context, as in new Date(context.now)",
@@ -13,52 +16,52 @@ const ADVICE = {
     "locate them from import.meta.dirname, and add them with --include",
 };
 
-/** @param name as users write it */
+/** @param name as users write it. Its last word is part of the name for `--allow`, and so must not change */
 type Rule = readonly [kind: keyof typeof ADVICE, name: string, pattern: RegExp];
 
 const CRYPTO = ["randomUUID", "randomBytes", "randomInt", "randomFill", "randomFillSync", "getRandomValues"];
 
-/** For the built code, in which a call of an imported function may be `(0, node_crypto_exports.randomUUID)()`. */
+/** For qualified names. A pattern without parentheses also finds a function that is only passed on. */
 const CODE_RULES: readonly Rule[] = [
-  ["clock", "new Date()", /(?<=\bnew )(globalThis\.)?Date\(\)/g],
-  ["clock", "Date()", /(?<![\w$.]|new )Date\(\)/g],
-  ["clock", "Date.now()", /\bDate\.now\b/g],
-  ["clock", "performance.now()", /\b(\w+\.)?performance\.now\b/g],
-  ["clock", "process.hrtime()", /\b\w*process\w*\.hrtime\b/g],
-  ["clock", "process.uptime()", /\b\w*process\w*\.uptime\b/g],
-  ["clock", "Temporal.Now", /\bTemporal\.Now\b/g],
-  ["clock", "DateTime.now()", /\b(\w+\.)?DateTime\.(now|local|utc)\(\)/g],
-  ["clock", "dayjs()", /\b(import_)?dayjs\d*([._]default\)?)?\(\)/g],
-  ["clock", "moment()", /\b(import_moment\d*\.|moment_)default\)?\(\)/g],
-  ["clock", "defaultNow()", /(?<=\.)defaultNow\(\)/g],
-  ["random", "Math.random()", /\bMath\.random\b/g],
-  ["random", "nanoid()", /\bnanoid\(/g],
-  ["random", "uuid()", /\bv[147]_default\b(?!\([^)])/g],
-  ...CRYPTO.map((name): Rule => {
-    const pattern = String.raw`\b\w*crypto\w*(\(\)|\.webcrypto)?\.${name}\b|\b${name}\b(?=[\w\s,:]*\} = \w*crypto)`;
-    return ["random", `crypto.${name}()`, new RegExp(pattern, "g")];
-  }),
-  ["file", "process.cwd()", /\b\w*process\w*\.cwd\b/g],
-  ["file", "path.resolve()", /\b\w*path\w*\.resolve\)?\("[^"/]/g],
+  ["clock", "new Date()", /^new Date\(\)$/],
+  ["clock", "Date()", /^Date\(\.*\)$/],
+  ["clock", "Date.now()", /^Date\.now$/],
+  ["clock", "performance.now()", /^(perf_hooks\.)?performance\.now$/],
+  ["clock", "process.hrtime()", /^process\.hrtime$/],
+  ["clock", "process.uptime()", /^process\.uptime$/],
+  ["clock", "Temporal.Now", /\bTemporal\.Now$/],
+  ["clock", "DateTime.now()", /\.DateTime\.(now|local|utc)\(\)$/],
+  ["clock", "dayjs()", /^dayjs(\/esm(\/index\.js)?)?(\.utc)?\(\)$/],
+  ["clock", "moment()", /^moment(-timezone)?(\.utc)?\(\)$/],
+  ["clock", "defaultNow()", /\.defaultNow\(\)$/],
+  ["random", "Math.random()", /^Math\.random$/],
+  ["random", "nanoid()", /^nanoid(\/[\w-]+)?\.(nanoid|customAlphabet\(\.*\)\(\.*\))$/],
+  ["random", "uuid()", /^uuid\.v[1467]$/],
+  ...CRYPTO.map((name): Rule => ["random", `crypto.${name}()`, new RegExp(`^crypto(\\.webcrypto)?\\.${name}$`)]),
+  ["file", "process.cwd()", /^process\.cwd$/],
 ];
+const FILE_READ = /^(?:graceful-)?fs(?:[./]promises|-extra)?\.((readFile|readdir)(Sync)?|createReadStream|existsSync)$/;
+
+/** Patterns for the calls of SQLite's date functions, up to the time value. Without that value, they use 'now'. */
+const DATE_CALL = String.raw`(date|time|datetime|julianday|unixepoch|timediff)\s*\(\s*`;
+const STRFTIME = String.raw`strftime\s*\(\s*('[^']*'|"[^"]*"|[?:@$]\w*)\s*`;
+const sql = (pattern: string, flags = "gi") => new RegExp(`(?<![\\w.:@$])(${pattern})`, flags);
 
 const SQL_RULES: readonly Rule[] = [
-  ["clock", "CURRENT_TIMESTAMP", /\bcurrent_timestamp\b/gi],
-  ["clock", "CURRENT_DATE", /\bCURRENT_DATE\b/g],
-  ["clock", "CURRENT_TIME", /\bCURRENT_TIME\b/g],
-  ["clock", "SQL's 'now'", /\b(date|time|datetime|julianday|unixepoch|strftime)\(('[^']*', ?)?\\?'(now|subsec)/gi],
-  ["clock", "unixepoch()", /\bunixepoch\(\)/gi],
-  ["random", "SQL's random()", /(?<![\w.])(random\(\)|randomblob\()/gi],
+  ["clock", "CURRENT_TIMESTAMP", sql(String.raw`current_timestamp\b`)],
+  // In lower case and at the start of a string, these two are more likely names of fields.
+  ["clock", "CURRENT_DATE", sql(String.raw`(CURRENT_DATE|(?!^)current_date)\b`, "g")],
+  ["clock", "CURRENT_TIME", sql(String.raw`(CURRENT_TIME|(?!^)current_time)\b`, "g")],
+  ["clock", "SQL's 'now'", sql(String.raw`(${DATE_CALL}|${STRFTIME},\s*)('subsec|[^)]*['"]now['"])`)],
+  ["clock", "strftime() with the implicit time 'now'", sql(String.raw`${STRFTIME}\)`)],
+  ...["date", "time", "datetime", "julianday"].map((name): Rule => {
+    const call = sql(String.raw`(${name}|${name.toUpperCase()})\s*\(\s*\)`, "g");
+    return ["clock", `${name}() with the implicit time 'now'`, call];
+  }),
+  ["clock", "unixepoch()", sql(String.raw`unixepoch\s*\(\s*\)`)],
+  ["random", "SQL's random()", sql(String.raw`random\s*\(\s*\)|randomblob\s*\(`)],
 ];
-
-/** A call that reads a file, up to its first argument. */
-const FILE_READ = /\b(?:\w+\.)*(readFile|readdir|createReadStream|existsSync)(Sync)?\)?\(/g;
-/** A text, or a `join` that begins with one. A store's own files begin with its directory instead. */
-const FIXED_PATH = /^\s*((\(0, )?[\w.]*join\)?\(\s*)?("|`[^$])/;
-/** The entry of a statement in the source map lies before its indentation and its opening parentheses. */
-const TOKEN_PREFIX = /^[\s(]*(0, )?$/;
-/** esbuild keeps some comments, each on lines of its own. */
-const COMMENT = /^\s*(\/\/|--|\*|\/\*(?!.*\*\/.))/;
+const QUOTED_OR_COMMENT = new RegExp(`'[^']*'|"[^"]*"|${COMMENT.source}`, "g");
 
 export interface Read {
   readonly name: string;
@@ -67,62 +70,92 @@ export interface Read {
   readonly line: number | undefined;
 }
 
-/** A stretch of the built code that comes from one module. */
-export interface Section {
-  readonly path: string;
-  readonly code: string;
-  /** In the built code, from 0 on. */
-  readonly firstLine: number;
+/**
+ * @param code the application's own modules as one ES module, which imports the packages
+ * @param paths the module that each line of the code comes from
+ * @throws {SyntaxError}
+ */
+export function readsInCode(code: string, sourceMap: string, paths: readonly string[]): (Read & { path: string })[] {
+  const tree = new SyntaxTree(code);
+  const map = new SourceMap(JSON.parse(sourceMap));
+  const locate = (node: AnyNode, linesBelow = 0): { path: string; line: number | undefined } => {
+    // A chain of calls may begin many lines earlier.
+    if (node.type === "CallExpression") return locate(node.callee);
+    if (node.type === "MemberExpression") return locate(node.property);
+    const { column = 0, line = 1 } = node.loc?.start ?? {};
+    const path = paths[line - 1] ?? "";
+    const entry = map.findEntry(line - 1, column);
+    // A compiled module may have a source map of its own, which leads to another file.
+    const isMapped = "originalLine" in entry && [path, encodeURI(path)].includes(entry.originalSource);
+    return { path, line: isMapped ? entry.originalLine + 1 + linesBelow : undefined };
+  };
+  return [...tree.nodes].flatMap(([node, parent]) => [
+    ...readsAt(tree, node, parent).map((read) => ({ ...read, ...locate(node) })),
+    ...readsInString(node, parent).map(({ linesBelow, part, ...read }) => ({ ...read, ...locate(part, linesBelow) })),
+  ]);
 }
 
-export class ReadFinder {
-  #map: SourceMap | undefined;
+export function readsInSql(text: string): Read[] {
+  return matchSql(text).map(({ index, ...read }) => ({ ...read, line: linesBefore(text, index) + 1 }));
+}
 
-  constructor(private readonly sourceMap: string) {}
-
-  *inCode({ code, firstLine, path }: Section): Generator<Read> {
-    const variables = new Map([...code.matchAll(/^var (\w+) = (.*)/gm)].map(([, name, value]) => [name, value]));
-    const lines = code.split("\n");
-    for (const [at, text] of lines.entries()) {
-      const files = [...text.matchAll(FILE_READ)].flatMap(({ 0: call, 1: name, 2: suffix = "", index }) => {
-        const argument = text.slice(index + call.length) || (lines[at + 1] ?? "");
-        const isFixed = FIXED_PATH.test(variables.get(/^\s*(\w+)[,)]/.exec(argument)?.[1]) ?? argument);
-        return isFixed ? { name: `${name}${suffix}()`, advice: ADVICE.file, index } : [];
-      });
-      for (const match of [...matchesIn(text, CODE_RULES), ...files]) {
-        const { isToken, line } = this.#originOf(path, firstLine + at, text.slice(0, match.index));
-        if (isToken) yield { ...match, line };
-      }
-      for (const match of matchesIn(text, SQL_RULES)) {
-        const { isToken, line } = this.#originOf(path, firstLine + at, text.slice(0, match.index));
-        if (!isToken) yield { ...match, line };
-      }
-    }
+function readsAt(tree: SyntaxTree, node: AnyNode, parent: AnyNode | undefined): Omit<Read, "line">[] {
+  // A variable is reported where it gets its value, and not at each use.
+  if (!/^(Identifier|(Member|Call|New)Expression)$/.test(node.type) || tree.resolve(node) !== node) return [];
+  if (node.type === "CallExpression") {
+    const callee = tree.nameOf(node.callee);
+    const path = fixedPathOf(tree, node.arguments[0]);
+    const name = callee === "path.resolve" && !path.startsWith("/") ? callee : FILE_READ.exec(callee)?.[1];
+    if (name !== undefined && path !== "") return [{ name: `${name}()`, advice: ADVICE.file }];
   }
-
-  /**
-   * The source map has an entry for the start of each name, and none within a string. That tells code from text.
-   * @param before the line up to the match
-   */
-  #originOf(path: string, line: number, before: string) {
-    this.#map ??= new SourceMap(JSON.parse(this.sourceMap));
-    const entry = this.#map.findEntry(line, before.length);
-    if (!("originalLine" in entry)) return { isToken: false, line: undefined };
-    return {
-      isToken: entry.generatedLine === line && TOKEN_PREFIX.test(before.slice(entry.generatedColumn)),
-      // A compiled module may have a source map of its own, which leads to another file.
-      line: [path, encodeURI(path)].includes(entry.originalSource) ? entry.originalLine + 1 : undefined,
-    };
-  }
+  const qualified = tree.nameOf(node);
+  const hasArguments = parent?.type === "CallExpression" && parent.callee === node && parent.arguments.length > 0;
+  // The options of uuid can supply the time and the random bytes.
+  if (hasArguments && qualified.startsWith("uuid.")) return [];
+  return CODE_RULES.flatMap(([kind, name, pattern]) => (pattern.test(qualified) ? { name, advice: ADVICE[kind] } : []));
 }
 
-export function readsInSql(sql: string): Read[] {
-  return sql.split("\n").flatMap((text, at) => matchesIn(text, SQL_RULES).map((match) => ({ ...match, line: at + 1 })));
+/** The text with which a path or a `join` begins, or "". A store's own files begin with its directory instead. */
+function fixedPathOf(tree: SyntaxTree, argument: AnyNode | undefined): string {
+  let path = argument && tree.resolve(argument);
+  if (path?.type === "CallExpression" && tree.nameOf(path.callee) === "path.join") path = path.arguments[0];
+  const [first] = path === undefined ? [] : partsOf(path);
+  return (first && textOf(tree.resolve(first))) ?? "";
 }
 
-function matchesIn(line: string, rules: readonly Rule[]) {
-  if (COMMENT.test(line)) return [];
-  return rules.flatMap(([kind, name, pattern]) =>
-    [...line.matchAll(pattern)].map(({ index }) => ({ name, advice: ADVICE[kind], index })),
-  );
+/** Any string may be SQL. A template or a concatenation is searched whole, with "?" for each computed part. */
+function readsInString(node: AnyNode, parent: AnyNode | undefined) {
+  if (parent?.type === "TemplateLiteral" || (parent?.type === "BinaryExpression" && parent.operator === "+")) return [];
+  let text = "";
+  const parts = partsOf(node).map((part) => {
+    const start = text.length;
+    text += textOf(part) ?? "?";
+    return { part, start };
+  });
+  return (text === "?" ? [] : matchSql(text)).map(({ index, ...read }) => {
+    const { part = node, start = 0 } = parts.findLast((each) => each.start <= index) ?? {};
+    return { ...read, part, linesBelow: part.type === "Literal" ? 0 : linesBefore(text.slice(start), index - start) };
+  });
+}
+
+function partsOf(node: AnyNode): AnyNode[] {
+  if (node.type === "BinaryExpression" && node.operator === "+") return [node.left, node.right].flatMap(partsOf);
+  if (node.type !== "TemplateLiteral") return [node];
+  return [...node.quasis, ...node.expressions].sort((a, b) => a.start - b.start).flatMap(partsOf);
+}
+
+function textOf(node: AnyNode): string | undefined {
+  if (node.type === "TemplateElement") return node.value.cooked ?? node.value.raw;
+  return node.type === "Literal" && typeof node.value === "string" ? node.value : undefined;
+}
+
+function matchSql(text: string) {
+  const unquoted = text.replace(QUOTED_OR_COMMENT, (match) => " ".repeat(match.length));
+  return SQL_RULES.flatMap(([kind, name, pattern]) =>
+    [...text.matchAll(pattern)].map(({ index }) => ({ name, advice: ADVICE[kind], index })),
+  ).filter(({ index }) => unquoted[index] !== " ");
+}
+
+function linesBefore(text: string, index: number): number {
+  return text.slice(0, index).split("\n").length - 1;
 }

@@ -7,11 +7,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import type * as Esbuild from "esbuild";
+import { reasonOf } from "../../base/fs-errors.js";
 import { shortList } from "../../base/short-list.js";
 import { shellWord } from "../../base/text.js";
 import { packageNameOf } from "./packages.js";
 import { holds, pathIn, SCRIPT, USES_LOCATION } from "./paths.js";
-import { type Read, ReadFinder, readsInSql, type Section } from "./reads.js";
+import { type Read, readsInCode, readsInSql } from "./reads.js";
 
 /** esbuild renames each `require` that it cannot follow. A call with a literal loads an optional package that is not installed. */
 const COMPUTED_REQUIRE = /(?<!typeof )\b__require\b(?!\("[^"]*"\)|\.main\b|\.cache\b)/;
@@ -30,8 +31,8 @@ export interface Warning {
 
 export interface BuiltCode {
   readonly root: string;
-  readonly code: string;
   readonly sourceMap: string;
+  readonly code: string;
   /** By their paths within the root. */
   readonly modules: Esbuild.Metafile["inputs"];
   /** The absolute paths of the included files. */
@@ -44,14 +45,15 @@ export async function findWarnings(esbuild: typeof Esbuild, built: BuiltCode): P
   // A migrator imports included scripts by their paths, which works.
   const isComputed = (code: string) =>
     COMPUTED_REQUIRE.test(code) || (scripts.length === 0 && COMPUTED_IMPORT.test(code));
-  const sections = splitCode(built);
-  const codeOf = (path: string) => (sections.get(path) ?? []).map(({ code }) => code).join("");
-  const finder = new ReadFinder(built.sourceMap);
-  const readsOf = (path: string) => (sections.get(path) ?? []).flatMap((section) => [...finder.inCode(section)]);
+  const codes = new Map<string, string>();
+  const codeOf = (path: string) => codes.get(path) ?? "";
+  for (const { line, path } of linesOf(built.code, modules)) codes.set(path, `${codeOf(path)}${line}\n`);
   const own = Object.keys(modules).filter((path) => isOwnSource(root, path));
   const warnings = [
     ...own.flatMap((path) => [...checkSource(built, path), ...checkCode(path, codeOf(path), isComputed)]),
-    ...own.flatMap((path) => describeReads(path, readsOf(path))),
+    ...(await checkReads(esbuild, built, own).catch((error) => [
+      { subject: "parser", message: `the search for clocks and random numbers has failed: ${reasonOf(error)}` },
+    ])),
     ...included
       .filter((file) => /\.sql$/i.test(file))
       .flatMap((file) => describeReads(pathIn(root, file), readsInSql(readFileSync(file, "utf8")))),
@@ -67,18 +69,42 @@ export function isOwnSource(root: string, path: string): boolean {
   return SCRIPT.test(path) && !path.split("/").includes("node_modules") && existsSync(join(root, path));
 }
 
-/** The built code of each module. esbuild starts it with a comment that has the module's path. */
-function splitCode({ code, modules }: BuiltCode): Map<string, Section[]> {
-  const sections = new Map<string, Section[]>();
+/** Each line of built code with its module. esbuild starts a module with a comment that has its path. */
+function linesOf(code: string, modules: BuiltCode["modules"]): { line: string; path: string }[] {
   let path = "";
-  let firstLine = 0;
-  for (const part of code.split(/^(?=\/\/ )/m)) {
-    const heading = part.slice("// ".length, part.indexOf("\n"));
-    if (Object.hasOwn(modules, heading)) path = heading;
-    sections.set(path, [...(sections.get(path) ?? []), { path, code: part, firstLine }]);
-    firstLine += part.split("\n").length - 1;
-  }
-  return sections;
+  return code.split("\n").map((line) => {
+    const heading = line.slice("// ".length);
+    if (line.startsWith("// ") && Object.hasOwn(modules, heading)) path = heading;
+    return { line, path };
+  });
+}
+
+/** Builds the application's own modules once more. That removes types and unused code, but keeps other imports. */
+async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readonly string[]): Promise<Warning[]> {
+  const { modules, root } = built;
+  const entry = join(root, modules["<stdin>"]?.imports[0]?.path ?? "");
+  const keepImport = ({ importer, kind, path }: Esbuild.OnResolveArgs) => {
+    const target = modules[pathIn(root, importer)]?.imports.find((each) => (each.original ?? each.path) === path);
+    return kind === "entry-point" || own.includes(target?.path ?? "") ? undefined : { path, external: true };
+  };
+  const { outputFiles } = await esbuild.build({
+    entryPoints: [entry],
+    absWorkingDir: root,
+    outfile: "own-modules.js",
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    sourcemap: "external",
+    plugins: [{ name: "own", setup: (build) => build.onResolve({ filter: /./ }, keepImport) }],
+    write: false,
+    logLevel: "silent",
+  });
+  const output = (suffix: string) => outputFiles.find(({ path }) => path.endsWith(suffix))?.text ?? "";
+  const paths = linesOf(output(".js"), modules).map(({ path }) => path);
+  const reads = readsInCode(output(".js"), output(".js.map"), paths);
+  const readsOf = (path: string) => reads.filter((read) => read.path === path);
+  return own.flatMap((path) => describeReads(path, readsOf(path)));
 }
 
 /** One warning for each function in a file. Allowing it hides neither other functions nor other files. */
