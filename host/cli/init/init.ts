@@ -9,8 +9,9 @@ import { packCopy } from "./pack.js";
 import { starterFiles } from "./starter.js";
 
 const EXAMPLES = `
-Example:
+Examples:
   metalraft init my-app
+  metalraft init my-app --login
 
 The project has a SQLite machine, a server with an outbox, a live page and tests. It gets a copy of this package in
 vendor/, so it also installs on other computers. The command needs npm, but no network.`;
@@ -18,11 +19,12 @@ vendor/, so it also installs on other computers. The command needs npm, but no n
 export function initCommand(): Command {
   return new Command("init")
     .argument("<directory>", "a new or empty directory")
+    .option("--login", "add sign-up, sign-in and password reset with Better Auth")
     .addHelpText("after", EXAMPLES)
     .action(runInit);
 }
 
-async function runInit(directory: string): Promise<void> {
+async function runInit(directory: string, { login }: { login?: boolean }): Promise<void> {
   if (directory === "") throw new UsageError("the directory's name is empty: give one such as my-app");
   const target = resolve(directory);
   mkdirSync(target, { recursive: true });
@@ -34,7 +36,8 @@ async function runInit(directory: string): Promise<void> {
   const root = packageDirectory();
   const { bytes, name } = await packCopy(root);
   const archive = `vendor/${name}`;
-  const files = starterFiles(root, { name: basename(target), archive, nodeApi: Number(process.versions["napi"]) });
+  const nodeApi = Number(process.versions["napi"]);
+  const files = starterFiles(root, { name: basename(target), archive, nodeApi, login });
   for (const [path, content] of [...files, [archive, bytes] as const]) {
     mkdirSync(dirname(join(target, path)), { recursive: true });
     writeFileSync(join(target, path), content, { flag: "wx" });

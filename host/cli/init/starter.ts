@@ -2,14 +2,18 @@
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, sep } from "node:path";
+import { applyChanges } from "./changes.js";
 
 const STARTER = "docs/examples/starter";
+/** The files that a login adds, and its edits of the starter's files. */
+const LOGIN = "docs/examples/starter-login";
+const LOGIN_CHANGES = "changes.diff";
 /** The starter has better-sqlite3 13, which comes compiled but needs this version of Node-API, from Node 22.14 on. */
 const MIN_NODE_API = 10;
 /** The release for an older Node. Its install script downloads or compiles the driver. */
 const OLDER_DRIVER = "12.6.2";
 /** The starter's check of that version, with its comment. */
-const NODE_API_CHECK = /^\/\/.*\r?\n.*process\.versions\.napi.*\s+/m;
+const NODE_API_CHECK = /^\/\/.*\n.*process\.versions\.napi.*\s+/m;
 
 export interface Project {
   /** The name of its directory. */
@@ -17,16 +21,17 @@ export interface Project {
   /** The path of the packed package within the project. */
   readonly archive: string;
   readonly nodeApi: number;
+  readonly login?: boolean | undefined;
 }
 
 /** @returns the files' texts, by their paths within the project */
-export function starterFiles(root: string, { archive, name, nodeApi }: Project): Map<string, string> {
-  const read = (path: string) => readFileSync(join(root, STARTER, path), "utf8");
-  const files = new Map<string, string>();
-  for (const path of readdirSync(join(root, STARTER), { recursive: true, encoding: "utf8" })) {
-    // npm would not pack .gitignore and .npmrc, so the starter spells them with an underscore.
-    if (statSync(join(root, STARTER, path)).isFile())
-      files.set(path.replace(/^_/, ".").replaceAll(sep, "/"), read(path));
+export function starterFiles(root: string, { archive, login, name, nodeApi }: Project): Map<string, string> {
+  const files = readFiles(join(root, STARTER));
+  const read = (path: string) => files.get(path) ?? "";
+  if (login) {
+    for (const [path, text] of readFiles(join(root, LOGIN))) files.set(path, text);
+    for (const [path, text] of applyChanges(read(LOGIN_CHANGES), read)) files.set(path, text);
+    files.delete(LOGIN_CHANGES);
   }
   const manifest = JSON.parse(read("package.json"));
   const words = name.toLowerCase().match(/[a-z0-9]+/g) ?? ["app"];
@@ -40,4 +45,15 @@ export function starterFiles(root: string, { archive, name, nodeApi }: Project):
     files.set("src/machine.ts", read("src/machine.ts").replace(NODE_API_CHECK, ""));
   }
   return files.set("package.json", `${JSON.stringify(manifest, undefined, 2)}\n`);
+}
+
+function readFiles(directory: string): Map<string, string> {
+  const files = new Map<string, string>();
+  for (const path of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
+    if (!statSync(join(directory, path)).isFile()) continue;
+    const text = readFileSync(join(directory, path), "utf8").replaceAll("\r\n", "\n");
+    // npm would not pack .gitignore and .npmrc, so the starter spells them with an underscore.
+    files.set(path.replace(/^_/, ".").replaceAll(sep, "/"), text);
+  }
+  return files;
 }

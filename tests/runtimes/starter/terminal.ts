@@ -2,23 +2,27 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { expect, onTestFinished, vi } from "vitest";
+import { expect, vi } from "vitest";
+import { applyChanges } from "../../../host/cli/init/changes.js";
 import { RUNTIMES_DIRECTORY } from "../../../host/tools/testing/runtimes.mjs";
 import { temporaryDirectory } from "../../support/processes/harness.js";
+import { untilTestEnds } from "../../support/processes/lifetime.js";
 
 /** A bound on hanging, in ms. */
 export const TIMEOUT = 120_000;
 const COMPILED_DRIVER = "node_modules/better-sqlite3/build/Release/better_sqlite3.node";
 
 export class Terminal {
-  directory = join(temporaryDirectory(), "my projects");
+  directory: string;
 
   constructor(
     private readonly node: string,
     private readonly variables: NodeJS.ProcessEnv = {},
+    private readonly lifetime = untilTestEnds,
   ) {
+    this.directory = join(temporaryDirectory(lifetime), "my projects");
     mkdirSync(this.directory);
   }
 
@@ -37,12 +41,13 @@ export class Terminal {
       if (isOpen && child.pid !== undefined) process.kill(-child.pid, name);
       return ended;
     };
-    onTestFinished(async ({ task }) => {
+    this.lifetime(async (hasFailed) => {
       await signal("SIGKILL");
-      if (task.result?.state === "fail") process.stderr.write(`--- ${line}\n${output}\n`);
+      if (hasFailed) process.stderr.write(`--- ${line}\n${output}\n`);
     });
     return {
       ended,
+      signal,
       output: () => output,
       pressCtrlC: () => signal("SIGINT"),
       type: (text: string) => child.stdin.write(`${text}\n`),
@@ -62,6 +67,12 @@ export class Terminal {
 
   cd(path: string): void {
     this.directory = join(this.directory, path);
+  }
+
+  /** Applies a diff of the manual to the project. */
+  edit(diff: string): void {
+    const changed = applyChanges(diff, (path) => readFileSync(join(this.directory, path), "utf8"));
+    for (const [path, text] of changed) writeFileSync(join(this.directory, path), text);
   }
 
   /** On Node 20, npm might compile the driver for minutes. So the project gets the file that the other tests use. */

@@ -1,4 +1,4 @@
-// To change the schema, append a migration. Never edit or reorder those that have been deployed.
+// To change the schema, append a migration. A release that edits or reorders those that have run is refused.
 export const migrations = [
   // AUTOINCREMENT never reuses an id, which the outbox relies on.
   `CREATE TABLE bookings (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, seats INTEGER NOT NULL);

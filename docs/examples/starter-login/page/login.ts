@@ -1,0 +1,46 @@
+// The forms for signing in, signing up and resetting a password. Each button's value is a route of Better Auth.
+const VIEWS = ["sign-in", "reset", "account"] as const;
+const token = new URLSearchParams(location.hash.slice(1)).get("reset") ?? undefined;
+const say = (text: string) => document.getElementById("notice")?.replaceChildren(text);
+addEventListener("hashchange", () => location.reload());
+
+export function showView(view: (typeof VIEWS)[number], notice = "") {
+  for (const id of VIEWS) document.getElementById(id)?.toggleAttribute("hidden", id !== view);
+  say(notice);
+}
+
+async function request(route: string, body?: object) {
+  const post = body && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
+  const response = await fetch(`/api/auth/${route}`, post).catch(() => undefined);
+  if (response?.ok) return response.json();
+  const error = await response?.json().catch(() => undefined);
+  if (error?.code === "INVALID_TOKEN") throw new Error("This link is no longer valid. Go back, and ask for a new one.");
+  throw new Error(error?.message?.replace(/^\[.*?] /, "") ?? "The server is unavailable. Please try again.");
+}
+
+async function submit({ form, value: route }: HTMLButtonElement) {
+  const result = await request(route, { name: "", token, ...Object.fromEntries(new FormData(form ?? undefined)) });
+  history.replaceState(null, "", "/");
+  if (result.token) location.reload();
+  else if (route === "reset-password") showView("sign-in", "Your password has changed. Please sign in.");
+  else say(result.message ?? "Check your mail for a link that confirms your address.");
+}
+
+for (const form of document.querySelectorAll<HTMLFormElement>(".login"))
+  form.onsubmit = async (event) => {
+    event.preventDefault();
+    const button = event.submitter as HTMLButtonElement;
+    button.disabled = true;
+    await submit(button).catch((error) => say(error.message));
+    button.disabled = false;
+  };
+
+/** Returns the user who is signed in, or shows a form that reloads the page after the sign-in. */
+export async function currentUser(): Promise<{ email: string } | undefined> {
+  const session = token ? null : await request("get-session").catch(() => say("Connecting…"));
+  if (session === undefined) return new Promise((resolve) => setTimeout(resolve, 2000)).then(currentUser);
+  // This route renews the session. Calls and live queries do not, because `authorize` cannot set a cookie.
+  if (session) setInterval(() => request("get-session").catch(console.warn), 3_600_000);
+  showView(session ? "account" : token ? "reset" : "sign-in");
+  return session?.user;
+}
