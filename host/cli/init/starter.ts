@@ -38,7 +38,7 @@ export function starterFiles(root: string, { archive, login, name, nodeApi }: Pr
   manifest.name = words.join("-");
   manifest.dependencies.metalraft = `file:${archive}`;
   if (nodeApi < MIN_NODE_API) {
-    manifest.engines.node = ">=20";
+    manifest.engines.node = login ? ">=20.19" : ">=20";
     manifest.dependencies["better-sqlite3"] = OLDER_DRIVER;
     manifest.allowScripts = { "better-sqlite3": true, esbuild: true };
     files.delete(".npmrc");

@@ -26,6 +26,7 @@ export const QUICK_FILES = [
   "tests/core/boundary/*.test.ts",
   "tests/host/{base,timer,http,session,machine/bundle,client,boards}/**/*.test.ts",
   "tests/host/machine/*.test.ts",
+  "tests/host/cli/init/starter.test.ts",
   "tests/sim/{checkers,mutants,trace,explorer}/**/*.test.ts",
   "tests/host/storage/wal/commit.test.ts",
   "tests/host/transport/tcp/tcp.test.ts",
@@ -48,6 +49,7 @@ export const CI_LIST = {
   // The package and the starter
   package: 105,
   "tests/runtimes/starter/tutorial.test.ts": 145,
+  "tests/runtimes/starter/login.test.ts": 150,
   // Storage, nodes, replicas and a key-value cluster
   "tests/host/storage/": 60,
   "tests/host/node/": 110,

@@ -8,15 +8,17 @@ import { onTestFinished, vi } from "vitest";
 import type { Reader } from "../../e2e/guide/reader.js";
 import { startService } from "../service.js";
 
+/** A whole configuration, in which the site listens at `front` with the certificate of node 1. */
+export function nginxConfiguration(site: string, front: string): string {
+  const local = site.replace("listen 443", `listen ${front}`).replaceAll("/etc/app/site", "certs/node-1");
+  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
+  return `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${local} }`;
+}
+
 /** @returns functions that send requests through nginx as a page does, over one HTTP/2 connection */
 export async function startProxy(reader: Reader, site: string) {
   const front = await reader.localized("10.0.0.9:443");
-  const local = site.replace("listen 443", `listen ${front}`).replaceAll("/etc/app/site", "certs/node-1");
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
-  reader.write(
-    "nginx.conf",
-    `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${local} }`,
-  );
+  reader.write("nginx.conf", nginxConfiguration(site, front));
   await startService(reader.directory, ["nginx", "-p", reader.directory, "-c", "nginx.conf", "-e", "errors.log"]);
   await vi.waitUntil(() => existsSync(join(reader.directory, "nginx.pid")), 60_000);
   const origin = `https://${front}`;

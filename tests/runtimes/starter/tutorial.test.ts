@@ -1,6 +1,6 @@
 /** docs/guide/tutorial.md as printed, from the packed package to the page in Chromium. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { chromium } from "playwright-core";
 import { expect, it, onTestFinished } from "vitest";
@@ -21,14 +21,7 @@ const NODES = [
 ].slice(0, INCLUDES_ALL_TIER ? undefined : 1);
 
 /** Applies the tutorial's diff that has this phrase. */
-function edit({ directory }: Terminal, phrase: string): void {
-  for (const [, file = "", hunk = ""] of snippet("tutorial", phrase).matchAll(/^@@ (\S+) @@\n((?:[ +-].*\n)+)/gm)) {
-    const without = (lines: RegExp) => hunk.replace(lines, "").replace(/^./gm, "");
-    const parts = readFileSync(join(directory, file), "utf8").split(without(/^\+.*\n/gm));
-    expect(parts, hunk).toHaveLength(2);
-    writeFileSync(join(directory, file), parts.join(without(/^-.*\n/gm)));
-  }
-}
+const edit = (terminal: Terminal, phrase: string) => terminal.edit(snippet("tutorial", phrase));
 
 function expectAsPrinted(line: string, output: string): void {
   const { shown } = commands("tutorial", `$ ${line}`).find((each) => each.line === line) ?? expect.unreachable(line);
