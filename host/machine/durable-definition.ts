@@ -28,6 +28,12 @@ export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
    * Switching it on needs no new `version`.
    */
   readonly strict?: boolean | { readonly except?: readonly string[] };
+  /**
+   * With `sqliteStore`, in place of `version`, `initial` and `migrate`: SQL scripts that each run once, in this order.
+   * The version is their number. A release is refused unless its list begins with the migrations that have run.
+   * @example migrations: ["CREATE TABLE jobs (body TEXT)", "ALTER TABLE jobs ADD priority INTEGER"]
+   */
+  readonly migrations?: readonly string[];
   /** Opens the store, or creates it. */
   open(environment: DurableEnvironment): MaybePromise<Store>;
   /** The index of the last transaction that the store holds; 0 if it is new. The machine gets only later commands. */

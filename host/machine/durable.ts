@@ -19,7 +19,8 @@ import {
 } from "./machine.js";
 import type { GivenCallerOf, InputSchema, Inputs, NoInputs, WithInputs } from "./schema.js";
 import { digestTables } from "./sqlite/digest.js";
-import type { Queryable } from "./sqlite/driver.js";
+import type { Executable, Queryable } from "./sqlite/driver.js";
+import { expectMigrations, parseMigrations, runMigrations } from "./sqlite/schema/migration-list.js";
 
 export type { DurableDefinition, DurableEnvironment };
 
@@ -69,9 +70,10 @@ export function defineDurableMachine<
     TaggedDefinition<T, C, Q, I, S>,
 ): Machine<Store, WithInputs<C, I>, WithInputs<Q, I>, GivenCallerOf<S>>;
 export function defineDurableMachine<Store, C extends Commands<Store>, Q extends Queries<Store>>(
-  definition: DurableDefinition<Store, C, Q>,
+  given: DurableDefinition<Store, C, Q>,
 ): Machine<Store, C, Q> {
-  const base = checkDefinition(definition, FUNCTIONS, ["atomic", "strict"]);
+  const { definition, migrations } = expandMigrations(given);
+  const base = checkDefinition(definition, FUNCTIONS, ["atomic", "strict", "migrations"]);
   const strict = checkStrict(definition);
   const digest = digestOf(definition, strict);
   const machine: Machine<Store, C, Q> = {
@@ -81,6 +83,7 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
     isAtomic: checkAtomic(definition),
     strict,
     digest,
+    migrations,
     initialColumns: (directory, onOpened) => initialColumnsOf(definition, directory, onOpened),
     async openStore({ directory, hasLog, id, isTransient, notice }) {
       const environment = { id, directory: await directory(), hasLog, isTransient, notice };
@@ -90,6 +93,20 @@ export function defineDurableMachine<Store, C extends Commands<Store>, Q extends
   Object.assign(machine, { [DEFINITION]: definition });
   if (definition.migrate === undefined) return machine;
   return { ...machine, migrate: (store, from) => after(definition.migrate?.(store as Store, from), store as Store) };
+}
+
+/** Turns the option `migrations` into the three fields that it replaces. */
+function expandMigrations<Store, C, Q>(given: DurableDefinition<Store, C, Q>) {
+  if (given?.migrations === undefined) return { definition: given };
+  const what = `machine "${given.name}"`;
+  if (!Reflect.has(given, ISOLATION))
+    throw new TypeError(`migrations of ${what} needs sqliteStore: with another store, give version and migrate`);
+  for (const field of ["version", "initial", "migrate"] as const)
+    if (given[field] !== undefined) throw new TypeError(`migrations of ${what} replaces ${field}: leave ${field} out`);
+  const migrations = parseMigrations(what, given.migrations);
+  expectMigrations(migrations, given.previous?.migrations);
+  const migrate = (db: Store, fromVersion = 0) => runMigrations(db as Executable, migrations, fromVersion);
+  return { definition: { ...given, version: migrations.length, initial: migrate, migrate }, migrations };
 }
 
 function checkAtomic(definition: { readonly name: string; readonly atomic?: unknown }): boolean {

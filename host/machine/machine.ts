@@ -7,6 +7,7 @@ import { expectFunction, expectObject, expectText, expectWhole, kindOf } from ".
 import type { TimeSlicer } from "../base/time-slicer.js";
 import type { CallerOf, InputSchema, Inputs, OutputOf } from "./schema.js";
 import type { Columns } from "./sqlite/schema/columns.js";
+import type { Migrations } from "./sqlite/schema/migration-list.js";
 
 export type MaybePromise<T> = T | Promise<T>;
 
@@ -130,6 +131,8 @@ export interface Machine<State = unknown, C = Commands<State>, Q = Queries<State
   readonly isAtomic?: boolean;
   /** Set for a strict SQLite machine. The names of the tables that may differ are sorted, and in lower case. */
   readonly strict?: { readonly except: readonly string[] } | undefined;
+  /** Set for a SQLite machine with the option `migrations`. */
+  readonly migrations?: Migrations | undefined;
   /** The digest of a durable store while this version is active. */
   readonly digest?: Digest | undefined;
   readonly version: number;

@@ -106,6 +106,7 @@ export class ProgramGuards {
         ...options,
         kept: options.kept,
         findSchemaGap: () => this.schema.findOwnGap(),
+        checkMigrations: () => this.schema.checkOwnMigrations(),
         onChecked: () => void monitor.round(),
         snapshotSoon: () => void replacement.snapshotSoon(),
       });
@@ -226,7 +227,8 @@ export class ProgramGuards {
       stateIndex: Math.max(interpreter.resumedAt, interpreter.changedAt),
       failedActivations: record.facts.failedActivations,
       skipped: record.facts.skipped,
-      activationFailure: this.bundles?.refusal ?? this.rehearsals.failure,
+      activationFailure: this.bundles?.refusal ?? this.rehearsals.failure?.message,
+      migrationSummary: this.rehearsals.failure?.summary,
       hasFirstState: interpreter.hasFirstState,
       cannotMigrate: this.rehearsals.isBackingOff,
       bundleState: this.bundles?.state,

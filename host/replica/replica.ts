@@ -52,6 +52,7 @@ import { Skips } from "./state/skips.js";
 import { type StallListener, StallMonitor } from "./state/stall-monitor.js";
 import { type MachineVersion, versionOf } from "./state/versions.js";
 import { noteBundle } from "./upgrades/bundle-guard.js";
+import { expectOwnMigrations } from "./upgrades/schema-guard.js";
 
 /** Opens the machine's store and starts a replica. It releases the parts if that fails. */
 export async function openReplica(machine: Machine, parts: ReplicaParts): Promise<Replica> {
@@ -79,6 +80,7 @@ export async function createReplica(machine: Machine, parts: ReplicaParts): Prom
     store = await (machine.isDurable === true ? open() : watchInitial(machine, parts, open, false));
     const storedIndex = (await store.durability?.appliedIndex()) ?? 0;
     await checkRecoveredStore(parts.record, storedIndex);
+    expectOwnMigrations(machine, store, parts);
     return new RunningReplica(machine, parts, { bundles, store, storedIndex }, slicer);
   } catch (error) {
     await closeAll([async () => store?.close?.(), async () => parts.release?.()]).catch(() => undefined);
@@ -180,7 +182,7 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       stalls,
       replayEnd: Math.max(interpreter.journal.last, record.facts.hasLog ? 1 : 0),
       onError: (error) => this.#guards.recovery.readFailed(error),
-      activationFailure: () => guards.upgrades.failure,
+      activationFailure: () => guards.upgrades.failureSummary,
       onThrow: (error) => this.#guards.missingNames.callFailed(error),
       onChange: () => this.outboxes.wake(),
       monitor: this.operations.calls,
@@ -355,12 +357,15 @@ export class RunningReplica implements ReplicaMembers<Commands<unknown>, Queries
       stalls,
       responses: loaded.store.durability && parts.responses,
       calls: () => this.calls,
-      ignoresBundles: isDevelopment,
+      isDevelopment,
       onUnusable: (digest, error) => this.#guards.bundles?.reportUnusable(digest, error),
       mayLackCode: () => this.#lone.isAlone,
       acceptsEdit: isDevelopment ? (...edit) => this.#lone.acceptsEdit(...edit) : undefined,
       onActivated: (before, index) => this.#guards.activated(before, index),
-      onLoaded: (stateVersion) => this.#guards.stateChecks.loaded(stateVersion),
+      onLoaded: (stateVersion) => {
+        expectOwnMigrations(machine, loaded.store, parts);
+        this.#guards.stateChecks.loaded(stateVersion);
+      },
       beforeCopy: (index) => recordCopiedStore(parts.record, index),
       observer: parts.stateObserver,
       onChange,

@@ -7,6 +7,7 @@ import { reasonOf } from "../../host/base/fs-errors.js";
 import { MANIFEST } from "../../host/machine/bundle/format.js";
 import { loadBundle } from "../../host/machine/bundle/load.js";
 import { expectMachine, type Machine } from "../../host/machine/machine.js";
+import { expectMigrations } from "../../host/machine/sqlite/schema/migration-list.js";
 
 /**
  * @returns the machine and the options of the same upgrade without bundles
@@ -28,6 +29,7 @@ export async function resolveBundleStep<Options extends { readonly upgradeFrom?:
       throw new RangeError(`upgradeFrom is no usable bundle: ${reasonOf(cause)}${hint}`, { cause });
     },
   );
+  expectMigrations(machine.migrations, previous.migrations);
   // Other code under the same version takes the state as it is.
   const { migrate: __, ...edited } = machine;
   const next = version === previous.version ? { ...edited, version: version + 1 } : machine;

@@ -5,6 +5,7 @@ const QUOTED = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]/;
 /** A semicolon, or a part in which a semicolon ends nothing. */
 const SEPARATOR = new RegExp(`;|${QUOTED.source}|${COMMENT.source}`, "g");
 const TOKEN = new RegExp(`${COMMENT.source}|(?:${QUOTED.source})+|[\\w$\\u0080-\\uffff]+|[().]`, "g");
+const ANY_TOKEN = new RegExp(`\\s+|${TOKEN.source}|.`, "g");
 const TRIGGER = /^CREATE\s+(TEMP(ORARY)?\s+)?TRIGGER\b/i;
 
 /** Joined with semicolons, the parts are the script again. A trigger with its body is one part. */
@@ -38,6 +39,11 @@ export function outline(statement: string): string {
     else words.push(/^['"`[]/.test(token) ? `"${token.slice(1, -1).replaceAll(" ", "\0")}"` : token);
   }
   return words.join(" ");
+}
+
+/** The words, quoted texts and symbols of a script. The stored digests of migrations depend on this result. */
+export function tokensOf(sql: string): string[] {
+  return (sql.match(ANY_TOKEN) ?? []).filter((token) => !/^(\s|--|\/\*)/.test(token));
 }
 
 /** The name that a word of an {@link outline} stands for. */

@@ -44,7 +44,7 @@ export type SqliteStore<Database> = Pick<
  *   ...sqliteStore((file) => new Database(file)),
  *   atomic: true,
  *   strict: true,
- *   initial: (db) => db.exec("CREATE TABLE jobs (body TEXT)"),
+ *   migrations: ["CREATE TABLE jobs (body TEXT)"],
  *   commands: { push: (db, body: string) => db.prepare("INSERT INTO jobs VALUES (?)").run(body).changes },
  * });
  */

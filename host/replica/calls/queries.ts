@@ -83,7 +83,7 @@ export interface QueriesOptions {
   readonly replayEnd: number;
   /** Whether the state has everything that was committed before this start. */
   hasSynced(): boolean;
-  /** See `Upgrades.failure`. */
+  /** See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
   readonly onError: (error: unknown) => void;
   readonly limits: CallLimits;

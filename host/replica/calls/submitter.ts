@@ -62,7 +62,7 @@ export interface SubmitterOptions {
   readonly forwarding: Forwarding;
   readonly versions: Versions;
   readonly limits: CallLimits;
-  /** See `Upgrades.failure`. */
+  /** See `Upgrades.failureSummary`. */
   activationFailure(): string | undefined;
   readonly runtime: MemberRuntime;
 }

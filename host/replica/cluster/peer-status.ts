@@ -50,6 +50,8 @@ export interface ProgramStatus {
   readonly appliedIndex?: number;
   /** Why its release is not activated: its bundle is refused, or its migration fails. */
   readonly activationFailure?: string | undefined;
+  /** `MigrationError.summary`, if its migration fails. */
+  readonly migrationSummary?: string | undefined;
   /** The values of its METALRAFT_SKIP, and by "INDEX.SEED" its verdict on each request that it knows. */
   readonly skipValues?: readonly string[];
   readonly skipVerdicts?: Readonly<Record<string, SkipVerdict>>;

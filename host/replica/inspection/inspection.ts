@@ -10,6 +10,7 @@ import { UsageError } from "../../base/usage-error.js";
 import type { Machine } from "../../machine/machine.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
+import { checkMigrations } from "../../machine/sqlite/schema/migration-list.js";
 import { writeBackup } from "../../member/backup-file.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { NodeFileSystem } from "../../storage/fs/node-file-system.js";
@@ -20,7 +21,9 @@ import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { Replay, type ReplayOptions } from "./replay.js";
 import { limitStalls } from "./stall-limit.js";
 import { type StateView, viewOf } from "./state-view.js";
-import { readStoredColumns, type VersionSpan } from "./stored-columns.js";
+import { readStoredSchema, type VersionSpan } from "./stored-columns.js";
+
+const NO_RESULT = { upgrade: undefined, tables: undefined, queries: undefined };
 
 export interface ListedCommand {
   readonly index: number;
@@ -139,14 +142,15 @@ export async function rehearse(
   });
   found.warnings.push(...schemas.failures);
   const omitted = migrated && schemas.checkMigrated(machine.version, migrated);
-  if (omitted?.isForbidden === true)
-    Object.assign(found, { failure: omitted.message, upgrade: undefined, tables: undefined, queries: undefined });
+  if (omitted?.isForbidden === true) Object.assign(found, { failure: omitted.message, ...NO_RESULT });
   else if (omitted !== undefined) found.warnings.push(omitted.message);
   if (span === undefined || (bundles !== undefined && span.version !== machine.version) || !schemas.has(span.version))
     return found;
   // The inspection of a member whose database is damaged must go on working.
-  const real = await readStoredColumns(replaying, span).catch(() => undefined);
-  const gap = real && schemas.checkRunning(span.version, real);
+  const real = await readStoredSchema(replaying, span).catch(() => undefined);
+  const refusal = checkMigrations(machine.migrations, real?.migrations);
+  if (refusal !== undefined) return Object.assign(found, { failure: refusal, ...NO_RESULT });
+  const gap = real && schemas.checkRunning(span.version, real.columns);
   if (gap === undefined) return found;
   if (gap.isForbidden || span.version < machine.version) found.missing = gap.message;
   else found.warnings.push(gap.message);
@@ -174,6 +178,7 @@ async function conclude(
     throw new Error(
       `the machine has version ${machine.version}, and would not be activated on a state of version ${from}`,
     );
+  replay.expectMigrations();
   if (machine.bundle !== undefined && machine.version === from) await replay.upgrade();
   if (machine.version > from) {
     const begun = performance.now();

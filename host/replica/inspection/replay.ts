@@ -4,6 +4,8 @@ import { TimeSlicer } from "../../base/time-slicer.js";
 import { ByteReader } from "../../machine/byte-stream.js";
 import { encodeData } from "../../machine/codec.js";
 import { callQuery, handlerOf, type Machine, type StateStore } from "../../machine/machine.js";
+import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
+import { expectMigrations, readMigrations } from "../../machine/sqlite/schema/migration-list.js";
 import type { DirectoryReader } from "../../member/directory/reader.js";
 import { PROCESS_RUNTIME } from "../../member/runtime.js";
 import { backupOfState } from "../copying/state-backup.js";
@@ -118,6 +120,13 @@ export class Replay {
   /** The version that the log has activated; 0 before the first. */
   get version(): number {
     return this.#interpreter.versions.version;
+  }
+
+  /** @throws if a member with this state would refuse the machine's list of migrations */
+  expectMigrations(): void {
+    const { migrations } = this.options.machine;
+    const recorded = migrations && readMigrations(this.store.state as SqliteDatabase);
+    expectMigrations(migrations, recorded ?? this.#interpreter.versions.machine.migrations);
   }
 
   /** Activates the machine's version as a leader would, which runs its migrations. */

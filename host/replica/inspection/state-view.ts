@@ -3,6 +3,7 @@
 import { copyData } from "../../machine/codec.js";
 import type { Machine } from "../../machine/machine.js";
 import { INDEX_TABLE, type SqliteDatabase, selectNumber, selectValue } from "../../machine/sqlite/driver.js";
+import { MIGRATIONS_TABLE } from "../../machine/sqlite/schema/migration-list.js";
 import type { Replay } from "./replay.js";
 
 const SHOWN_ROWS = 10;
@@ -34,7 +35,7 @@ export async function viewOf(replay: Replay, machine: Machine): Promise<StateVie
 }
 
 function tablesOf(db: SqliteDatabase): NonNullable<StateView["tables"]> {
-  const own = `type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> '${INDEX_TABLE}'`;
+  const own = `type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT IN ('${INDEX_TABLE}', '${MIGRATIONS_TABLE}')`;
   const names: string[] = JSON.parse(
     String(selectValue(db, `SELECT json_group_array(name) FROM sqlite_master WHERE ${own}`)),
   );

@@ -4,7 +4,8 @@ import { existsSync } from "node:fs";
 import { constants, copyFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
-import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
+import { columnsOf } from "../../machine/sqlite/schema/columns.js";
+import { readMigrations } from "../../machine/sqlite/schema/migration-list.js";
 import { FILE } from "../../machine/sqlite/store.js";
 import { openScratchStore, type ReplayOptions } from "./replay.js";
 
@@ -16,7 +17,7 @@ export interface VersionSpan {
 }
 
 /** @returns undefined unless there is a database, and it lies within the span */
-export async function readStoredColumns(options: ReplayOptions, span: VersionSpan): Promise<Columns | undefined> {
+export async function readStoredSchema(options: ReplayOptions, span: VersionSpan) {
   const file = join(options.stored.directory, "machine", FILE);
   if (!existsSync(file)) return undefined;
   // SQLite writes to a database that it opens.
@@ -28,7 +29,8 @@ export async function readStoredColumns(options: ReplayOptions, span: VersionSpa
   try {
     const index = (await store.durability?.appliedIndex()) ?? 0;
     if (index < span.first || index > span.last) return undefined;
-    return columnsOf(store.state as SqliteDatabase);
+    const db = store.state as SqliteDatabase;
+    return { columns: columnsOf(db), migrations: readMigrations(db) };
   } finally {
     await store.close?.();
   }

@@ -7,9 +7,13 @@
 import { describeError, reasonOf } from "../../base/fs-errors.js";
 import { RollbackError } from "../../machine/durable-store.js";
 import { isPromise, type Machine, type MaybePromise, type StateStore, type Undo } from "../../machine/machine.js";
+import { checkMigrations, type Migrations } from "../../machine/sqlite/schema/migration-list.js";
 import { type BundleCode, BundleCodeError, bundleNeededError, NO_CODE } from "./bundles.js";
 import { ClusterVersion } from "./cluster-version.js";
 import type { Handler, StallMonitor } from "./stall-monitor.js";
+
+/** Ends the message about a state that the program cannot use, as after a switch to another branch. */
+export const DEVELOPMENT_HINT = ". In development, you can delete the data directory instead, and start without data";
 
 /** A version of a machine, as members compare it. */
 export interface MachineVersion {
@@ -22,6 +26,8 @@ export interface MachineVersion {
   readonly bundle?: string;
   /** In a member's description: the newest cluster version that its library has. */
   readonly clusterVersion?: number;
+  /** In a member's description: the digests of its migrations, unless a bundle pins them. */
+  readonly migrations?: Migrations;
 }
 
 export interface Activation extends MachineVersion {
@@ -33,8 +39,12 @@ export interface Activation extends MachineVersion {
 
 export class MigrationError extends Error {
   override readonly name = "MigrationError";
+  /** The message for callers. It leaves out the causes of the migration's error, which may quote private data. */
+  readonly summary: string;
   constructor(machine: string, version: number, cause: unknown) {
-    super(`migrate() to version ${version} of machine "${machine}" has failed: ${describeError(cause)}`, { cause });
+    const subject = `migrate() to version ${version} of machine "${machine}" has failed`;
+    super(`${subject}: ${describeError(cause)}`, { cause });
+    this.summary = `${subject}: ${reasonOf(cause)}`;
   }
 }
 
@@ -58,19 +68,21 @@ export interface SavedVersions extends MachineVersion {
 const digestField = (codeDigest: string | undefined) => (codeDigest === undefined ? {} : { codeDigest });
 const bundleField = (bundle: string | undefined) => (bundle === undefined ? {} : { bundle });
 
-export function versionOf({ bundle, codeDigest, commands, version }: Machine): MachineVersion {
+export function versionOf({ bundle, codeDigest, commands, migrations, version }: Machine): MachineVersion {
   return {
     version,
     commands: Object.keys(commands),
     clusterVersion: bundle === undefined ? ClusterVersion.V0_4 : ClusterVersion.BUNDLES,
     ...digestField(codeDigest),
     ...bundleField(bundle),
+    ...(migrations && bundle === undefined && { migrations: migrations.map(({ digest }) => ({ digest })) }),
   };
 }
 
 /** Whether a member with one release can apply all commands of another. */
 export function supports(own: MachineVersion, other: MachineVersion): boolean {
   if (other.bundle !== undefined) return own.bundle === other.bundle;
+  if (checkMigrations(own.migrations, other.migrations) !== undefined) return false;
   if (own.version !== other.version) return own.version > other.version;
   if (own.codeDigest && other.codeDigest && own.codeDigest !== other.codeDigest) return false;
   return other.commands.every((name) => own.commands.includes(name));
@@ -106,8 +118,8 @@ export interface VersionsOptions {
   readonly store: StateStore;
   readonly bundles?: BundleCode | undefined;
   readonly stalls?: StallMonitor;
-  /** Whether the program's own code runs the entries of all bundles, as with `development`. */
-  readonly ignoresBundles?: boolean;
+  /** With `development`, the program's own code runs the entries of all bundles. */
+  readonly isDevelopment?: boolean;
   /** Whether a durable store may stay at a version that the program has no code for, until its migration (start/lone-start.ts). */
   mayLackCode?(): boolean;
   /** A kept bundle is needed, and cannot be run. */
@@ -301,7 +313,7 @@ export class Versions {
     if (release.bundle !== active.bundle) return describeOtherBundle(active, release);
     if ((release.clusterVersion ?? ClusterVersion.V0_2) < Math.min(this.clusterVersion, ClusterVersion.V0_4))
       return "all members run a later release of metalraft: upgrade it";
-    if (supports(release, active)) return undefined;
+    if (supports(release, active)) return checkMigrations(release.migrations, this.#machine.migrations);
     if (active.codeDigest !== undefined) return describeOtherCode(active);
     return `the cluster runs version ${active.version} with the commands ${active.commands.join(", ")}: upgrade its program`;
   }
@@ -387,7 +399,7 @@ export class Versions {
 
   /** @throws if the release has a bundle, and the program has none */
   #bundleOf({ bundle }: Pick<MachineVersion, "bundle">): string | undefined {
-    if (bundle === undefined || this.#options.ignoresBundles === true) return undefined;
+    if (bundle === undefined || this.#options.isDevelopment === true) return undefined;
     if (this.#bundles === undefined) throw bundleNeededError();
     return bundle;
   }
@@ -412,9 +424,11 @@ export class Versions {
     if (chain.length === 0) return this.#placeholder(version);
     const machine = chain.findLast((each) => each.version >= version);
     if (machine === undefined) {
-      const [{ name, version: own }] = chain as [Machine];
+      const [{ migrations, name, version: own }] = chain as [Machine];
+      const hint = this.#options.isDevelopment === true ? `go back to the newer code${DEVELOPMENT_HINT}` : "upgrade it";
+      const lack = migrations === undefined ? "" : `, without migration ${own + 1}`;
       throw new Error(
-        `the cluster runs version ${version} of machine "${name}", and this program has version ${own}: upgrade it`,
+        `the cluster runs version ${version} of machine "${name}", and this program has version ${own}${lack}: ${hint}`,
       );
     }
     // A durable store can be migrated only once, at the activation.

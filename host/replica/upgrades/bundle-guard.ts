@@ -25,6 +25,8 @@ export interface BundleGuardOptions {
   readonly kept: KeptBundles;
   /** Names the tables and columns that a strict bundle expects, and that the database lacks. */
   findSchemaGap(): Promise<string | undefined>;
+  /** Names the first of the bundle's migrations that differs from the one that has run. */
+  checkMigrations(): Promise<string | undefined>;
   /** The index of the oldest snapshot that the node may fall back on; 0 if that is the start of the log. */
   oldestBase(): number;
   snapshotSoon(): void;
@@ -137,6 +139,8 @@ export class BundleGuard {
     const { bundle, version } = interpreter.versions;
     if (machine.version < version)
       return `it has version ${machine.version}, and the state has version ${version}: deploy its code with version ${version} or higher`;
+    const difference = await this.options.checkMigrations();
+    if (difference !== undefined) return difference;
     // A rehearsal checks a higher version.
     if (machine.version > version || machine.bundle === bundle) return undefined;
     return this.options.findSchemaGap();

@@ -43,7 +43,7 @@ export class FailedActivations {
     const message =
       `${reasonOf(error)}. It had passed its rehearsal. The cluster stays at version ${interpreter.versions.version}: ` +
       "correct migrate, or go back to the earlier program";
-    this.rehearsals.reportFailure(message);
+    this.rehearsals.reportFailure(message, error.cause);
     return true;
   }
 

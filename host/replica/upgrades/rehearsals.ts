@@ -7,7 +7,6 @@
  *   given up   the migration passes its rehearsal, and fails at its activation. This program rehearses no more
  */
 
-import { reasonOf } from "../../base/fs-errors.js";
 import { invariant } from "../../base/invariant.js";
 import { sleep } from "../../base/runtime.js";
 import { RollbackError } from "../../machine/durable-store.js";
@@ -58,7 +57,7 @@ export interface RehearsalsOptions {
 
 export class Rehearsals {
   /** Why the migration has failed on this member; undefined once a rehearsal has passed. */
-  failure: string | undefined;
+  failure: { readonly message: string; readonly summary: string } | undefined;
   readonly #context: ProgramContext;
   #state: State = { name: "untried" };
   /** The ms that the last rehearsal took. */
@@ -125,8 +124,8 @@ export class Rehearsals {
     return verdicts.includes("failed") ? "failed" : "behind";
   }
 
-  reportFailure(message: string): void {
-    this.failure = message;
+  reportFailure(message: string, { summary }: MigrationError): void {
+    this.failure = { message, summary };
     this.#context.notices.onChange("migration", { kind: "migration-failed", message });
     this.options.onFailure(message);
   }
@@ -175,15 +174,15 @@ export class Rehearsals {
     const begun = runtime.now();
     const result = await this.options.schema.rehearse(version).catch(problemOf);
     this.#cost = runtime.now() - begun;
-    if (typeof result !== "string") {
+    if (!(result instanceof MigrationError)) {
       this.#enter({ name: "passed", version, changedAt });
       this.#savepoint = { changedAt, undo: result };
       this.failure = undefined;
       return "passed";
     }
     this.#backOff();
-    const message = `on member ${id}, ${result}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
-    this.reportFailure(message);
+    const message = `on member ${id}, ${result.message}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
+    this.reportFailure(message, result);
     return "failed";
   }
 
@@ -211,7 +210,7 @@ export class Rehearsals {
 }
 
 /** Any other error is a failure of this member's store, and stops it. */
-function problemOf(error: unknown): string {
-  if (error instanceof MigrationError) return reasonOf(error);
+function problemOf(error: unknown): MigrationError {
+  if (error instanceof MigrationError) return error;
   throw error;
 }

@@ -5,11 +5,18 @@
  * A gap says nothing against the member's rows. So the member goes on applying the log, and is ready again when the gap has closed.
  */
 
-import type { StateStore, Undo } from "../../machine/machine.js";
+import type { Machine, StateStore, Undo } from "../../machine/machine.js";
 import type { SqliteDatabase } from "../../machine/sqlite/driver.js";
 import { type Columns, columnsOf } from "../../machine/sqlite/schema/columns.js";
+import {
+  checkMigrations,
+  expectMigrations,
+  type Migrations,
+  readMigrations,
+} from "../../machine/sqlite/schema/migration-list.js";
 import type { ProgramContext } from "../context.js";
-import { MigrationError } from "../state/versions.js";
+import type { ReplicaParts } from "../parts.js";
+import { DEVELOPMENT_HINT, MigrationError } from "../state/versions.js";
 import { ExpectedSchemas, type SchemaGap } from "./expected-schemas.js";
 
 /** The result of a look at the database, with the version of the code and `Interpreter.resumedAt` at that time. */
@@ -17,6 +24,16 @@ interface Finding {
   readonly version: number;
   readonly resumedAt: number;
   readonly gap: SchemaGap | undefined;
+}
+
+/**
+ * Call this when a store has been opened or restored. Once the cluster runs bundles, bundle-guard.ts decides instead,
+ * because the member can serve with the active bundle.
+ * @throws if the program's migrations are not those that have run
+ */
+export function expectOwnMigrations({ migrations }: Machine, { state }: StateStore, parts: ReplicaParts): void {
+  if (migrations === undefined || parts.record.facts.bundles?.isAdopted === true) return;
+  expectMigrations(migrations, readMigrations(state as SqliteDatabase), parts.development ? DEVELOPMENT_HINT : "");
 }
 
 export class SchemaGuard {
@@ -48,6 +65,17 @@ export class SchemaGuard {
       this.#finding = { version: this.#version, resumedAt: interpreter.resumedAt, gap };
       if (gap !== undefined) this.#report(gap.message);
     });
+  }
+
+  /** Compares this member's own migrations with the database's record, or else with the list of the active code. */
+  async checkOwnMigrations(): Promise<string | undefined> {
+    const { interpreter, machine, queue, store } = this.context;
+    if (machine.migrations === undefined) return undefined;
+    let applied: Migrations | undefined;
+    await queue.exclusively(async () => {
+      applied = await readDatabase(store, readMigrations);
+    });
+    return checkMigrations(machine.migrations, applied ?? interpreter.versions.machine.migrations);
   }
 
   /** Names what `strict` would miss in the database if this member's own code ran on it, or why that is unknown. */
@@ -104,8 +132,12 @@ export class SchemaGuard {
   }
 }
 
+export function readColumns(store: StateStore): Promise<Columns | undefined> {
+  return readDatabase(store, columnsOf);
+}
+
 /** @returns undefined for a damaged database, which commands and snapshots report */
-export async function readColumns({ durability, state }: StateStore): Promise<Columns | undefined> {
-  const reading = durability?.isolation?.read(() => columnsOf(state as SqliteDatabase));
-  return (await reading?.catch(() => undefined)) as Columns | undefined;
+async function readDatabase<Result>({ durability, state }: StateStore, read: (db: SqliteDatabase) => Result) {
+  const reading = durability?.isolation?.read(() => read(state as SqliteDatabase));
+  return (await reading?.catch(() => undefined)) as Result | undefined;
 }

@@ -73,12 +73,19 @@ export class Upgrades implements LeaderDuties {
 
   /** Why this member's release is not activated, if waiting will not help. Any member with that release may have found the reason. */
   get failure(): string | undefined {
+    return this.#failedMember?.activationFailure;
+  }
+
+  /** The same for callers, who may be remote. Only operators get {@link failure}, which may quote private data. */
+  get failureSummary(): string | undefined {
+    const failed = this.#failedMember;
+    return failed && (failed.migrationSummary ?? "its release is not activated, and metalraft status says why");
+  }
+
+  get #failedMember(): ProgramStatus | undefined {
     if (this.isOwnActive) return undefined;
     const statuses = this.#options.monitor.statuses().map(([, status]) => status);
-    const failed = statuses.find(
-      (each) => each?.activationFailure !== undefined && supports(each.release, this.#release),
-    );
-    return failed?.activationFailure;
+    return statuses.find((each) => each?.activationFailure !== undefined && supports(each.release, this.#release));
   }
 
   /** The work of a leader that has caught up, before it counts as ready. */

@@ -84,10 +84,10 @@ it("a start loads only the bundles that its state or its log needs", async () =>
   expect(cluster.loads).toEqual([]);
 });
 
-it("a call of a command that will never be activated fails with the reason", async () => {
+it("a call of a command that will never be activated fails with the reason, and without its causes", async () => {
   const cluster = new Bundled(3);
   await cluster.startAll(list("a"));
-  const migrate = () => Promise.reject(new Error("duplicate address"));
+  const migrate = () => Promise.reject(new Error("duplicate address", { cause: "ada@example.com" }));
   const next = { ...list("b", 2), commands: { charge() {} }, queries: { fees() {} }, migrate };
   await cluster.roll(next, 1);
   const waiting = cluster
@@ -95,7 +95,8 @@ it("a call of a command that will never be activated fails with the reason", asy
     .commands["charge"]?.()
     .catch((error: Error) => error.message);
   await cluster.roll(next, 2, 3);
-  expect(await cluster.settle(Promise.resolve(waiting))).toMatch(/"charge" is not active: .*duplicate address/);
-  await expect(cluster.command(2, "charge")).rejects.toThrow("duplicate address");
-  await expect(cluster.queryAll("fees")).rejects.toThrow("duplicate address");
+  expect(await cluster.settle(Promise.resolve(waiting))).toMatch(/"charge" is not active: .*duplicate address$/);
+  await expect(cluster.command(2, "charge")).rejects.toThrow(/duplicate address$/);
+  await expect(cluster.queryAll("fees")).rejects.toThrow(/duplicate address$/);
+  expect(cluster.told).toContain("duplicate address: ada@example.com");
 });
