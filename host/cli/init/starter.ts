@@ -41,6 +41,7 @@ export function starterFiles(root: string, { archive, login, name, nodeApi }: Pr
     manifest.engines.node = login ? ">=20.19" : ">=20";
     manifest.dependencies["better-sqlite3"] = OLDER_DRIVER;
     manifest.allowScripts = { "better-sqlite3": true, esbuild: true };
+    manifest.dependenciesMeta = { "better-sqlite3": { built: true } }; // The same permission, for Yarn.
     files.delete(".npmrc");
     files.set("src/machine.ts", read("src/machine.ts").replace(NODE_API_CHECK, ""));
   }

@@ -18,18 +18,12 @@ const Name = v.pipe(v.string(), v.trim(), v.nonEmpty("Enter a name"), v.maxLengt
 export const freeSeats = (db: Database) =>
   SEATS - Number(db.prepare("SELECT total(seats) FROM bookings").pluck().get());
 
-function migrate(db: Database, fromVersion: number) {
-  for (const sql of migrations.slice(fromVersion)) db.exec(sql);
-}
-
 export const machine = defineDurableMachine({
   name: "app", // Data directories and backups belong to this name.
-  version: migrations.length,
   ...sqliteStore((file) => new Sqlite(file)),
   atomic: true, // A command that throws changes nothing.
   strict: true, // The members compare their schemas and rows.
-  initial: (db) => migrate(db, 0),
-  migrate,
+  migrations,
   inputs: {
     book: v.object({ name: Name, seats: v.pipe(Positive, v.maxValue(8)) }),
     cancel: v.object({ id: Positive }),
