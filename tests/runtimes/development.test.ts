@@ -41,7 +41,7 @@ it("an application under Vite is edited five times, gains a column, and keeps it
   const edits: [string | RegExp, string][] = [
     ["run(body)", "run(body.toUpperCase())"],
     ["commands: {", 'commands: { clear: (db) => void db.exec("DELETE FROM jobs"),'],
-    [/ *initial:.*\n/, block("ADD COLUMN").replace("ALTER", "ALTAR")],
+    [/ *migrations:.*\n/, block("ADD COLUMN").replace("ALTER", "ALTAR")],
     ["ALTAR", "ALTER"],
     ["(body) VALUES (?)", "VALUES (?, 7)"],
   ];

@@ -122,6 +122,13 @@ const MUTANTS: readonly Mutant[] = [
     text: "if (orphans === undefined) return;",
     instead: "return;",
   },
+  {
+    name: "sqlite-edited-migrations-accepted",
+    rule: "A list of migrations must begin with those that have run.",
+    file: "host/machine/sqlite/schema/migration-list.ts",
+    text: "digest !== applied[each]?.digest",
+    instead: "false",
+  },
 ];
 
 export const SQLITE_MUTANTS: readonly HostMutant[] = MUTANTS.map((mutant) => ({

@@ -6,6 +6,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import type { TransactionKind } from "../../../../host/machine/machine.js";
 import { DatabaseFile } from "../../../../host/machine/sqlite/database-file.js";
 import { type Statement, selectValue, storedIndexOf } from "../../../../host/machine/sqlite/driver.js";
+import { parseMigrations, runMigrations } from "../../../../host/machine/sqlite/schema/migration-list.js";
 import { temporaryDirectory } from "../../../support/processes/harness.js";
 import { type Database, openDatabase, WITHOUT_SQLITE } from "../../../support/sqlite.js";
 
@@ -37,6 +38,16 @@ async function open() {
   await run(SCHEMA);
   return { db, file, run, transactions, outside: connect(file.path) };
 }
+
+it("a list of migrations must begin with those that have run", async () => {
+  const { db, run } = await open();
+  const migrate = (from: number, ...ids: number[]) =>
+    run(() => runMigrations(db, parseMigrations("a machine", ids.map(add)), from), "migration");
+  await migrate(1, 1, 2);
+  await expect(migrate(2, 1, 3, 4)).rejects.toThrow(`migration 2 (${add(3)}) differs`);
+  await migrate(2, 1, 2, 4);
+  expect(usersIn(db)).toBe("1,2,4");
+});
 
 describe("transactions", () => {
   it("commit a batch at its end, with its last index", async () => {
