@@ -85,7 +85,6 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
     });
   const files = new Map(result.outputFiles.map(({ contents, path }) => [pathIn(root, path), contents]));
   const code = new TextDecoder().decode(files.get(CODE));
-  const sourceMap = new TextDecoder().decode(files.get(`${CODE}.map`));
   files.set(CODE, Buffer.from(withImports(code, [...externals.imported].sort(), entry)));
   const listed = listFiles(included);
   for (const file of listed) files.set(`${INCLUDED}/${pathIn(root, file)}`, readFileSync(file));
@@ -99,7 +98,7 @@ export async function buildBundle(options: BuildOptions): Promise<Build> {
         subject: path,
         message: `${path} is empty, and a bundle keeps no empty directory: put a file in it`,
       })),
-    ...(await findWarnings(esbuild, { root, code, sourceMap, modules: result.metafile.inputs, included: listed })),
+    ...(await findWarnings(esbuild, { root, entry, code, modules: result.metafile.inputs, included: listed })),
   ];
   const external = new Set([...externals.required, ...externals.imported].map(packageNameOf));
   return { bundle: bundleOf(files), external: [...external].sort(), warnings };

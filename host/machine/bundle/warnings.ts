@@ -31,7 +31,7 @@ export interface Warning {
 
 export interface BuiltCode {
   readonly root: string;
-  readonly sourceMap: string;
+  readonly entry: string;
   readonly code: string;
   /** By their paths within the root. */
   readonly modules: Esbuild.Metafile["inputs"];
@@ -81,8 +81,7 @@ function linesOf(code: string, modules: BuiltCode["modules"]): { line: string; p
 
 /** Builds the application's own modules once more. That removes types and unused code, but keeps other imports. */
 async function checkReads(esbuild: typeof Esbuild, built: BuiltCode, own: readonly string[]): Promise<Warning[]> {
-  const { modules, root } = built;
-  const entry = join(root, modules["<stdin>"]?.imports[0]?.path ?? "");
+  const { entry, modules, root } = built;
   const keepImport = ({ importer, kind, path }: Esbuild.OnResolveArgs) => {
     const target = modules[pathIn(root, importer)]?.imports.find((each) => (each.original ?? each.path) === path);
     return kind === "entry-point" || own.includes(target?.path ?? "") ? undefined : { path, external: true };
