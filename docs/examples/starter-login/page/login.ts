@@ -11,7 +11,7 @@ export function showView(view: (typeof VIEWS)[number], notice = "") {
 
 async function request(route: string, body?: object) {
   const post = body && { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) };
-  const response = await fetch(`/api/auth/${route}`, post).catch(() => undefined);
+  const response = await fetch(`/api/auth/${route}`, { ...post, redirect: "error" }).catch(() => undefined);
   if (response?.ok) return response.json();
   const error = await response?.json().catch(() => undefined);
   if (error?.code === "INVALID_TOKEN") throw new Error("This link is no longer valid. Go back, and ask for a new one.");

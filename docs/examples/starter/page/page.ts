@@ -36,7 +36,7 @@ form.onsubmit = async (event) => {
 
 await attempt(async () => {
   const onConnection = (isConnected: boolean) => show("connection", isConnected ? "Live" : "Reconnecting…");
-  for await (const { bookings, free } of client.watch.overview(undefined, { onConnection })) {
+  for await (const { bookings, free } of client.watch.overview(undefined, { onConnection, timeout: Infinity })) {
     show("free", `Free seats: ${free}`);
     show("bookings", ...bookings.map(row));
   }
