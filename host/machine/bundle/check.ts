@@ -1,9 +1,10 @@
 /** The process in which `metalraft bundle` runs a new bundle as a member will. Its one argument is a {@link CheckRequest} as JSON. */
 
-import { unlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, unlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { codeOf, describeError } from "../../base/fs-errors.js";
 import type { Machine } from "../machine.js";
-import { BundleError } from "./format.js";
+import { BundleError, CODE } from "./format.js";
 import { loadBundle } from "./load.js";
 
 /** The time in which a worker thread or a timer of the bundle can still fail the check. */
@@ -49,6 +50,14 @@ function lacksDriverOrFile(error: unknown): boolean {
   return MISSING_DRIVER.test(text) || MISSING_FILE.test(text);
 }
 
+/** Whether the error names an unset variable that the bundle reads, as in a build stage without secrets. */
+function lacksVariable(error: unknown): boolean {
+  if (error instanceof ReferenceError) return false;
+  const code = readFileSync(join(bundle, CODE), "utf8");
+  const names = describeError(error).match(/\b[A-Z][A-Z\d_]+\b/g) ?? [];
+  return names.some((name) => !process.env[name] && new RegExp(`env(\\.|\\[")${name}\\b`).test(code));
+}
+
 /** Resolves when nothing is left to run, or when the time is over. A worker thread gets the whole time, counted from its start. */
 function settled(workers: readonly Promise<unknown>[]): Promise<unknown> {
   return new Promise((resolve) => {
@@ -81,7 +90,7 @@ async function tryInitial(machine: Machine): Promise<CheckReport> {
     return passed;
   } catch (error) {
     if (!isOpening) fail(error, "initial()");
-    if (!lacksDriverOrFile(error)) fail(error, "opening the database");
+    if (!lacksDriverOrFile(error) && !lacksVariable(error)) fail(error, "opening the database");
     afterOpening();
     return { ...passed, openFailure: describeError(error, MAX_REASON_LENGTH).replace(/\s+/g, " ") };
   }

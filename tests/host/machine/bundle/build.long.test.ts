@@ -213,10 +213,11 @@ it("the reference's machine builds without a warning, and its server logs and se
 it.each([
   ['throw new Error("no driver", { cause: "Could not locate the bindings file" })', 0, "opened here (no driver: Could"],
   ['require("node:fs").statSync("key")', 0, "opened here (ENOENT"],
+  ['if (!process.env.DB_KEY) throw new Error("DB_KEY is not set")', 0, "opened here (DB_KEY"],
   ["process.exit(7)", 0, "opened here (the process ends"],
   ["new Databse()", 1, "opening the database fails: Databse is not defined"],
   [`throw new Error('near "PRAGM": syntax error')`, 1, "opening the database fails: near"],
-])("forgives only a missing driver or file when it opens the database: %s", async (open, code, message) => {
+])("forgives only a missing driver, file or variable when it opens the database: %s", async (open, code, message) => {
   const project = new Project().write({
     "src/machine.ts": `import { defineDurableMachine, sqliteStore } from "metalraft/replica";
       const store = sqliteStore(() => { ${open}; });
