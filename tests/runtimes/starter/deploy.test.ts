@@ -26,7 +26,7 @@ it.each(['"/my data"', "'/my data'", " /my data\r", ' " /my data " '])("DATA=%j 
   });
 });
 
-it.each(["", '" "', '"/data', "“/data”", "/data # the volume"])("DATA=%j is refused", async (DATA) => {
+it.each(["", '" "', '"/data', "“/data”", "/data # the volume", "/data\rID=2"])("DATA=%j is refused", async (DATA) => {
   await expect(settingsWith({ DATA })).rejects.toThrow(/^DATA /);
 });
 

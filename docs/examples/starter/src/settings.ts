@@ -8,8 +8,8 @@ function readVariable(name: string): string | undefined {
   const raw = process.env[name]?.trim();
   const value = raw?.replace(/^(["'])(.*)\1$/, "$2").trim();
   if (value === "" && NEVER_EMPTY.includes(name)) throw new Error(`${name} is empty: give it a value, or remove it`);
-  if (value && /^["'`‘’“”„]|["'`‘’“”]$|\s#/.test(value))
-    throw new Error(`${name} has a stray quote or a comment: write only ${name}=value on its line`);
+  if (value && /^["'`‘’“”„]|["'`‘’“”]$|\s#|\r./.test(value))
+    throw new Error(`${name} has a stray quote, comment or line break: write only ${name}=value on its line`);
   return value || undefined;
 }
 
