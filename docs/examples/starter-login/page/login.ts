@@ -2,7 +2,7 @@
 const VIEWS = ["sign-in", "reset", "account"] as const;
 const token = new URLSearchParams(location.hash.slice(1)).get("reset") ?? undefined;
 const say = (text: string) => document.getElementById("notice")?.replaceChildren(text);
-addEventListener("hashchange", () => location.reload());
+addEventListener("hashchange", () => location.hash.startsWith("#reset=") && location.reload());
 
 export function showView(view: (typeof VIEWS)[number], notice = "") {
   for (const id of VIEWS) document.getElementById(id)?.toggleAttribute("hidden", id !== view);
