@@ -42,7 +42,7 @@ export class FailedActivations {
     await interpreter.skipActivation(index);
     const message =
       `${reasonOf(error)}. It had passed its rehearsal. The cluster stays at version ${interpreter.versions.version}: ` +
-      "correct migrate, or go back to the earlier program";
+      "correct the migration, or go back to the earlier program";
     this.rehearsals.reportFailure(message, error.cause);
     return true;
   }

@@ -181,7 +181,7 @@ export class Rehearsals {
       return "passed";
     }
     this.#backOff();
-    const message = `on member ${id}, ${result.message}. The cluster stays at version ${versions.version}: correct migrate or the data, or go back to the earlier program`;
+    const message = `on member ${id}, ${result.message}. The cluster stays at version ${versions.version}: correct the migration or the data, or go back to the earlier program`;
     this.reportFailure(message, result);
     return "failed";
   }
