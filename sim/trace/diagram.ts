@@ -12,11 +12,11 @@ import { describeMessage } from "../base/messages.js";
 import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
 import type { SimNode } from "../core-world/sim-node.js";
 import type { Step } from "../core-world/step.js";
+import { describeStep } from "../core-world/step-words.js";
 import type { World } from "../core-world/world.js";
 import type { CoreUnderTest } from "../engines/core-under-test.js";
 import { type Replayed, replayTrace } from "./replay.js";
 import type { Trace } from "./trace.js";
-import { describeStep } from "./words.js";
 
 /** Characters of a column, and of a step's number. */
 const COLUMN = 7;

@@ -1,6 +1,7 @@
 /** Traces of runs: recorded, replayed, shrunk, drawn and compared. */
 
 export type { Step, StepName, Tap, TraceStep } from "../core-world/step.js";
+export { describeStep } from "../core-world/step-words.js";
 export { drawTrace } from "./diagram.js";
 export { type Divergence, findDivergence, type Side } from "./divergence.js";
 export { readTrace, writeTrace } from "./file.js";
@@ -9,4 +10,3 @@ export { recordRun, rerecord } from "./record.js";
 export { Replay, type Replayed, type ReplayOptions, replayTrace } from "./replay.js";
 export { type ShrinkOptions, type Shrunk, shrinkTrace } from "./shrink.js";
 export { formatTrace, parseTrace, type Trace } from "./trace.js";
-export { describeStep } from "./words.js";

@@ -4,7 +4,7 @@ import { MessageKind, TimerKind } from "../../../host/core/abi.js";
 import { toBytes } from "../../base/bytes.js";
 import { describeConfiguration } from "../../base/messages.js";
 import type { Step } from "../../core-world/step.js";
-import { describeStep } from "../../trace/words.js";
+import { describeStep } from "../../core-world/step-words.js";
 import { Delivery, type History, MessageColumn, Moment } from "../history.js";
 import { effectsAt } from "./effect-text.js";
 import { describeCommand, keyName } from "./entry-text.js";

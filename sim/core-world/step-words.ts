@@ -3,10 +3,10 @@
 import { MessageKindName, ReadKindName, TimerKindName } from "../../host/core/abi.js";
 import { toBytes } from "../base/bytes.js";
 import { describeConfiguration } from "../base/messages.js";
-import { DAMAGE_NAMES } from "../core-world/faults/damage.js";
-import type { Hindrance } from "../core-world/network.js";
-import { FailingEffect } from "../core-world/sim-node.js";
-import type { Step } from "../core-world/step.js";
+import { DAMAGE_NAMES } from "./faults/damage.js";
+import type { Hindrance } from "./network.js";
+import { FailingEffect } from "./sim-node.js";
+import type { Step } from "./step.js";
 
 const EFFECTS = Object.keys(FailingEffect);
 
