@@ -176,7 +176,7 @@ export function encodeAppendReply(address: Address, spec: AppendReplySpec): Uint
 }
 
 function getNumber(view: DataView, offset: number): number {
-  return Number(view.getBigUint64(offset, true));
+  return view.getUint32(offset + 4, true) * 2 ** 32 + view.getUint32(offset, true);
 }
 
 /**

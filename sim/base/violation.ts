@@ -19,10 +19,12 @@ export class InvariantViolation extends Error {
     /** The facts that contradict the rule. */
     readonly detail: string,
     readonly circumstances: Circumstances,
+    /** The message's last line, which says what to do next. */
+    hint?: string,
   ) {
     const { seed, step, actions } = circumstances;
     const where = `step ${step}${seed === null ? "" : ` of seed ${seed}`}`;
-    super(`${rule}: ${detail} (${where})\n  ${actions.join("\n  ")}`);
+    super(`${rule}: ${detail} (${where})\n  ${actions.join("\n  ")}${hint === undefined ? "" : `\n${hint}`}`);
   }
 }
 

@@ -40,6 +40,8 @@ export interface WorldOptions {
   readonly machine?: (id: number) => SimMachine;
   /** Called with what a node's core reports to its observer. */
   readonly onEvent?: (node: SimNode, kind: number, first: number, second: number) => void;
+  /** Makes the error that is thrown for a broken rule; by default it is the violation itself. */
+  readonly explain?: (violation: InvariantViolation) => Error;
 }
 
 /** Marks in the digest a death between two effects. */
@@ -75,6 +77,7 @@ export class Cluster implements NodeContext {
   readonly #actions = new ActionLog();
   readonly #seed: number | null;
   readonly #onEvent: WorldOptions["onEvent"];
+  readonly #explain: WorldOptions["explain"];
   readonly #byId: SimNode[] = [];
   readonly #bootstrap: Uint8Array;
   readonly #checker: NodeChecker;
@@ -90,6 +93,7 @@ export class Cluster implements NodeContext {
     this.random = new Random(seed ?? 0);
     this.#seed = seed;
     this.#onEvent = options.onEvent;
+    this.#explain = options.explain;
     this.#bootstrap = options.configuration;
     const disks: Disk[] = [];
     const isPartial = voterSets(options.configuration).some((set) => set.some((id) => id > options.nodes.length));
@@ -116,7 +120,8 @@ export class Cluster implements NodeContext {
   /** Reports a broken rule, with the latest actions. */
   readonly report: Report = (rule, detail) => {
     const actions = this.#actions.describe();
-    throw new InvariantViolation(rule, detail, { seed: this.#seed, step: this.#actions.count, actions });
+    const violation = new InvariantViolation(rule, detail, { seed: this.#seed, step: this.#actions.count, actions });
+    throw this.#explain?.(violation) ?? violation;
   };
 
   /** Number of actions taken. */

@@ -145,6 +145,8 @@ export class Network {
     heldUp: 0,
     duplicated: 0,
   };
+  /** Called with every message that leaves its sender. */
+  onSend: ((envelope: Envelope, isLost: boolean) => void) | null = null;
   readonly #links: Link[] = [];
   readonly #byEnds: Link[][] = [];
   #count = 0;
@@ -180,7 +182,9 @@ export class Network {
   send(envelope: Envelope): boolean {
     const link = this.#byEnds[envelope.from]?.[envelope.to];
     if (link?.blocked === true) this.counts.lostAtCuts++;
-    if (link === undefined || link.blocked || (link.hindrance !== null && !this.#passes(link, envelope))) {
+    const isLost = link === undefined || link.blocked || (link.hindrance !== null && !this.#passes(link, envelope));
+    this.onSend?.(envelope, isLost);
+    if (isLost) {
       this.pool.release(envelope);
       return false;
     }

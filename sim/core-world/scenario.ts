@@ -1,7 +1,6 @@
 /** Scripted runs of the core: each step is one line of a test, and logs, messages and roles can be read as text. */
 
-import { expectObject, expectWhole, kindOf } from "../../host/base/checks.js";
-import { warnOfUnknownOptions } from "../../host/base/warning.js";
+import { expectWhole, kindOf } from "../../host/base/checks.js";
 import {
   EventKind,
   MemberRole,
@@ -12,16 +11,26 @@ import {
   StatusCodeName,
   TimerKind,
 } from "../../host/core/abi.js";
-import { encodeConfiguration, type MemberInfo } from "../../host/core/configuration.js";
-import type { Capacity } from "../../host/core/plan.js";
-import { describeMessage, type EntrySpec, encodeEntries, membersOf } from "../base/messages.js";
+import type { MemberInfo } from "../../host/core/configuration.js";
+import { describeMessage, membersOf } from "../base/messages.js";
+import { InvariantViolation } from "../base/violation.js";
 import type { CoreState, CoreUnderTest } from "../engines/core-under-test.js";
+import { Drawing } from "./drawing.js";
 import { RecordingMachine } from "./machine.js";
 import type { Envelope, Link } from "./network.js";
-import type { NodeSetup } from "./node/setup.js";
-import { TINY_CAPACITY } from "./run.js";
+import {
+  checkWhole,
+  configurationOf,
+  type ScenarioOptions,
+  setUp,
+  warnOfArgument,
+  warnOfExtraArguments,
+} from "./scenario-arguments.js";
+import { Assumptions } from "./scenario-assumptions.js";
 import { FailingEffect, type SimNode, UNARMED } from "./sim-node.js";
 import { World } from "./world.js";
+
+export { CAPACITY, entriesOf, type ScenarioOptions, type Start } from "./scenario-arguments.js";
 
 /** If the network is not quiet after this many deliveries, there is a bug. */
 const DELIVERIES = 10_000;
@@ -30,38 +39,12 @@ const DELIVERIES = 10_000;
  * from.
  */
 const FIRINGS = 3;
-
-/** What a node starts with; entries are written as in the papers' figures. */
-export interface Start extends Omit<NodeSetup, "entries"> {
-  /** Terms of the log's entries, from index 1 on; the payload of each is "index/term". */
-  readonly terms?: readonly number[];
-  /** Or the entries themselves. */
-  readonly log?: readonly EntrySpec[];
-}
-
-export interface ScenarioOptions {
-  /** The number of nodes, or what each starts with. */
-  readonly nodes: number | readonly Start[];
-  /** The bootstrap configuration; by default all nodes are voters. */
-  readonly members?: readonly MemberInfo[];
-  /** Bits of ConfigurationFlag. */
-  readonly flags?: number;
-  readonly capacity?: Partial<Capacity>;
-  /** Writes become durable only when the scenario says so. */
-  readonly slowDisks?: boolean;
-}
-
-/** Capacities for scenarios: small, but enough for every figure. */
-export const CAPACITY: Capacity = { ...TINY_CAPACITY, windowBytes: 4096, uncommittedBytes: 1024, nodes: 9 };
-
-/** Entries with these terms; the payload of each is "index/term". */
-export function entriesOf(terms: readonly number[]): EntrySpec[] {
-  return terms.map((term, i) => ({ term, payload: `${i + 1}/${term}` }));
-}
+const HINT = "To see the whole run, catch this error and print the scenario's diagram().";
+const encoder = new TextEncoder();
 
 /**
  * A cluster in which nothing happens until a step says so. Its nodes have the ids 1, 2, and so on. A step that breaks
- * one of Raft's rules throws an `InvariantViolation`.
+ * one of Raft's rules throws an `InvariantViolation`. A wrong argument throws, or emits a process warning.
  * @example
  * const cluster = new Scenario(new V8Core(), { nodes: 3 });
  * cluster.elect(1);
@@ -69,6 +52,11 @@ export function entriesOf(terms: readonly number[]): EntrySpec[] {
  * cluster.applied(3); // "2:x"
  */
 export class Scenario {
+  static {
+    warnOfExtraArguments(Scenario.prototype, ["commit", "deliverAmong", "isolate", "live", "mute"]);
+  }
+
+  /** The simulated world, for faults that have no step here. The diagram needs its `tap`, so do not replace that. */
   readonly world: World;
   /** Bytes that each link carries in a ms of `live`. */
   bandwidth = Number.POSITIVE_INFINITY;
@@ -80,25 +68,43 @@ export class Scenario {
   readonly #arrivals = new Map<number, number>();
   #lived = 0;
   #lines: string[] = [];
+  readonly #heldLinks = new Set<Link>();
+  readonly #drawing = new Drawing(true);
+  /** Undefined while the nodes start. */
+  readonly #assumptions: Assumptions | undefined;
 
+  /** Starts the nodes on an engine, such as `new V8Core()`. */
   constructor(core: CoreUnderTest, options: ScenarioOptions) {
     if (typeof core?.create !== "function")
       throw new TypeError("a scenario needs a core: write new Scenario(new V8Core(), { nodes: 3 })");
-    expectObject("options", options);
-    warnOfUnknownOptions("Scenario", options, ["nodes", "members", "flags", "capacity", "slowDisks"]);
-    const count = Array.isArray(options.nodes) ? options.nodes.length : options.nodes;
-    expectWhole("the number of nodes", count, 1, PlanLimit.NODES);
-    const starts = typeof options.nodes === "number" ? new Array<Start>(options.nodes).fill({}) : options.nodes;
-    const members = options.members ?? starts.map((_, i) => ({ id: i + 1 }));
+    const { members, ...setup } = setUp(options);
     this.world = new World({
+      ...setup,
       core,
-      configuration: encodeConfiguration(members, options.flags ?? 0),
-      capacity: { ...CAPACITY, nodes: Math.max(CAPACITY.nodes, members.length), ...options.capacity },
-      nodes: starts.map((start) => setupOf(start, options.slowDisks !== true)),
       onEvent: (node, kind, first, second) => this.#note(node, kind, first, second),
+      explain: (violation) => this.#explain(violation),
     });
+    this.#assumptions = new Assumptions(this.world, setup.nodes);
+    this.#assumptions.configures(members);
+    this.#drawing.begin(this.world);
+    this.world.tap = (step) => {
+      this.#assumptions?.step(step);
+      this.#drawing.step(step);
+    };
   }
 
+  /** Blames the script for a broken rule if it has broken one of Raft's assumptions, and otherwise the core. */
+  #explain(violation: InvariantViolation): Error {
+    const { circumstances, detail, rule } = violation;
+    if (this.#assumptions === undefined && rule !== "log matching") return violation;
+    if (this.#assumptions === undefined) return new Error(`no run of Raft leads to the given logs: ${detail}`);
+    this.#drawing.note(`broken: ${rule}: ${detail}`);
+    const mistake = this.#assumptions.mistakeBehind(rule);
+    if (mistake === undefined) return new InvariantViolation(rule, detail, circumstances, HINT);
+    return new Error(`${mistake}\nAs a result, ${detail}.\n${HINT}`);
+  }
+
+  /** A simulated node, with its `clock`, its `disk` and its `plan`. */
   node(id: number): SimNode {
     expectWhole("the node's id", id, 1, this.world.nodes.length);
     return this.world.node(id);
@@ -109,8 +115,28 @@ export class Scenario {
   }
 
   /** Without this check, a step with a wrong id would do nothing, and its test would pass. */
-  #expectNodes(...ids: readonly (number | undefined)[]): void {
+  #expectNodes(step: string, ids: readonly (number | undefined)[], min = 0): void {
     for (const id of ids) if (id !== undefined) this.node(id);
+    if (ids.length < min || ids.some((id, i) => id === undefined || ids.indexOf(id) < i))
+      warnOfArgument(`${step} got the ids [${ids.map(kindOf)}]: give ${Math.max(min, 1)} or more different nodes`);
+  }
+
+  /** A filter for links and messages; an end that is left out matches any node. */
+  #between(step: string, from?: number, to?: number): (link: Link | Envelope) => boolean {
+    const ends = [from, to].filter((id) => id !== undefined);
+    this.#expectNodes(step, ends);
+    return (link) => (from ?? link.from) === link.from && (to ?? link.to) === link.to;
+  }
+
+  #link(from: number, to: number): Link {
+    if (this.node(from) === this.node(to)) throw new RangeError(`node ${from} has no link to itself: give two nodes`);
+    return this.world.network.link(from, to);
+  }
+
+  /** The name of a request's status code. The diagram shows it if it is an error. */
+  #outcome(status: number): string {
+    if (status < 0) this.#drawing.effect(`refused: ${statusOf(status)}`);
+    return statusOf(status);
   }
 
   #fire(id: number, timer: keyof typeof TimerKind): void {
@@ -122,7 +148,7 @@ export class Scenario {
 
   // What happens.
 
-  /** Lets the election timer of a node fire until it takes effect: the node requests pre-votes, or what follows. */
+  /** Fires a node's election timer until it takes effect, usually with pre-votes. Only this node's clock moves. */
   expire(id: number): void {
     const node = this.node(id);
     for (let i = 0; i < FIRINGS; i++) {
@@ -151,7 +177,7 @@ export class Scenario {
     this.world.advance(this.node(id), ms);
   }
 
-  /** The heartbeat timer of a leader fires. */
+  /** The heartbeat timer of a leader fires. Only this node's clock moves. */
   heartbeat(id: number): void {
     this.#fire(id, "HEARTBEAT");
   }
@@ -159,7 +185,7 @@ export class Scenario {
   /** Proposes a text; returns the name of the status code. */
   propose(id: number, text: string): string {
     if (typeof text !== "string") throw new TypeError(`the command is ${kindOf(text)}: give a string`);
-    return statusOf(this.world.propose(this.node(id), new TextEncoder().encode(text)));
+    return this.#outcome(this.world.propose(this.node(id), encoder.encode(text)));
   }
 
   /** Delivers the oldest message on a link; returns the name of the status code. */
@@ -167,27 +193,37 @@ export class Scenario {
     return this.deliverAt(from, to, 0);
   }
 
-  /** Delivers the message at a position of a link. */
+  /** Delivers the message at a position of a link, where 0 is the oldest; returns the name of the status code. */
   deliverAt(from: number, to: number, position: number): string {
     const link = this.world.network.link(from, to);
     const envelope = link.messages[position];
     if (envelope === undefined) throw new Error(`nothing is in flight from ${from} to ${to}`);
-    this.#lines.push(describe(envelope));
+    this.#lines.push(this.#drawing.describe(envelope));
     return statusOf(this.world.deliver(link, position));
   }
 
   /**
    * Makes everything durable, including received snapshots, and delivers everything, in the order of sending, until
-   * nothing is left.
+   * nothing is left except on held links.
    */
   deliverAll(): void {
-    for (let i = 0; i < DELIVERIES; i++) {
+    for (let i = 0, max = DELIVERIES + this.world.network.count; i < max; i++) {
       this.#finishWrites();
-      const [oldest] = this.world.network.inFlight();
-      if (oldest === undefined) return;
-      this.deliver(oldest.from, oldest.to);
+      if (!this.#deliverOldest()) return;
     }
     throw new Error("the network does not become quiet");
+  }
+
+  /** Delivers on the link with the oldest message, passing over held links; false if there is no message. */
+  #deliverOldest(links = this.world.network.links): boolean {
+    let oldest: Envelope | undefined;
+    for (const link of links) {
+      if (link.messages.length === 0 || this.#heldLinks.has(link)) continue;
+      for (const envelope of link.messages)
+        if (oldest === undefined || envelope.serial < oldest.serial) oldest = envelope;
+    }
+    if (oldest !== undefined) this.deliver(oldest.from, oldest.to);
+    return oldest !== undefined;
   }
 
   #finishWrites(): void {
@@ -195,18 +231,17 @@ export class Scenario {
     for (const node of this.world.nodes) if (node.isUp && node.snapshots.isComplete) this.install(node.id);
   }
 
-  /** Loses all messages in flight, or those on one link. */
+  /** Loses all messages in flight, or those from one node, or those on one link. */
   drop(from?: number, to?: number): void {
-    this.#expectNodes(from, to);
-    for (const link of this.world.network.links) {
-      if ((from !== undefined && link.from !== from) || (to !== undefined && link.to !== to)) continue;
+    for (const link of this.world.network.links.filter(this.#between("drop", from, to))) {
       while (link.messages.length > 0) this.world.drop(link, 0);
     }
   }
 
-  /** Cuts nodes off from all others, in both directions. Messages that are already in flight still arrive. */
+  /** Cuts a group of nodes off from all others, in both directions. Messages already in flight still arrive. */
   isolate(...ids: readonly number[]): void {
-    this.#expectNodes(...ids);
+    this.#expectNodes("isolate", ids, 1);
+    if (ids.length === this.world.nodes.length) warnOfArgument("isolate got all nodes: give one side of the partition");
     for (const link of this.world.network.links) {
       if (ids.includes(link.from) !== ids.includes(link.to)) this.world.block(link);
     }
@@ -214,23 +249,44 @@ export class Scenario {
 
   /** Cuts the links from one node to the others, or to some of them. */
   mute(from: number, ...to: readonly number[]): void {
-    this.#expectNodes(from, ...to);
+    this.#expectNodes("mute", [from, ...to]);
     for (const link of this.world.network.links) {
       if (link.from === from && (to.length === 0 || to.includes(link.to))) this.world.block(link);
     }
   }
 
-  /** Every link works again. */
+  /**
+   * Makes the messages from one node to another wait, including those in flight, while time passes and others are
+   * delivered. Only `deliver`, `deliverAt` and `deliverOnly` still deliver them.
+   * @example
+   * cluster.holdLink(1, 2);
+   * cluster.live(500);
+   * cluster.releaseLink(1, 2);
+   */
+  holdLink(from: number, to: number): void {
+    this.#heldLinks.add(this.#link(from, to));
+    this.#drawing.note(`hold ${from} -> ${to}`);
+  }
+
+  /** Ends `holdLink`. The waiting messages arrive, in order, with the next step that delivers messages. */
+  releaseLink(from: number, to: number): void {
+    if (this.#heldLinks.delete(this.#link(from, to))) this.#drawing.note(`release ${from} -> ${to}`);
+    else warnOfArgument(`the link from ${from} to ${to} is not held: give releaseLink the arguments of holdLink`);
+  }
+
+  /** Ends all cuts of `isolate` and `mute`. Held links stay held. */
   heal(): void {
     for (const link of this.world.network.links) if (link.blocked) this.world.unblock(link);
   }
 
   /** Makes the oldest writes of a node durable; by default, all of them. */
   durable(id: number, count?: number): void {
+    checkWhole("the count of durable", count);
     this.world.makeDurable(this.node(id), count);
   }
-  /** Stops a node at once. Of its writes that are not durable yet, the oldest `keep` survive. */
-  crash(id: number, keep = 0): void {
+  /** Stops a node at once. Of its writes that are not durable yet, the oldest `keep` survive; by default, none. */
+  crash(id: number, keep?: number): void {
+    checkWhole("the number of writes that crash keeps", keep);
     if (!this.node(id).isUp) throw new Error(`node ${id} is already down`);
     this.world.crash(this.node(id), keep);
   }
@@ -262,32 +318,50 @@ export class Scenario {
     this.world.keepSnapshot(this.node(id));
     return this.tell(id);
   }
-  /** Proposes a configuration; returns the name of the status code. */
-  reconfigure(id: number, members: readonly MemberInfo[], flags = 0): string {
-    return statusOf(this.world.reconfigure(this.node(id), encodeConfiguration(members, flags)));
+  /** Proposes a configuration, with bits of ConfigurationFlag; returns the name of the status code. */
+  reconfigure(id: number, members: readonly MemberInfo[], flags?: number): string {
+    return this.#reconfigure(id, members, flags, false);
   }
-  /** The same, even if the remaining members are not a majority that the leader is in contact with. */
-  forceReconfigure(id: number, members: readonly MemberInfo[], flags = 0): string {
-    return statusOf(this.world.reconfigure(this.node(id), encodeConfiguration(members, flags), true));
+  /** Like `reconfigure`, even if the remaining members are not a majority that the leader is in contact with. */
+  forceReconfigure(id: number, members: readonly MemberInfo[], flags?: number): string {
+    return this.#reconfigure(id, members, flags, true);
   }
-  /** Asks a leader to transfer its leadership, to the best member if `target` is 0. */
-  transfer(id: number, target = 0): string {
-    return statusOf(this.world.transfer(this.node(id), target));
+  #reconfigure(id: number, members: readonly MemberInfo[], flags: number | undefined, force: boolean): string {
+    const status = this.world.reconfigure(this.node(id), configurationOf(members, flags), force);
+    if (status >= 0) this.#assumptions?.configures(members);
+    return this.#outcome(status);
   }
-  /** Requests a read, by default by a round of heartbeats. The `state` of the result says what became of it. */
-  read(id: number, kind: ReadKind = ReadKind.INDEX): Read {
+  /** Asks a leader to transfer its leadership, by default (0) to the best member; returns the status code's name. */
+  transfer(id: number, target?: number): string {
+    checkWhole("the target of transfer", target);
+    return this.#outcome(this.world.transfer(this.node(id), target ?? 0));
+  }
+  /**
+   * Requests a read, by default by a round of heartbeats. A read by `"lease"` falls back to such a round if there is no
+   * lease, as is always so without `capacity.leaseDrift`. The `state` of the result says what became of the read.
+   */
+  read(id: number, kind?: ReadKind | "index" | "lease"): Read {
     const node = this.node(id);
+    const code = kind === "lease" ? ReadKind.LEASE : kind === "index" || kind === undefined ? ReadKind.INDEX : kind;
+    if (!Object.values(ReadKind).includes(code))
+      warnOfArgument(`a read of kind ${kindOf(kind)}: give "index" or "lease"`);
     const read: Read = { state: "waiting", status: "" };
     node.pendingReads.onNext = (answered) => {
       read.state = answered ? "answered" : "refused";
+      this.#drawing.effect(`a read on ${id} is ${read.state}`);
     };
-    read.status = statusOf(this.world.read(node, kind));
+    if (code === ReadKind.LEASE && node.isUp) this.#assumptions?.readsByLease(read);
+    read.status = this.#outcome(this.world.read(node, code));
     return read;
   }
 
-  /** Delivers a message that the test made for `node(id).plan.cluster`; returns the name of the status code. */
+  /**
+   * Delivers a message that the test made for `node(id).plan.cluster`; returns the name of the status code. Raft trusts
+   * its members, so a message that no correct node would send can make a correct core break a rule.
+   */
   inject(message: Uint8Array): string {
     this.#lines.push(describeMessage(message));
+    this.#drawing.note(`inject ${describeMessage(message)}`);
     return statusOf(this.world.inject(message));
   }
 
@@ -333,10 +407,9 @@ export class Scenario {
 
   /** The messages in flight, in the order of sending; optionally those on one link. */
   inFlight(from?: number, to?: number): string[] {
-    this.#expectNodes(from, to);
     return this.world.network
       .inFlight()
-      .filter((envelope) => (from ?? envelope.from) === envelope.from && (to ?? envelope.to) === envelope.to)
+      .filter(this.#between("inFlight", from, to))
       .map(describe);
   }
 
@@ -352,10 +425,21 @@ export class Scenario {
     return text;
   }
 
+  /**
+   * The whole run so far as a space-time diagram, with a column for each node. It changes nothing, and also works after
+   * a violation.
+   * @example
+   * console.log(cluster.diagram());
+   */
+  diagram(): string {
+    return this.#drawing.lines().join("\n");
+  }
+
   // Steps that combine several others.
 
   /** Proposes commands one after the other, and delivers each to all reachable nodes. */
   commit(id: number, ...commands: readonly string[]): void {
+    if (commands.length === 0) warnOfArgument("commit got no command: write commit(id, command)");
     for (const command of commands) {
       const status = this.propose(id, command);
       if (status !== "OK") throw new Error(`node ${id} answers ${command} with ${status}`);
@@ -363,9 +447,12 @@ export class Scenario {
     }
   }
 
-  /** Heartbeats of a leader, each with everything that follows. */
-  rounds(id: number, count = 1): void {
-    for (let i = 0; i < count && this.node(id).leads; i++) {
+  /** Fires `count` heartbeats, by default one, and delivers everything after each. Stops if the leader steps down. */
+  rounds(id: number, count?: number): void {
+    checkWhole("the count of rounds", count);
+    if (count !== 0 && !this.node(id).leads)
+      warnOfArgument(`rounds needs a leader, and node ${id} is ${this.describe(id)}`);
+    for (let i = 0; i < (count ?? 1) && this.node(id).leads; i++) {
       this.heartbeat(id);
       this.deliverAll();
     }
@@ -373,27 +460,31 @@ export class Scenario {
 
   /** Delivers the oldest message until a condition is met. Meanwhile, no snapshot is installed. */
   deliverUntil(holds: () => boolean): void {
-    for (let i = 0; i < DELIVERIES && !holds(); i++) {
-      const [oldest] = this.world.network.inFlight();
-      if (oldest === undefined) break;
-      this.deliver(oldest.from, oldest.to);
+    for (let i = 0, max = DELIVERIES + this.world.network.count; i < max && !holds(); i++) {
+      if (!this.#deliverOldest()) break;
     }
-    if (!holds()) throw new Error("everything is delivered, and the condition does not hold");
+    const result: unknown = holds();
+    if (result instanceof Promise) warnOfArgument("deliverUntil does not await: give a synchronous function");
+    if (!result) throw new Error("everything is delivered, and the condition does not hold");
   }
 
-  /** Several inputs of one node before one flush. */
+  /** Gives one node several inputs, such as proposals and messages, before it writes or sends anything. */
   batch(id: number, inputs: () => void): void {
     this.world.autoFlush = false;
     try {
-      inputs();
+      if ((inputs() as unknown) instanceof Promise) warnOfArgument("batch does not await: give a synchronous function");
     } finally {
       this.world.autoFlush = true;
     }
     this.world.flush(this.node(id));
+    const other = this.world.nodes.find(({ unflushed }) => unflushed > 0);
+    if (other !== undefined)
+      warnOfArgument(`batch flushes only node ${id}: give node ${other.id} its inputs outside it`);
   }
 
   /** The position of the oldest message on a link whose line contains a text. */
   #find(from: number, to: number, part: string): number {
+    if (typeof part !== "string") warnOfArgument(`the text to look for is ${kindOf(part)}: give one such as "APPEND"`);
     const position = this.inFlight(from, to).findIndex((line) => line.includes(part));
     if (position < 0) throw new Error(`no ${part} is in flight from ${from} to ${to}: ${this.inFlight(from, to)}`);
     return position;
@@ -406,11 +497,10 @@ export class Scenario {
 
   /** Delivers everything between some nodes until nothing is left there. */
   deliverAmong(...ids: readonly number[]): void {
-    this.#expectNodes(...ids);
-    for (let i = 0; i < DELIVERIES; i++) {
-      const next = this.world.network.inFlight().find(({ from, to }) => ids.includes(from) && ids.includes(to));
-      if (next === undefined) return;
-      this.deliver(next.from, next.to);
+    this.#expectNodes("deliverAmong", ids, 2);
+    const links = this.world.network.links.filter(({ from, to }) => ids.includes(from) && ids.includes(to));
+    for (let i = 0, max = DELIVERIES + this.world.network.count; i < max; i++) {
+      if (!this.#deliverOldest(links)) return;
     }
     throw new Error(`what is between ${ids} does not become quiet`);
   }
@@ -422,6 +512,7 @@ export class Scenario {
 
   /** A node's host reports that a member cannot be reached; returns the name of the status code. */
   unreachable(id: number, peer: number): string {
+    checkWhole("the peer of unreachable", peer ?? null);
     return statusOf(this.world.unreachable(this.node(id), peer));
   }
 
@@ -431,7 +522,11 @@ export class Scenario {
    */
   live(ms: number, ...paused: readonly number[]): void {
     expectWhole("ms", ms, 0, PlanLimit.NUMBER);
-    this.#expectNodes(...paused);
+    this.#expectNodes("live", paused);
+    for (const name of ["bandwidth", "latency"] as const) {
+      if (typeof this[name] !== "number" || !(this[name] >= 0))
+        warnOfArgument(`${name} is ${kindOf(this[name])}: give a number from 0 up`);
+    }
     for (let i = 0; i < ms; i++) {
       this.world.advanceAll(1);
       for (const node of this.world.nodes) {
@@ -453,6 +548,7 @@ export class Scenario {
       for (const { serial } of link.messages) {
         if (!this.#arrivals.has(serial)) this.#arrivals.set(serial, this.#lived + this.latency);
       }
+      if (this.#heldLinks.has(link)) continue;
       let arrived = (this.#arrived.get(link) ?? 0) + this.bandwidth;
       for (let [next] = link.messages; next !== undefined && next.length <= arrived; [next] = link.messages) {
         if ((this.#arrivals.get(next.serial) ?? 0) > this.#lived) break;
@@ -465,6 +561,7 @@ export class Scenario {
   }
 
   #note(node: SimNode, kind: number, first: number, second: number): void {
+    if (kind === EventKind.ROLE && first === Role.LEADER) this.#assumptions?.leads(node.id, second);
     if (kind === EventKind.ROLE) this.#lines.push(`   ${node.id}: ${RoleName[first] ?? first} t${second}`);
     else if (kind === EventKind.COMMIT) this.#lines.push(`   ${node.id}: commit ${first}`);
     else if (kind === EventKind.TRUNCATED) this.#lines.push(`   ${node.id}: truncate ${first}..${second}`);
@@ -474,6 +571,7 @@ export class Scenario {
 
 /** The state of a read. */
 export interface Read {
+  /** Changes when a later step answers or refuses the read. */
   state: "waiting" | "answered" | "refused";
   /** The name of the status code that the core returned. */
   status: string;
@@ -485,13 +583,6 @@ function rolesText(roles: number): string {
   const outgoing = (roles & OUTGOING) !== 0 ? "O" : "";
   const learner = (roles & LEARNER) !== 0 ? "L" : "";
   return `${both ? "B" : outgoing}${learner}${(roles & PROMOTE) !== 0 ? "P" : ""}${(roles & WITNESS) !== 0 ? "W" : ""}`;
-}
-
-function setupOf(start: Start, synchronous: boolean): NodeSetup {
-  const { terms, log, ...setup } = start;
-  const entries = log ?? entriesOf(terms ?? []);
-  const term = start.term ?? entries.reduce((highest, entry) => Math.max(highest, entry.term), 0);
-  return { synchronous, ...setup, term, entries: encodeEntries(entries) };
 }
 
 function describe(envelope: Envelope): string {

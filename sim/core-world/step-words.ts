@@ -49,6 +49,10 @@ function describeOnNode(step: OnNode): string {
       return `${(TimerKindName[step.timer] ?? "").toLowerCase()} timer fires`;
     case "PROPOSE":
       return `client ${step.client} ${step.write ? "writes" : "reads"} key ${step.key} through the log (${step.length} bytes)`;
+    case "COMMAND": {
+      const text = new TextDecoder().decode(toBytes(step.payload));
+      return text.includes("\0") ? "a proposal of no client" : `proposes ${JSON.stringify(text)}`;
+    }
     case "BEGIN":
       return `session client ${step.client} ${step.write ? "writes" : "reads"} key ${step.key}`;
     case "RETRY":
@@ -95,7 +99,6 @@ const SESSION_WORDS = {
 } as const;
 
 const SIMPLE: Readonly<Record<string, string>> = {
-  COMMAND: "a proposal of no client",
   FLUSH: "is flushed",
   RESTART: "restarts",
   LOSE_DISK: "is lost with its disk",

@@ -6,7 +6,9 @@ import type { SimNode } from "../sim-node.js";
 
 /** The initial state of one node; empty by default. */
 export interface NodeSetup {
+  /** The durable term. In a scenario, the default is the highest term in the node's log. */
   readonly term?: number;
+  /** The node that got this node's vote in that term; by default none (0). */
   readonly vote?: number;
   /** The durable log, as whole entries in wire form. */
   readonly entries?: Uint8Array;

@@ -47,8 +47,10 @@ it.each(["hosts.md", "scenarios.md"])("the program of %s prints what it says", {
   const page = readFileSync(join(project, "node_modules/metalraft/docs/guide", name), "utf8");
   const program = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, block]) => block).join("");
   writeFileSync(join(project, "program.mjs"), program);
-  expect(announced(program)).not.toBe("");
-  expect(run("node program.mjs")).toBe(announced(program));
+  const blocks = [...page.matchAll(/```(js|text)\n(.*?)\n```/gs)];
+  const shown = blocks.map(([, kind, block = ""]) => (kind === "js" ? announced(block) : block)).filter(Boolean);
+  expect(shown).not.toEqual([]);
+  expect(run("node program.mjs")).toBe(shown.join("\n"));
 });
 
 it("the host in Node prints what the guide shows", { timeout }, () => typeBlock("node host.mjs"));

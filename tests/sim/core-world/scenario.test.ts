@@ -1,8 +1,16 @@
-/** What `Scenario` does with a user's mistakes and settings. The contract's tests cover its steps. */
+/** What `Scenario` does with a user's mistakes, and what it draws. The contract's tests cover its other steps. */
 
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { MemberRole, MessageKind } from "../../../host/core/abi.js";
 import { Scenario } from "../../../sim/core-world/scenario.js";
 import { V8Core } from "../../../sim/engines/v8-core.js";
+import { FalsifiedCore, withoutBarrier } from "./falsified-core.js";
+
+function led(options: object = {}): Scenario {
+  const cluster = new Scenario(new V8Core(), { nodes: 3, ...options });
+  cluster.elect(1);
+  return cluster;
+}
 
 it.each<[string, (cluster: Scenario) => unknown]>([
   ["a scenario needs a core", () => Reflect.construct(Scenario, [{ nodes: 3 }])],
@@ -14,6 +22,9 @@ it.each<[string, (cluster: Scenario) => unknown]>([
   ["FailingEffect.APPEND", (cluster) => cluster.fail(1, "disk" as never)],
   ["node 1 is running: crash it first", (cluster) => cluster.restart(1)],
   ["node 2 has no heartbeat timer running: it is FOLLOWER", (cluster) => cluster.heartbeat(2)],
+  ["no link to itself", (cluster) => cluster.holdLink(2, 2)],
+  ["leads to the given logs", () => led({ nodes: [{ terms: [1, 2] }, { terms: [2, 2] }] })],
+  ["start the nodes with { term: 1 }", () => led({ nodes: [{}, {}, { terms: [1] }] })],
 ])("refuses a mistake with %j", (message, step) => {
   expect(() => step(new Scenario(new V8Core(), { nodes: 3 }))).toThrow(message);
 });
@@ -24,4 +35,77 @@ it("elects a successor among many nodes, under a longer election timeout", () =>
   cluster.crash(1);
   cluster.elect(2);
   expect([cluster.describe(1), cluster.describe(2)]).toEqual(["DOWN", "LEADER t2 commit=2"]);
+});
+
+it.each<[string, (cluster: Scenario) => unknown]>([
+  ["no option leasedrift", () => led({ capacity: { leasedrift: 100 } })],
+  ["node 1 has no option witness", () => led({ nodes: [{ witness: true }] })],
+  ["slowDisks is 1", () => led({ slowDisks: 1 })],
+  ["no option learner", (cluster) => cluster.reconfigure(1, [{ id: 1, learner: true } as never])],
+  ["ConfigurationFlag", (cluster) => cluster.reconfigure(1, [{ id: 1 }], "joint" as never)],
+  ["heal has no argument 1", (cluster) => Reflect.apply(cluster.heal, cluster, [2])],
+  ['give "index" or "lease"', (cluster) => cluster.read(1, "stale" as never)],
+  ["crash keeps", (cluster) => cluster.crash(1, "all" as never)],
+  ["2 or more different nodes", (cluster) => cluster.deliverAmong(1)],
+  ["flushes only node 2", (cluster) => cluster.batch(2, () => cluster.propose(1, "a"))],
+])("warns of a wrong argument with %j", (message, step) => {
+  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warnings.mockRestore());
+  step(led());
+  expect(warnings.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining(message)]);
+});
+
+it.each([
+  { nodes: [{}, { isWitness: true }] },
+  { members: [{ id: 1 }, { id: 2, roles: MemberRole.VOTER | MemberRole.WITNESS }] },
+])("takes a witness from %j", (options) => {
+  const cluster = led(options);
+  cluster.commit(1, "a");
+  expect([cluster.members(1), cluster.applied(1), cluster.applied(2)]).toEqual(["1 2W", "2:a", ""]);
+});
+
+it.each([
+  [/^leases need clocks/, (cluster: Scenario) => cluster.advance(3, 200)],
+  // A leader whose clock secretly stands still acts like a core whose leases never end.
+  [/^linearizable reads/, (cluster: Scenario) => Object.assign(cluster.node(1), { rate: 0 }) && cluster.live(900)],
+])("explains a stale read with %s", (message, wait) => {
+  const cluster = led({ capacity: { leaseDrift: 100 } });
+  cluster.isolate(1);
+  wait(cluster);
+  if (cluster.world.elections === 1) cluster.expire(2);
+  cluster.deliverAll();
+  expect(() => cluster.read(1, "lease")).toThrow(message);
+});
+
+it.each([0, 2])("holds a link's messages while time passes, at a latency of %d", (latency) => {
+  const cluster = Object.assign(led(), { latency });
+  cluster.holdLink(1, 2);
+  cluster.commit(1, "a");
+  cluster.live(50);
+  cluster.deliverAmong(1, 2);
+  expect([cluster.applied(2), cluster.applied(3)]).toEqual(["", "2:a"]);
+  cluster.releaseLink(1, 2);
+  cluster.live(1);
+  expect(cluster.applied(2)).toBe("2:a");
+});
+
+it("draws faults, and the messages that they lose", () => {
+  const cluster = led();
+  cluster.mute(1, 2);
+  cluster.crash(3);
+  cluster.commit(1, "a");
+  cluster.restart(3);
+  cluster.live(5);
+  expect(cluster.diagram()).toMatch(
+    /cut 1 -> 2.*crashes.*"a".*lost: 1 -> 2.*because 3 is down.*restarts.* 5 ms pass$/s,
+  );
+});
+
+it("draws the run up to a violation, which says so", () => {
+  const cluster = new Scenario(new FalsifiedCore(withoutBarrier(MessageKind.VOTE_REPLY)), {
+    nodes: 3,
+    slowDisks: true,
+  });
+  expect(() => cluster.elect(1)).toThrow(/^durable before sent.*diagram\(\)/s);
+  expect(cluster.diagram()).toMatch(/ VOTE\? t1.*broken: durable before sent/s);
 });
