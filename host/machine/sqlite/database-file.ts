@@ -1,5 +1,6 @@
 /** An open database: a connection for commands and queries, and a second one that shows an earlier moment to snapshots and digests. */
 
+import { existsSync } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import type { StoreView } from "../durable-store.js";
 import type { StoreNotice } from "../machine.js";
@@ -59,6 +60,8 @@ export class DatabaseFile<Database extends SqliteDatabase> {
         [reader, writer] = [writer, writer.openSibling(() => connect(path))];
       reader?.setReadOnly(true);
       writer.db.exec(SETUP);
+      if (!existsSync(path))
+        throw new Error("the function of sqliteStore has opened another database: write (file) => new Database(file)");
       if (!hasTable(writer.db, INDEX_TABLE)) addIndexTable(writer.db, size > 0);
       vacuumIfDue(writer.raw, path, notice);
       return new DatabaseFile(path, writer, reader, await open(path, "r"), notice);

@@ -156,3 +156,11 @@ describe("a migration", () => {
     expect(usersIn(outside)).toBe("1");
   });
 });
+
+it("names a function that ignores the path that it gets", async () => {
+  const directory = temporaryDirectory();
+  for (const other of [join(directory, "app.db"), ":memory:"]) {
+    const opening = DatabaseFile.open(join(directory, "state.db"), () => openDatabase(other), true);
+    await expect(opening).rejects.toThrow("has opened another database");
+  }
+});
