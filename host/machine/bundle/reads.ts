@@ -52,7 +52,7 @@ const SQL_RULES: readonly Rule[] = [
   // In lower case and at the start of a string, these two are more likely names of fields.
   ["clock", "CURRENT_DATE", sql(String.raw`(CURRENT_DATE|(?!^)current_date)\b`, "g")],
   ["clock", "CURRENT_TIME", sql(String.raw`(CURRENT_TIME|(?!^)current_time)\b`, "g")],
-  ["clock", "SQL's 'now'", sql(String.raw`(${DATE_CALL}|${STRFTIME},\s*)('subsec|[^)]*['"]now['"])`)],
+  ["clock", "SQL's 'now'", sql(String.raw`(${DATE_CALL}|${STRFTIME},\s*)('subsec|([^)]|\([^()]*\))*['"]now['"])`)],
   ["clock", "strftime() with the implicit time 'now'", sql(String.raw`${STRFTIME}\)`)],
   ...["date", "time", "datetime", "julianday"].map((name): Rule => {
     const call = sql(String.raw`(${name}|${name.toUpperCase()})\s*\(\s*\)`, "g");

@@ -51,6 +51,7 @@ test.each([
   [`"VALUES ('" + now + "', current_date, '')"`, "CURRENT_DATE"],
   ["now.sql`CURRENT_TIMESTAMP`", "CURRENT_TIMESTAMP"],
   [`"SELECT strftime('%s', 'now')"`, "SQL's 'now'"],
+  [`"SELECT datetime(coalesce(max(due), 'now'))"`, "SQL's 'now'"],
   ['"ORDER BY RANDOM()"', "SQL's random()"],
   ['readFileSync("prices.json")', "readFileSync()"],
   ["fs.promises.readFile(PRICES)", "readFile()"],
