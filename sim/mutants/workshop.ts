@@ -44,7 +44,8 @@ export async function inWorkshop<T>(work: (directory: string) => Promise<T>): Pr
 
 function copy(from: string, to: string, names: readonly string[]): void {
   for (const name of names) {
-    const filter = (path: string) => !name.startsWith("dist") || !FOR_DEVELOPMENT.test(path);
+    const filter = (path: string) =>
+      name.startsWith("dist") ? !FOR_DEVELOPMENT.test(path) : !path.endsWith("node_modules");
     copyTree(join(from, name), join(to, name), filter);
   }
 }

@@ -1,15 +1,13 @@
 /** Links and paths in the documents lead somewhere. */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { markdownFiles } from "../../host/tools/docs/files.mjs";
+import { filesBelow, markdownFiles } from "../../host/tools/docs/files.mjs";
 
 const DIRECTORIES = ["assembly", "docs", "firmware", "host", "sim", "tests"];
-/** Every file and directory of the repository, with its path from the root. */
-const ENTRIES = DIRECTORIES.flatMap((directory) =>
-  readdirSync(directory, { recursive: true, encoding: "utf8" }).map((name) => `${directory}/${name}`),
-);
+/** Every file of the repository, with its path from the root. */
+const ENTRIES = DIRECTORIES.flatMap(filesBelow);
 const PAGES = markdownFiles();
 
 /** The text without code blocks, in which brackets and signs mean something else. */

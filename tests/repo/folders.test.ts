@@ -5,8 +5,8 @@ import { describe, expect, it } from "vitest";
 import { circles, type ImportGraph, importGraph } from "./import-graph.js";
 
 const MAX_FILES = 22;
-/** Directories that the firmware's tools create. */
-const BUILT = /^(build\w*|managed_components|target)$/;
+/** Directories that the tools of the firmware and of the site create. */
+const BUILT = /^(build\w*|managed_components|target|node_modules|\.temp)$/;
 /** Directories of tests without sources of the same name: files of a release, and the tests that need a browser. */
 const WITHOUT_SOURCES = /\/(first-release|browser)(\/|$)/;
 

@@ -1,15 +1,17 @@
 /** The package has every file that the manual tells its users to open. */
 
 import { execSync } from "node:child_process";
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { expect, test } from "vitest";
+import { markdownFiles } from "../../host/tools/docs/files.mjs";
 import { temporaryDirectory } from "../support/processes/harness.js";
 
 /** The readers of these pages work in a clone, except where a path begins with node_modules. */
 const FOR_CLONES = /\/(abi|boards|firmware|kubernetes|performance|pods|porting|raft|simulators)\.md$/;
 /** The manual cites these as evidence, or as the place where something is defined. */
 const SOURCES = /^tests\/|^(host|sim)\/.*(\.ts|\/)$/;
+const SITE_FILE = "docs/site/package.json";
 const PATH = /(?<![\w./-])(node_modules\/metalraft\/|(?=(?:assembly|docs|firmware|host|sim|tests)\/))([\w./-]*[\w/])/g;
 
 function pathsOn(page: string): string[] {
@@ -37,11 +39,11 @@ function packedAmong(paths: readonly string[]): string[] {
 }
 
 test("the paths and links of the guides and references are in the package", { timeout: 120_000 }, () => {
-  const named = readdirSync("docs", { recursive: true, encoding: "utf8" })
-    .map((name) => `docs/${name.replaceAll("\\", "/")}`)
+  const named = markdownFiles()
     .filter((page) => /^docs\/(guide|reference)\/.*\.md$/.test(page))
     .flatMap((page) => pathsOn(page).map((path) => ({ page, path })));
-  const packed = packedAmong(named.map(({ path }) => path));
+  const packed = packedAmong([...named.map(({ path }) => path), SITE_FILE]);
+  expect(packed).not.toContain(SITE_FILE);
   expect(packed).toContain("host/deploy/chart/files/alerts.yaml");
   expect(named.filter(({ path }) => !packed.some((file) => `${file}/`.startsWith(`${path}/`)))).toEqual([]);
 });

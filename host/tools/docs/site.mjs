@@ -1,4 +1,4 @@
-/** Serves or builds the manual as a site. Its packages are installed in site/, and only by these two tasks. */
+/** Serves or builds the manual as a site. Its packages are installed in docs/site/, and only by these two tasks. */
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
@@ -7,7 +7,8 @@ import { buildExplorer } from "../build.mjs";
 import { progress, ROOT, runNode, runNpm } from "../process.mjs";
 import { checkLinks } from "./links.mjs";
 
-const VITEPRESS = "site/node_modules/vitepress/bin/vitepress.js";
+const SITE = "docs/site";
+const VITEPRESS = `${SITE}/node_modules/vitepress/bin/vitepress.js`;
 /** Finished pages, which VitePress passes on unchanged. */
 const PUBLIC = join(ROOT, "build/site-public");
 
@@ -22,10 +23,10 @@ async function step(title, running) {
 }
 
 async function prepare() {
-  const lock = readFileSync(join(ROOT, "site/package-lock.json"), "utf8");
-  const stamp = join(ROOT, "site/node_modules/installed.json");
+  const lock = readFileSync(join(ROOT, SITE, "package-lock.json"), "utf8");
+  const stamp = join(ROOT, SITE, "node_modules/installed.json");
   if (!existsSync(stamp) || readFileSync(stamp, "utf8") !== lock) {
-    const args = ["ci", "--prefix", "site", "--include=dev", "--ignore-scripts"];
+    const args = ["ci", "--prefix", SITE, "--include=dev", "--ignore-scripts"];
     await step("installing the site's packages (npm ci)", runNpm(args, { capture: true }));
     writeFileSync(stamp, lock);
   }
@@ -42,15 +43,15 @@ async function prepare() {
  */
 export async function serveSite(args) {
   await prepare();
-  return (await runNode(VITEPRESS, ["dev", "site", ...args])).status;
+  return (await runNode(VITEPRESS, ["dev", SITE, ...args])).status;
 }
 
 /** Writes build/site/, and throws if one of its links is broken. */
 export async function buildSite() {
   await prepare();
   const compiler = "node_modules/typescript-native/bin/tsc";
-  await step("checking the site's types (tsc)", runNode(compiler, ["--project", "site"], { capture: true }));
-  await step("building the site (vitepress)", runNode(VITEPRESS, ["build", "site"], { capture: true }));
+  await step("checking the site's types (tsc)", runNode(compiler, ["--project", SITE], { capture: true }));
+  await step("building the site (vitepress)", runNode(VITEPRESS, ["build", SITE], { capture: true }));
   const { errors, links, pages } = checkLinks(join(ROOT, "build/site"), process.env["SITE_BASE"] ?? "/");
   if (errors.length > 0) throw new Error(`the site has broken links:\n${errors.join("\n")}`);
   progress(`build/site has ${pages} pages, and none of their ${links} links is broken`);

@@ -2,8 +2,8 @@
 
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { filesBelow } from "../../host/tools/docs/files.mjs";
-import { ROOT } from "../../host/tools/process.mjs";
+import { filesBelow } from "../../../host/tools/docs/files.mjs";
+import { ROOT } from "../../../host/tools/process.mjs";
 import { linkedSources, sourceName } from "../.vitepress/pages.js";
 
 /** VitePress's syntax for including a file. Its highlighter knows neither `.mjs` nor TLA+. */

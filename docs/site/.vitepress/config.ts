@@ -6,7 +6,7 @@
 import { join } from "node:path";
 import { slug } from "github-slugger";
 import { defineConfig, type MarkdownRenderer, type Plugin } from "vitepress";
-import { ROOT } from "../../host/tools/process.mjs";
+import { ROOT } from "../../../host/tools/process.mjs";
 import { EXPLORER, sidebar, siteLink } from "./pages.js";
 
 function likeGitHub(md: MarkdownRenderer): void {
@@ -45,7 +45,7 @@ export default defineConfig({
   srcDir: ROOT,
   srcExclude: ["**/build/**", "**/managed_components/**", "coverage/**"],
   outDir: join(ROOT, "build/site"),
-  cacheDir: join(ROOT, "site/node_modules/.cache"),
+  cacheDir: join(ROOT, "docs/site/node_modules/.cache"),
   rewrites: { "README.md": "index.md" },
   // The links of the output are checked instead, with their anchors.
   ignoreDeadLinks: true,
@@ -69,7 +69,7 @@ export default defineConfig({
     publicDir: join(ROOT, "build/site-public"),
     // Vite looks for packages beside the pages, which lie outside of this directory.
     // Unlike its main file, this build of Mermaid imports no CommonJS modules.
-    resolve: { alias: { mermaid: join(ROOT, "site/node_modules/mermaid/dist/mermaid.esm.min.mjs") } },
+    resolve: { alias: { mermaid: join(ROOT, "docs/site/node_modules/mermaid/dist/mermaid.esm.min.mjs") } },
     plugins: [noPrebundling],
     server: { watch: { ignored: [join(ROOT, "{build,dist}/**")] } },
     // The search index and the diagrams' code are large, and load only when they are used.

@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import type { DefaultTheme } from "vitepress";
-import { markdownFiles } from "../../host/tools/docs/files.mjs";
-import { ROOT } from "../../host/tools/process.mjs";
+import { markdownFiles } from "../../../host/tools/docs/files.mjs";
+import { ROOT } from "../../../host/tools/process.mjs";
 
 /** The guides open the explorer of `npm start`. The site has its own. */
 const LOCAL_EXPLORER = "http://127.0.0.1:8101/";
@@ -29,7 +29,7 @@ export function siteLink(page: string, link: string): string {
     return link.replace(LOCAL_EXPLORER, posix.relative(posix.dirname(page), EXPLORER));
   const target = targetOf(page, link);
   if (target === "README.md") return link.replace(/^[^#]*/, "/index.md");
-  return target !== undefined && isSource(target) ? `/site/source/${sourceName(target)}.md` : link;
+  return target !== undefined && isSource(target) ? `/docs/site/source/${sourceName(target)}.md` : link;
 }
 
 export function linkedSources(): string[] {
