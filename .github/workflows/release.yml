@@ -1,6 +1,6 @@
 name: Release
 
-# A tag attaches the built package to a release. An install from Git would have to build it first.
+# A tag attaches the built package, the bare module and their checksums to a release.
 on:
   push:
     tags: ["v*"]
@@ -27,6 +27,13 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm test package
       - run: npm pack
-      - run: gh release create "$GITHUB_REF_NAME" metalraft-*.tgz --verify-tag --notes "Read CHANGELOG.md before you upgrade."
+      - name: Collect the files and the notes
+        run: |
+          node host/tools/release/notes.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" > notes.md
+          mkdir assets
+          cp metalraft-*.tgz build/metalraft.wasm assets
+          cd assets
+          sha256sum metalraft* > SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" assets/* --verify-tag --notes-file notes.md
         env:
           GH_TOKEN: ${{ github.token }}

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import { NAMES_FILE, releasedNames } from "../../host/tools/release/released-names.mjs";
 import { setVersion } from "../../host/tools/release/set-version.mjs";
@@ -11,6 +11,20 @@ import { temporaryDirectory } from "../support/processes/harness.js";
 
 it("all files name the package's version, and the tests of upgrades start from the previous release", () => {
   expect(checkVersions("."), "`npm run set-version` sets all of them").toEqual([]);
+});
+
+it("a release's notes are its section of the changelog, with absolute links and without wrapped lines", () => {
+  const cwd = temporaryDirectory();
+  const args = [resolve("host/tools/release/notes.mjs"), "https://example.org/v2"];
+  const notesOf = (version: string) => {
+    writeFileSync(join(cwd, "package.json"), JSON.stringify({ version }));
+    return execFileSync(process.execPath, args, { cwd, encoding: "utf8", stdio: "pipe" });
+  };
+  const kept = "\n- [Raft](https://example.com)\n\n```\na\nb\n```\n";
+  const section = `### Added\n\n- See\n  [this](docs/a.md).${kept}`;
+  writeFileSync(join(cwd, "CHANGELOG.md"), `## 2.0.10\n\nLater\n\n## 2.0.1 (2030-01-02)\n\n${section}\n## 1.0.0\n`);
+  expect(notesOf("2.0.1")).toBe(`### Added\n\n- See [this](https://example.org/v2/docs/a.md).${kept}`);
+  expect(() => notesOf("3.0.0")).toThrow("CHANGELOG.md has no section 3.0.0");
 });
 
 describe("set-version", () => {
@@ -48,7 +62,7 @@ describe("set-version", () => {
     expect(read("package-lock.json").match(/"7\.10\.0"/g)).toHaveLength(2);
     expect(read("host/deploy/chart/Chart.yaml")).toContain("version: 7.10.0\nappVersion: 7.10.0\n");
     expect(read("README.md")).toContain("metalraft-7.10.0.tgz");
-    expect(read("CHANGELOG.md")).toContain("## 7.10.0\n\n## 7.9.0");
+    expect(read("CHANGELOG.md")).toMatch(/## 7\.10\.0 \(\d{4}-\d\d-\d\d\)\n\n## 7\.9\.0/);
     expect(setVersion(root, ["7.10.0"], NAMES)).not.toContain("wrote");
   });
 

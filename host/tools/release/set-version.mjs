@@ -23,13 +23,14 @@ const USAGE = "usage: npm run set-version -- X.Y.Z [--previous COMMIT]";
 const TESTED_RELEASES = 2;
 
 /**
- * The changelog, with a section for the version.
+ * The changelog, with a dated section for the version.
  * @param {string} root
  * @param {string} version
  */
 function changelogOf(root, version) {
-  const text = read(root, "CHANGELOG.md").replace(/^## Unreleased$/m, `## ${version}`);
-  if (/^## (.*)$/m.exec(text)?.[1] === version) return text;
+  const today = new Date().toISOString().slice(0, 10);
+  const text = read(root, "CHANGELOG.md").replace(/^## Unreleased$/m, `## ${version} (${today})`);
+  if (/^## (\S*)/m.exec(text)?.[1] === version) return text;
   throw new Error(
     `CHANGELOG.md must begin with a section "## Unreleased" or "## ${version}": describe the release there`,
   );
