@@ -3,11 +3,12 @@
  * @module metalraft
  */
 
+import * as abi from "./core/abi.js";
+
 export type { BoardCallOptions, BoardQueryOptions } from "./boards/board-calls.js";
 export { type BoardMember, type BoardMemberOptions, startBoardMember } from "./boards/board-member.js";
 export type { DeployOptions } from "./boards/deployment/deploy.js";
 export { DeploymentError, type DeploymentProgress, type MemberProgress } from "./boards/deployment/progress.js";
-export * as abi from "./core/abi.js";
 export {
   type ConfigurationInfo,
   decodeConfiguration,
@@ -170,3 +171,8 @@ export { type ClusterKey, clusterKey, KeyFile, type KeySource } from "./transpor
 export type { BoardIdentityNode, BoardIdentityOptions, BoardIdentityStore } from "./transport/udp/identity.js";
 export { UdpTransport, type UdpTransportOptions } from "./transport/udp/udp.js";
 export type { HelloMachine, HelloTimes, MachineNames, UdpStats } from "./transport/udp/udp-options.js";
+// Editors show no comment for `export * as`.
+export {
+  /** The constants of the core's ABI: status codes, events, and the offsets of the fields of its structs. */
+  abi,
+};

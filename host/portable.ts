@@ -15,6 +15,7 @@ export { defineDurableMachine } from "./machine/durable.js";
 export { InputError } from "./machine/inputs.js";
 export { defineMachine } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
+export { ForeignMajorityError } from "./member/restore-guard.js";
 export { LostDataError } from "./member/roster.js";
 export {
   BadChangeError,
@@ -41,7 +42,13 @@ export {
 } from "./node/errors.js";
 export { RaftNode } from "./node/raft-node.js";
 export { NotAppliedError, OverloadedError } from "./replica/calls/limits.js";
-export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
+export {
+  CommandSkippedError,
+  KeyLimitError,
+  KeyReusedError,
+  QuerySkippedError,
+  UpgradeNeededError,
+} from "./replica/errors.js";
 export { MemoryStorage } from "./storage/memory.js";
 export { MemorySnapshotStore } from "./storage/snapshot/memory.js";
 export { ManualTimers } from "./timer/manual.js";

@@ -13,6 +13,7 @@ export { defineMachine, type MachineDefinition } from "./machine/plain.js";
 export { DataError } from "./machine/plain-data.js";
 export type { InputSchema, Inputs, WithInputs } from "./machine/schema.js";
 export { type SqliteDatabase, type SqliteStore, sqliteStore } from "./machine/sqlite/store.js";
+export { ForeignMajorityError } from "./member/restore-guard.js";
 export { LostDataError } from "./member/roster.js";
 export {
   CorruptError,
@@ -29,7 +30,13 @@ export type { QueryOptions } from "./replica/calls/queries.js";
 export type { LeaderWork } from "./replica/cluster/leadership.js";
 export type { Member } from "./replica/cluster/membership.js";
 export { StoreAheadError } from "./replica/cluster/store-position.js";
-export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "./replica/errors.js";
+export {
+  CommandSkippedError,
+  KeyLimitError,
+  KeyReusedError,
+  QuerySkippedError,
+  UpgradeNeededError,
+} from "./replica/errors.js";
 export type { ChangeEvent, ChangeEventOf, LeaderEvent, ReplicaEvents } from "./replica/events.js";
 export type { ReplicaNotice, ReplicaNoticeKind } from "./replica/notices.js";
 export type { OutboxContext, OutboxOptions } from "./replica/outbox/options.js";

@@ -118,8 +118,10 @@ export {
   MAX_REAL_TIME_NODES,
   MAX_REAL_TIME_SECONDS,
   MOST_REAL_TIME_NODES,
+  /** @deprecated Use `MAX_REAL_TIME_NODES`. */
   MOST_REAL_TIME_NODES as MOST_TIMEFULL_NODES,
   MOST_REAL_TIME_SECONDS,
+  /** @deprecated Use `MAX_REAL_TIME_SECONDS`. */
   MOST_REAL_TIME_SECONDS as MOST_TIMEFULL_SECONDS,
   type NodeIncarnation,
   PatienceError,
@@ -127,21 +129,29 @@ export {
   /** @deprecated Use `REAL_TIME_CAPACITY`. */
   REAL_TIME_CAPACITY as TIMEFULL_CAPACITY,
   REAL_TIME_FAULTS,
+  /** @deprecated Use `REAL_TIME_FAULTS`. */
   REAL_TIME_FAULTS as TIMEFULL_FAULTS,
   RealTimeChecker,
   RealTimeCluster,
+  /** @deprecated Use `RealTimeCluster`. */
   RealTimeCluster as TimefullCluster,
   type RealTimeFault,
+  /** @deprecated Use `RealTimeFault`. */
   type RealTimeFault as TimefullFault,
   type RealTimeNodeOptions,
+  /** @deprecated Use `RealTimeNodeOptions`. */
   type RealTimeNodeOptions as TimefullNodeOptions,
   type RealTimeOptions,
+  /** @deprecated Use `RealTimeOptions`. */
   type RealTimeOptions as TimefullOptions,
   type RealTimeRunOptions,
+  /** @deprecated Use `RealTimeRunOptions`. */
   type RealTimeRunOptions as TimefullRunOptions,
   type RealTimeRunResult,
+  /** @deprecated Use `RealTimeRunResult`. */
   type RealTimeRunResult as TimefullRunResult,
   runRealTime,
+  /** @deprecated Use `runRealTime`. */
   runRealTime as runTimefull,
   TRANSPORTS,
   type TransportName,

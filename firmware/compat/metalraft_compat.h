@@ -1,6 +1,6 @@
 /*
  * Deprecated: the node's interface as the porting guide of 0.1.0 described it. Include this first in a port's own files, or compile
- * them with `-include metalraft_compat.h`. It serves one node, which runs the key-value store. docs/reference/releases.md lists the
+ * them with `-include metalraft_compat.h`. It serves one node, which runs the key-value store. docs/reference/older-releases.md lists the
  * replacements.
  */
 #ifndef METALRAFT_COMPAT_H

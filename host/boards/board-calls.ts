@@ -31,6 +31,7 @@ const RETRY_MS = 50;
 /** The longest delay of Node's timers. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
+/** The limits on how long a call in a cluster of boards waits. */
 export interface BoardCallOptions {
   /** In ms. Default: five election timeouts or five seconds, as on a board. */
   readonly timeout?: number | undefined;
@@ -38,6 +39,7 @@ export interface BoardCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options of one query in a cluster of boards. */
 export interface BoardQueryOptions extends BoardCallOptions {
   /** Boards have no leases, so "lease" is linearizable too. */
   readonly consistency?: "linearizable" | "lease" | "local" | undefined;

@@ -65,6 +65,7 @@ import { BoardOperations } from "./operations.js";
 import { BOARD_CAPACITY } from "./plan.js";
 import { RemovalProbe } from "./removal-probe.js";
 
+/** The options of `startBoardMember`. */
 export interface BoardMemberOptions extends Pick<RaftNodeOptions<unknown>, "onFailure" | "onLeader"> {
   readonly id: NodeId;
   /** The boards' cluster id. Default 1, as theirs. */
@@ -103,6 +104,7 @@ const OPTIONS = Object.keys({
   onLeader: 0,
 } satisfies Record<keyof BoardMemberOptions, 0>);
 
+/** A Node process as a member of a cluster of boards. `startBoardMember` makes one. */
 export class BoardMember<M extends AnyWasmMachine = WasmMachine> {
   /**
    * The machine's commands, as on a replica. Those of a typed machine take effect exactly once, in the order of the calls.

@@ -259,8 +259,14 @@ tests:
       - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="pause"}', values: "0x9 1x140" }
       - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="pause"}', values: "3x119 4x30" }
       # The former leader keeps its counts, and is unreachable for a while before and after the success.
-      - { series: 'metalraft_outbox_failed_total{job="m", instance="a", name="election"}', values: "0x9 5x40 _x20 5x50 _x10 5x20" }
-      - { series: 'metalraft_outbox_sent_total{job="m", instance="a", name="election"}', values: "3x50 _x20 3x50 _x10 3x20" }
+      - {
+          series: 'metalraft_outbox_failed_total{job="m", instance="a", name="election"}',
+          values: "0x9 5x40 _x20 5x50 _x10 5x20",
+        }
+      - {
+          series: 'metalraft_outbox_sent_total{job="m", instance="a", name="election"}',
+          values: "3x50 _x20 3x50 _x10 3x20",
+        }
       - { series: 'metalraft_outbox_failed_total{job="m", instance="b", name="election"}', values: "0x150" }
       - { series: 'metalraft_outbox_sent_total{job="m", instance="b", name="election"}', values: "0x119 1x30" }
       # The only member is gone. Its replacement sends before its first scrape.

@@ -26,6 +26,7 @@ const OPTIONS = ["calls", "prefix", "authorize", "allowedOrigins"] satisfies (ke
 /** Express strips its mount point from `url`, and keeps the whole path in `originalUrl`. */
 type MountedMessage = IncomingMessage & { readonly originalUrl?: string };
 
+/** The result of `callHandler`: a function from `Request` to `Response`, with `node` for Node's own servers. */
 export interface CallHandler<Context = unknown> {
   /**
    * For Hono, Bun, Deno, and any other server that takes a function from `Request` to `Response`. `authorize` gets the context.

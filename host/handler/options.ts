@@ -25,6 +25,7 @@ export type Authorize<Caller = unknown, Context = unknown> = (
 
 type Verdict<Caller> = Caller | boolean | "" | null | undefined;
 
+/** The options of `callHandler`: the calls that it serves, their path, and who may make them. */
 export interface CallHandlerOptions<Caller = unknown, Context = unknown> {
   /** The commands and queries to serve: true for all, or their names. */
   readonly calls: true | readonly string[];

@@ -5,6 +5,7 @@ import type { InputSchema, NoInputs } from "./schema.js";
 
 type Bytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
+/** The member and the directory for which a durable machine opens its store. */
 export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "isTransient" | "notice"> {
   /** The member's id. */
   readonly id: number;
@@ -14,7 +15,10 @@ export interface DurableEnvironment extends Pick<StoreEnvironment, "hasLog" | "i
   readonly isReopened?: boolean;
 }
 
-/** The replica calls one function at a time, and waits for the promise of each. */
+/**
+ * The argument of `defineDurableMachine`: a store, with its commands and queries. The replica calls one function at a
+ * time, and waits for the promise of each.
+ */
 export interface DurableDefinition<Store, C, Q, I = NoInputs, S = InputSchema>
   extends BaseDefinition<C, Q, Store, I, S> {
   /**

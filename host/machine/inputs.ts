@@ -16,6 +16,7 @@ const BAD_ARGUMENT = /^ERR_(INVALID_(?!STATE)|OUT_OF_RANGE|ENCODING_)/;
 /** This failure of better-sqlite3 has no code. */
 const CLOSED_DATABASE = "The database connection is not open";
 
+/** One reason why a schema has refused an input. */
 export interface InputIssue {
   /** Such as `input.seats[2]`. */
   readonly path: string;

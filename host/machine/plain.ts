@@ -29,6 +29,7 @@ const BYTES_PER_WORD = 2;
 
 type StateOf<M extends Machine> = Awaited<ReturnType<M["openStore"]>>["state"];
 
+/** The argument of `defineMachine`: a state in memory, with its commands and queries. */
 export interface MachineDefinition<State, C, Q, I = NoInputs, P extends Machine = Machine, S = InputSchema>
   extends BaseDefinition<C, Q, State, I, S> {
   readonly previous?: P;

@@ -1,8 +1,9 @@
-/**
- * The errors of proposals, reads, membership changes, transfers and snapshots. Each says whether the request can still
- * take effect: `definite` is true if it did not and never will, and false if it may or may not.
- */
+/** The errors of proposals, reads, membership changes, transfers and snapshots. */
 
+/**
+ * The base class of the errors of requests to a cluster. Each says whether the request can still take effect:
+ * `definite` is true if it did not and never will, and false if it may or may not.
+ */
 export abstract class RaftError extends Error {
   /** True: the request did not and will not take effect. False: it may or may not. */
   abstract readonly definite: boolean;

@@ -13,6 +13,7 @@ import type { NodeId, Transport } from "../traits/transport.js";
 import type { NodeFailedError } from "./errors.js";
 import type { Runtime } from "./runtime.js";
 
+/** The options of `RaftNode`: its identity, the initial members, and one implementation of each trait. */
 export interface RaftNodeOptions<Result> {
   /** The cluster's id, not 0. The node rejects messages of other clusters. */
   readonly cluster: bigint;
@@ -100,6 +101,7 @@ export interface ComparisonPolicy {
   method?(): string;
 }
 
+/** A report of something that a node handles by itself, and that its operator should know. */
 export interface NodeNotice {
   readonly kind: /** A snapshot on disk was damaged, and the previous one, or the log, was used instead. */
     | "snapshot-damaged"

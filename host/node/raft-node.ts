@@ -33,6 +33,16 @@ export type { Corruption } from "./repair/state-comparison.js";
 export { EVENT_LOOP, type Runtime } from "./runtime.js";
 export type { MemberReport, NodeReport, NodeStatus } from "./status.js";
 
+/**
+ * One Raft node: the core, run with your state machine, storage, transport and timers. It takes commands as bytes, and
+ * only while it is the leader. Most applications use `startReplica` instead, which adds typed calls from any member and
+ * safe retries. docs/reference/raft-node.md has whole programs.
+ * @example
+ * const node = new RaftNode({ cluster, id, members, machine, storage, transport, timers: new RealTimers() });
+ * await node.start();
+ * // Once `node.isLeader` is true:
+ * const result = await node.propose(command);
+ */
 export class RaftNode<Result> {
   readonly #engine: Engine<Result>;
   readonly #membership: Membership;

@@ -49,6 +49,7 @@ export interface MemberReport extends Required<MemberInfo> {
   readonly progress?: Progress;
 }
 
+/** A node's status, together with its view of each member. */
 export interface NodeReport extends NodeStatus {
   readonly members: readonly MemberReport[];
   /** See `RaftNode.staleness`. */

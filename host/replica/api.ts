@@ -45,6 +45,7 @@ export type AsyncDispose = SymbolConstructor extends { readonly asyncDispose: in
 export type Replica<M extends Pick<Machine<unknown, unknown, unknown>, "commands" | "queries"> = Machine> =
   ReplicaMembers<M["commands"], M["queries"], CallerIn<M>> & Record<AsyncDispose, () => Promise<void>>;
 
+/** The properties and methods of a running replica. To name the type of a machine's replica, use `Replica`. */
 export interface ReplicaMembers<C, Q, Caller = unknown> {
   /**
    * The machine's commands. Each works on any member and takes effect exactly once, in the order of this replica's calls. It rejects with the

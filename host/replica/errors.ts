@@ -33,6 +33,11 @@ export class CommandSkippedError extends Error {
   constructor(command: string, index: number) {
     super(`command "${command}" at index ${index} had no effect, because an operator has skipped it`);
   }
+
+  /** Also matches a copy from another member or from a stored outcome, which keeps the name but not the class. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return value instanceof Error && value.name === "CommandSkippedError";
+  }
 }
 
 /** The outcome of a query that METALRAFT_SKIP has turned off. It travels as a handler's error does, so no client tries another member. */
@@ -41,5 +46,10 @@ export class QuerySkippedError extends Error {
   readonly code = "QUERY_SKIPPED";
   constructor(query: string) {
     super(`query "${query}" has no result, because an operator has turned it off`);
+  }
+
+  /** Also matches a copy from another member or from a stored outcome, which keeps the name but not the class. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return value instanceof Error && value.name === "QuerySkippedError";
   }
 }

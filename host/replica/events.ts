@@ -5,6 +5,7 @@ import type { NodeId } from "../traits/transport.js";
 import type { Member } from "./cluster/membership.js";
 import { type KnownNotice, Notices, type ReplicaNotice } from "./notices.js";
 
+/** The argument of the event `leader`: the leader, as this replica knows it. */
 export interface LeaderEvent {
   /** 0 while no leader is known. */
   readonly leader: NodeId;
@@ -12,6 +13,7 @@ export interface LeaderEvent {
   readonly isLeader: boolean;
 }
 
+/** The argument of the event `change`: this replica has run a command, or its state has changed in another way. */
 export interface ChangeEvent {
   /** The state has everything up to this position in the log. */
   readonly index: number;
@@ -40,6 +42,7 @@ type CommandChanges<C> = {
     : never;
 };
 
+/** The events of `replica.on`, each with the argument of its listeners. */
 export interface ReplicaEvents<Change = ChangeEvent> {
   /** The leader has changed. A new listener first hears of the present one. */
   leader: LeaderEvent;

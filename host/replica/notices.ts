@@ -6,7 +6,7 @@ import type { MemberNotice } from "../member/notices.js";
 import type { NodeNotice } from "../node/options.js";
 import type { NoticeKind } from "../transport/notice.js";
 
-/** docs/guide/troubleshooting.md explains each kind. */
+/** The kinds of a replica's notices. docs/guide/troubleshooting.md explains each kind. */
 export type ReplicaNoticeKind =
   | NoticeKind
   | (NodeNotice | MemberNotice | StoreNotice)["kind"]
@@ -60,6 +60,7 @@ export type ReplicaNoticeKind =
   | "tags-failed"
   | "restore-ignored";
 
+/** A report for the operator. Match it by its `kind`, and log its `message`. */
 export interface ReplicaNotice {
   /** Releases add kinds, so a program may name any. With `kind as ReplicaNoticeKind`, the compiler refuses an unknown one. */
   readonly kind: ReplicaNoticeKind | (string & {});

@@ -36,6 +36,7 @@ const MEMORY_PASSWORD_COST = { ln: 4, r: 1, p: 1 };
 /** ms between two checks whether the server answers. */
 const POLL_MS = 2;
 
+/** A member of a cluster of key-value servers, with its addresses for peers and for clients. */
 export interface ServerMember {
   /** "host:port" for Raft. */
   readonly raft: string;
@@ -47,7 +48,10 @@ export interface ServerMember {
   readonly priority?: number;
 }
 
-/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+/**
+ * The options of `startServer`.
+ * @typeParam Pem give {@link PemInput} to allow buffers in `tls`
+ */
 export interface ServerOptions<Pem extends PemInput = string> extends Partial<ServerTuning> {
   /** The address to listen on. By default, this member's address in `members`, or else 127.0.0.1. */
   readonly host?: string;
@@ -104,6 +108,7 @@ const OPTIONS = Object.keys({
   quotaBytes: 0,
 } satisfies Record<Exclude<keyof ServerOptions, keyof typeof DEFAULT_TUNING>, 0>);
 
+/** A key-value server that `startServer` has started. */
 export interface RunningServer {
   /** "host:port", the form that clients of etcd expect. */
   readonly endpoint: string;

@@ -7,6 +7,7 @@
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { Timers } from "../traits/timer.js";
 
+/** The options of `ManualTimers`. */
 export interface ManualTimersOptions {
   /** Seed of the jitter, an unsigned 32-bit number. Default 1. */
   readonly seed?: number;

@@ -11,6 +11,7 @@
 import { warnOfUnknownOptions } from "../base/warning.js";
 import type { Timers } from "../traits/timer.js";
 
+/** The options of `RealTimers`. */
 export interface RealTimersOptions {
   /** Draws the jitter: a number in [0, 1). Default Math.random, because jitter only spreads elections out and protects
    * no secret. */

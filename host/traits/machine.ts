@@ -1,7 +1,4 @@
-/**
- * The machine trait: the application's replicated state machine. Every node applies the same commands in the same
- * order, so `apply` must depend only on the state and the command: no clock, no randomness, no I/O.
- */
+/** The machine trait, and the optional interfaces of a machine. */
 
 /** The position of an entry in the log. */
 export interface EntryPosition {
@@ -9,6 +6,10 @@ export interface EntryPosition {
   readonly term: number;
 }
 
+/**
+ * The machine trait: the application's replicated state machine. Every node applies the same commands in the same
+ * order, so `apply` must depend only on the state and the command: no clock, no randomness, no I/O.
+ */
 export interface StateMachine<Result> {
   /**
    * Applies one committed command and returns its result, with which `propose` resolves on the proposing node.

@@ -1,26 +1,4 @@
-/**
- * The storage trait: what a node must remember. That is one hard-state record (term and vote together) and a log of
- * encoded entries, from which entries can be read back that have left the core's window.
- *
- * The core writes during `flush`, in the order of the durability contract: hard state, truncation, append. After a
- * crash, the log must be as a prefix of the writes left it, perhaps with the first entries of the next append. That prefix
- * includes every write that was reported durable. The hard state is that of the same prefix, or one that was written
- * later: a term or vote may survive without earlier entries that were never reported, as in the shared log of groups
- * (docs/adr/R38-repair-of-groups.md). An entry never survives without the hard state that was written before it.
- *
- * Every write has a sequence number. `sync` asks for all writes so far to become durable, and the implementation reports
- * progress as "durable up to sequence s".
- *
- * Errors from outside (a full disk, a damaged file) are {@link StorageError}s: they reject `open` or go to
- * `StorageEvents.failed`. A call that only a caller's mistake can cause (an append that leaves a gap, bytes that are
- * not whole entries, a read above the last index, any call while the storage is not open) throws a plain Error and
- * changes nothing.
- *
- * Storage moves entries and never interprets them. `entries` is a run of whole entries in wire form (see docs/reference/abi.md).
- * `abi.Entry.length` is where an entry has the length of its payload, a u32. The entry takes `abi.EntryFrame.HEADER` bytes
- * and the payload, rounded up to `abi.EntryFrame.ALIGNMENT`. An implementation needs to know no more to find where entries
- * begin.
- */
+/** The storage trait, with its records and errors. */
 
 import type { LogRepair } from "./repair.js";
 
@@ -99,6 +77,29 @@ export interface OwnerNote {
   repair?(): Promise<boolean>;
 }
 
+/**
+ * The storage trait: what a node must remember. That is one hard-state record (term and vote together) and a log of
+ * encoded entries, from which entries can be read back that have left the core's window.
+ *
+ * The core writes during `flush`, in the order of the durability contract: hard state, truncation, append. After a
+ * crash, the log must be as a prefix of the writes left it, perhaps with the first entries of the next append. That
+ * prefix includes every write that was reported durable. The hard state is that of the same prefix, or one that was
+ * written later: a term or vote may survive without earlier entries that were never reported, as in the shared log of
+ * groups (docs/adr/R38-repair-of-groups.md). An entry never survives without the hard state that was written before it.
+ *
+ * Every write has a sequence number. `sync` asks for all writes so far to become durable, and the implementation
+ * reports progress as "durable up to sequence s".
+ *
+ * Errors from outside (a full disk, a damaged file) are {@link StorageError}s: they reject `open` or go to
+ * `StorageEvents.failed`. A call that only a caller's mistake can cause (an append that leaves a gap, bytes that are
+ * not whole entries, a read above the last index, any call while the storage is not open) throws a plain Error and
+ * changes nothing.
+ *
+ * Storage moves entries and never interprets them. `entries` is a run of whole entries in wire form (see
+ * docs/reference/abi.md). `abi.Entry.length` is where an entry has the length of its payload, a u32. The entry takes
+ * `abi.EntryFrame.HEADER` bytes and the payload, rounded up to `abi.EntryFrame.ALIGNMENT`. An implementation needs to
+ * know no more to find where entries begin.
+ */
 export interface Storage {
   /** To be used while the storage is open. Without it, nobody notices when a node gets the log of another one, or other first members
    * than at its first start. */

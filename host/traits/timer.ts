@@ -3,7 +3,6 @@
  * host draws the jitter, because the core has no randomness. A timer may fire late, and firing early or twice is
  * harmless: the core checks the time that comes with the input.
  */
-
 export interface Timers {
   /** Milliseconds on a monotonic clock, a whole number below 2^53, with any origin. */
   now(): number;

@@ -1,10 +1,4 @@
-/**
- * The transport trait: datagrams between nodes. The core tolerates loss, duplication and reordering. A transport must
- * only keep messages whole, and must never block or throw on send. It drops what it cannot deliver.
- *
- * Barriers are not the transport's concern: the node holds a message back until the storage effects before it are
- * durable, and only then passes it to `send`.
- */
+/** The transport trait, with its events and its error. */
 
 /** A member's id: 1 to 4294967295. */
 export type NodeId = number;
@@ -21,6 +15,13 @@ export interface TransportEvents {
   unreachable(peer: NodeId, reason: string): void;
 }
 
+/**
+ * The transport trait: datagrams between nodes. The core tolerates loss, duplication and reordering. A transport must
+ * only keep messages whole, and must never block or throw on send. It drops what it cannot deliver.
+ *
+ * Barriers are not the transport's concern: the node holds a message back until the storage effects before it are
+ * durable, and only then passes it to `send`.
+ */
 export interface Transport {
   /** The node and cluster that it speaks for, if it knows: a node refuses a transport of another one. */
   readonly id?: NodeId;
@@ -49,6 +50,7 @@ export interface Transport {
   stop(): Promise<void>;
 }
 
+/** A transport cannot start, or cannot use an address or a setting. The message says what to do. */
 export class TransportError extends Error {
   override readonly name = "TransportError";
 }

@@ -11,6 +11,7 @@ import { runInNextTick } from "../base/next-tick.js";
 import { warnOfUnknownOptions } from "../base/warning.js";
 import { type NodeId, type Transport, TransportError, type TransportEvents } from "../traits/transport.js";
 
+/** The limits of a `MemoryNetwork`, and when it delivers its messages. */
 export interface MemoryNetworkOptions {
   /** Messages waiting for one node; one more replaces the oldest. Default 4096. */
   readonly maxMessages?: number;

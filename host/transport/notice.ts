@@ -35,6 +35,7 @@ export type NoticeKind =
   /** The listening socket reported an error. */
   | "listen-failed";
 
+/** A transport's report on its connections, such as why a peer cannot be reached. */
 export interface Notice {
   readonly kind: NoticeKind;
   /** The peer, if known. */

@@ -1,11 +1,12 @@
-/**
- * The simulator's only source of randomness: sfc32 (Chris Doty-Humphrey's Small Fast Counting generator), on 32-bit
- * words, so that a seed gives the same numbers on every machine.
- */
+/** Seeded random numbers. */
 
 /** Rounds after seeding until the state is well mixed. */
 const WARM_UP = 15;
 
+/**
+ * The simulator's only source of randomness: sfc32 (Chris Doty-Humphrey's Small Fast Counting generator), on 32-bit
+ * words, so that a seed gives the same numbers on every machine.
+ */
 export class Random {
   #a: number;
   #b: number;

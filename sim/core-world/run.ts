@@ -21,6 +21,7 @@ export {
   TINY_CAPACITY,
 } from "./settings.js";
 
+/** The options of `runSimulation`. The same options give the same run. */
 export interface SimulationOptions extends SettingsOptions {
   /** The core to use; by default the one on this process's engine. */
   readonly core?: CoreUnderTest;

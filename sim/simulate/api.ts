@@ -66,6 +66,7 @@ export type MachineStep<Handlers = AnyHandlers> = {
   };
 }[keyof Handlers & string];
 
+/** The state before the call that an invariant checks, and that call's caller. */
 export interface StepContext<State = unknown, Caller = unknown> {
   /** The state before the call. It costs nothing unless a condition reads it. */
   readonly before: State;
@@ -106,6 +107,7 @@ export interface ClusterExample {
 /** The steps of a solo run, or a cluster run. */
 export type Example = readonly (ExampleCall | "upgrade")[] | ClusterExample;
 
+/** The simulated surroundings of a program that `simulate` runs beside each replica. */
 export interface ProgramContext<Outside = unknown> {
   /** The world that all processes of the run share. */
   readonly outside: Outside;
@@ -115,7 +117,7 @@ export interface ProgramContext<Outside = unknown> {
   sleep(ms: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
 
-/** Options that have generators. For others, use `Partial<SimulateOptions>`. */
+/** The options of `simulate`, with generators. For others, use `Partial<SimulateOptions>`. */
 export interface SimulateOptions<State = unknown, C = AnyHandlers, Q = AnyHandlers, Outside = unknown, Caller = unknown>
   extends GivenOptions<State, C, Q, Outside, Caller> {
   readonly generate: Generators<C, C & Q> & Generators<Q, C & Q>;

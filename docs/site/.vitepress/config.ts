@@ -37,11 +37,13 @@ const noPrebundling: Plugin = {
 /** Reports and decisions repeat the manual's words, and would push its pages out of the results. */
 const UNSEARCHED = /^(CHANGELOG|docs\/(adr|evidence)\/(?!README))/;
 
+const base = process.env["SITE_BASE"] ?? "/";
+
 export default defineConfig({
   title: "MetalRaft",
   description: "Replicated state for Node and microcontrollers, with Raft in one small WebAssembly module",
-  base: process.env["SITE_BASE"] ?? "/",
-  head: [["link", { rel: "icon", href: "data:," }]],
+  base,
+  head: [["link", { rel: "icon", href: `${base}icon.svg` }]],
   srcDir: ROOT,
   srcExclude: ["**/build/**", "**/managed_components/**", "coverage/**"],
   outDir: join(ROOT, "build/site"),

@@ -34,6 +34,7 @@ const PATIENCE_MS = 60_000;
 /** Rounds in which the others may show their switch after this member's. */
 const LAST_ROUNDS = 25;
 
+/** The options of a deployment of a `.wasm` file to a cluster of boards. */
 export interface DeployOptions {
   /** Called once before anything is sent, and then at each change. */
   readonly onProgress?: ((progress: DeploymentProgress) => void) | undefined;

@@ -15,6 +15,7 @@ const MEANINGS = {
   "flash-failed": "cannot store the file",
 } as const;
 
+/** How far one member has come in a deployment. */
 export interface MemberProgress {
   readonly id: NodeId;
   /** The last four are refusals. */
@@ -32,6 +33,7 @@ export interface MemberProgress {
   readonly receivedBytes: number;
 }
 
+/** The file that is being deployed, and how far each member has come. */
 export interface DeploymentProgress {
   /** The file's identity, version and length. */
   readonly sha256: string;

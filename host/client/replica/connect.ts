@@ -20,6 +20,7 @@ const WATCH_OPTIONS = [...QUERY_OPTIONS, "onConnection"];
 
 type Handlers = Pick<Machine<unknown, unknown, unknown>, "commands" | "queries">;
 
+/** The result of `connect`: a machine's commands, queries and live queries, called over HTTP. */
 export interface Client<M extends Handlers = Machine> {
   /**
    * Each command takes effect exactly once. It rejects with its own error, or with one whose `definite` says whether it certainly had no effect.

@@ -38,6 +38,7 @@ export type Fetch = (
   },
 ) => Promise<FetchResponse>;
 
+/** The part of a `Response` that the client uses. */
 export interface FetchResponse {
   readonly status: number;
   readonly headers: { get(name: string): string | null };

@@ -9,7 +9,13 @@ export { OutcomeUnknownError, RaftError, StoppedError } from "../../node/errors.
 export type { CommandOptions } from "../../replica/calls/command-options.js";
 export { NotAppliedError, OverloadedError } from "../../replica/calls/limits.js";
 export type { QueryOptions } from "../../replica/calls/queries.js";
-export { KeyLimitError, KeyReusedError, UpgradeNeededError } from "../../replica/errors.js";
+export {
+  CommandSkippedError,
+  KeyLimitError,
+  KeyReusedError,
+  QuerySkippedError,
+  UpgradeNeededError,
+} from "../../replica/errors.js";
 export { type Client, connect } from "./connect.js";
 export type { Fetch, FetchResponse } from "./endpoints.js";
 export { RequestError } from "./errors.js";

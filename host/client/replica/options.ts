@@ -26,6 +26,7 @@ const URL_HINT = 'give the URLs of the members, such as ["http://127.0.0.1:8201"
 /** An object, or a `Headers`. A header whose value is undefined is left out. */
 export type ClientHeaders = Readonly<Record<string, string | undefined>> | Iterable<readonly [string, string]>;
 
+/** The options of `connect`. They apply to all calls of the client. */
 export interface ClientOptions {
   /** The `token` of `serveReplica`. If that is a list, the client sends the first. */
   readonly token?: string | readonly string[] | undefined;

@@ -9,6 +9,7 @@ import { errorOf, isTransient } from "./errors.js";
 import { decodeEvent, type LiveQuery, type LiveStream, LiveStreams, queryPathOf } from "./live-streams.js";
 import { CBOR_SEQUENCE_TYPE, CBOR_TYPE, Path, type Reply } from "./protocol.js";
 
+/** The options of one live query of a client. */
 export interface WatchOptions extends QueryOptions {
   /** Called with true when a member begins to send results, and with false when it is lost, so that the last result may be out of date. */
   readonly onConnection?: ((isConnected: boolean) => void) | undefined;

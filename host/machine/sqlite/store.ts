@@ -29,6 +29,7 @@ export type { SqliteDatabase };
 export const FILE = "state.db";
 const fileSystem = new NodeFileSystem();
 
+/** The result of `sqliteStore`. Spread it into the argument of `defineDurableMachine`. */
 export type SqliteStore<Database> = Pick<
   DurableDefinition<Database, unknown, unknown>,
   "open" | "appliedIndex" | "transaction" | "snapshot" | "restore" | "close" | "isFatal"

@@ -20,17 +20,20 @@ import type { Runtime } from "../runtime.js";
 import { isVoter, planChange, withLearners } from "./change-plan.js";
 import type { Changes } from "./changes.js";
 
+/** The options that all membership changes share. */
 export interface ChangeOptions {
   /** How long the change may take, in ms; the node's `changeTimeout` unless stated. Afterwards its outcome is unknown. */
   readonly timeout?: number;
 }
 
+/** The options of a membership change that may remove a voter. */
 export interface RemovalOptions extends ChangeOptions {
   /** Removes a voter even if no majority of the remaining ones responds. The cluster then makes no progress until
    * enough of them are back. Default false. */
   readonly force?: boolean;
 }
 
+/** The options of a membership change that may add and remove several members at once. */
 export interface ReconfigureOptions extends RemovalOptions {
   /** "auto" (the default) uses a joint configuration if the voters differ by more than one, "always" in every case. */
   readonly joint?: "auto" | "always";

@@ -6,6 +6,7 @@ import { type CallOptions, checkCallOptions } from "./limits.js";
 
 const OPTIONS = ["timeout", "signal", "key"];
 
+/** The options of one command, as the second argument of its call. */
 export interface CommandOptions extends CallOptions {
   /** An idempotency key. The command takes effect once for each key, on whichever member, and a repeat gets the first outcome. */
   readonly key?: string | undefined;

@@ -9,6 +9,7 @@ import { Deadlines, type Timed } from "./deadlines.js";
 /** The limit on the inputs of all pending calls. */
 const MAX_PENDING_BYTES = 64 << 20;
 
+/** The limits on how long a command or a query waits. */
 export interface CallOptions {
   /** ms until the call is given up; the replica's `timeout` by default. May be Infinity. */
   readonly timeout?: number | undefined;

@@ -36,6 +36,7 @@ const RETRY_MS = 20;
 const SLICE_MS = 5;
 const OPTIONS = ["timeout", "signal", "consistency"];
 
+/** The options of one query, as the second argument of its call. */
 export interface QueryOptions extends CallOptions {
   /**
    * "linearizable", the default: the query sees every command that was completed before it, on any member. "local": it sees what this member

@@ -6,6 +6,7 @@ import { RaftError } from "../../node/errors.js";
 import type { ProgramContext } from "../context.js";
 
 /**
+ * The work that `replica.whileLeader` starts each time that its replica becomes the leader.
  * @param signal aborted when this replica learns that it no longer leads, or stops
  * @param token a fencing token: higher for each later leader. A former leader may not know yet that it is one, so a resource outside the cluster
  * must refuse a token below the highest that it has seen

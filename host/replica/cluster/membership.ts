@@ -20,6 +20,7 @@ import type { NodeId } from "../../traits/transport.js";
 import { RequestKind } from "../../transport/requests/peer-requests.js";
 import type { MachineVersion, Versions } from "../state/versions.js";
 
+/** A member of a cluster of replicas, and the address at which its peers reach it. */
 export interface Member {
   readonly id: NodeId;
   readonly address: string;

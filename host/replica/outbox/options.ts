@@ -14,6 +14,7 @@ export interface OutboxItem {
   readonly id: string | number | bigint;
 }
 
+/** The second argument of an outbox's `send`. */
 export interface OutboxContext {
   /** Aborted at the `timeout`, and when this member no longer leads or has stopped. */
   readonly signal: AbortSignal;
@@ -30,7 +31,7 @@ type ResultFor<Done> = "result" extends keyof InputOf<Done> ? InputOf<Done>["res
 /** The names of the handlers that accept this input. */
 type Accepting<All, Input> = { [Name in keyof All]: Input extends InputOf<All[Name]> ? Name : never }[keyof All];
 
-/** `C` and `Q` are the types of a replica's `commands` and `queries`. */
+/** The options of `replica.outbox`. `C` and `Q` are the types of a replica's `commands` and `queries`. */
 export interface OutboxOptions<C, Q, Pending extends keyof Q, Done extends keyof C> {
   /** The query that gets `{ now, limit }`, and returns up to `limit` items that are due. Each has a unique `id`. */
   readonly pending: Pending & Accepting<Q, { now: number; limit: number }>;

@@ -37,7 +37,10 @@ import { STALL_MS } from "../state/stall-monitor.js";
 import { ExpectedSchemas } from "../upgrades/expected-schemas.js";
 import { notAloneError } from "./lone-start.js";
 
-/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+/**
+ * The options of `startReplica`. Without any, a replica runs alone and keeps its log in memory.
+ * @typeParam Pem give {@link PemInput} to allow buffers in `tls`
+ */
 export interface ReplicaOptions<Pem extends PemInput = string> extends ReplicaSettings {
   /** This member's id, 1 to 4294967295. It is never used again for another data directory. Default 1, for a replica that is alone. */
   readonly id?: NodeId | undefined;

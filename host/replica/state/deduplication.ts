@@ -27,6 +27,7 @@ import { ClusterVersion } from "./cluster-version.js";
 import { type Entry, EntryKind } from "./entry.js";
 import { encodeRejection, encodeResult } from "./outcome.js";
 
+/** How long idempotency keys are kept, and how much memory they may take. */
 export interface KeySettings {
   /** The ms for which a key is kept. Default 86,400,000: one day. */
   readonly lifetime?: number | undefined;

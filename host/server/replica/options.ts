@@ -9,7 +9,10 @@ import { parseAddress, type SocketAddress } from "../../transport/address.js";
 import type { PemInput } from "../../transport/tls/pem-input.js";
 import { checkHostPattern, isLoopbackHost } from "../auth/host-check.js";
 
-/** @typeParam Pem give {@link PemInput} to allow buffers in `tls` */
+/**
+ * The options of `serveReplica`: its address, the routes that it serves, and who may use them.
+ * @typeParam Pem give {@link PemInput} to allow buffers in `tls`
+ */
 export interface ServeReplicaOptions<Pem extends PemInput = string> {
   /** The address for HTTP, such as "127.0.0.1:8201". Port 0 is any free port. */
   readonly listen: string;

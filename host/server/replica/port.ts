@@ -45,6 +45,7 @@ export interface PortTarget {
   observe(signal: AbortSignal): Metrics;
 }
 
+/** The HTTP port that `serveReplica` has opened. */
 export type ServedReplica = {
   readonly port: number;
   /** Such as "http://127.0.0.1:8201". */

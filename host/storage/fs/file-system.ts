@@ -1,14 +1,4 @@
-/**
- * The file system interface of the log and the snapshots. It is small, so that the simulator can run the same log on a
- * simulated disk and tests can make any call fail. Methods throw or reject with the system's own error and its `code`.
- *
- * Assumptions about a disk: `sync` makes the contents and the size of a file durable. `syncFolder` makes the names in a
- * directory durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each
- * sector of a write is kept, missing or zero. `rename` replaces the target in one step.
- *
- * Callers keep the rules of Windows: they sync no file that they opened for reading, and rename over no open file. They call
- * `syncFolder` right after `rename`, in the same tick (windows.ts).
- */
+/** The interface between the stores on disk and a real or a simulated file system. */
 
 /** `read`: the file must exist, and is only read. `update`: it must exist. `create`: it is created, or emptied. */
 export type OpenMode = "read" | "update" | "create";
@@ -47,6 +37,17 @@ export interface DirectoryLock {
   readonly lost?: Promise<Error>;
 }
 
+/**
+ * The file system interface of the log and the snapshots. It is small, so that the simulator can run the same log on a
+ * simulated disk and tests can make any call fail. Methods throw or reject with the system's own error and its `code`.
+ *
+ * Assumptions about a disk: `sync` makes the contents and the size of a file durable. `syncFolder` makes the names in a
+ * directory durable (creation, renaming, removal). Before that, a crash may keep any part of what was done: each sector
+ * of a write is kept, missing or zero. `rename` replaces the target in one step.
+ *
+ * Callers keep the rules of Windows: they sync no file that they opened for reading, and rename over no open file. They
+ * call `syncFolder` right after `rename`, in the same tick (windows.ts).
+ */
 export interface FileSystem {
   /** The unit in which a crash tears a write (default: 512 bytes), and in which reads fail (default: a page of 4096 bytes). */
   readonly sectorBytes?: number | undefined;

@@ -19,7 +19,10 @@ import { BLOCK_BYTES, blockOffset, SNAPSHOT_HEADER_BYTES } from "./format.js";
 import type { LoadedSnapshot, SnapshotInfo, SnapshotStore, SnapshotWriter } from "./store.js";
 import { FileWriter } from "./writer.js";
 
-/** The directory holds the snapshots of one node, and is created if it does not exist. Each group of a host needs its own. */
+/**
+ * The options of `DiskSnapshotStore`. The directory holds the snapshots of one node, and is created if it does not
+ * exist. Each group of a host needs its own.
+ */
 export interface DiskSnapshotStoreOptions extends DirectoryOption {
   readonly fileSystem?: FileSystem;
 }

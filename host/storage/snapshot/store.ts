@@ -1,12 +1,4 @@
-/**
- * The snapshot store: where a node keeps its snapshots. The contents of a snapshot, called its image, are the
- * configuration as of its index in wire form, then the state machine's bytes. The image is the same on every host, and
- * leaders send it in chunks.
- *
- * A snapshot exists completely or not at all. Until `commit` resolves, nothing of it remains after a crash, and
- * existing snapshots are not touched. Errors from outside (a full disk, damage) are {@link StorageError}s that name the
- * file.
- */
+/** The trait of snapshot stores. */
 
 import type { EntryPosition } from "../../traits/machine.js";
 
@@ -38,6 +30,15 @@ export interface SnapshotWriter {
   abort(): Promise<void>;
 }
 
+/**
+ * The snapshot store: where a node keeps its snapshots. The contents of a snapshot, called its image, are the
+ * configuration as of its index in wire form, then the state machine's bytes. The image is the same on every host, and
+ * leaders send it in chunks.
+ *
+ * A snapshot exists completely or not at all. Until `commit` resolves, nothing of it remains after a crash, and
+ * existing snapshots are not touched. Errors from outside (a full disk, damage) are {@link StorageError}s that name the
+ * file.
+ */
 export interface SnapshotStore {
   /** Where the snapshots are stored, for messages. */
   readonly place: string;

@@ -46,7 +46,7 @@ export const MIN_SEGMENT_BYTES = 256;
 /** Offsets in a segment have 32 bits, and a batch may be added to a full segment. */
 export const MAX_SEGMENT_BYTES = 1024 * 1024 * 1024;
 
-/** The directory is created if it does not exist. */
+/** The options of `WalStorage`. The directory is created if it does not exist. */
 export interface WalOptions extends DirectoryOption {
   /** A segment is closed before it would grow beyond this; MIN_SEGMENT_BYTES to MAX_SEGMENT_BYTES. */
   readonly segmentBytes?: number;

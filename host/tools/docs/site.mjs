@@ -33,7 +33,8 @@ async function prepare() {
   await buildExplorer();
   await rm(PUBLIC, { recursive: true, force: true });
   await cp(join(ROOT, "build/explorer"), join(PUBLIC, "explorer"), { recursive: true });
-  const out = ["--out", join(PUBLIC, "reference")];
+  await cp(join(ROOT, "sim/explorer/page/icon.svg"), join(PUBLIC, "icon.svg"));
+  const out = ["--out", join(PUBLIC, "reference"), "--options", `${SITE}/typedoc.mjs`];
   await step("writing the API pages (typedoc)", runNode("node_modules/typedoc/bin/typedoc", out, { capture: true }));
 }
 

@@ -2,35 +2,26 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join, sep } from "node:path";
-import ts from "typescript";
 import type { Command } from "#included/commander";
 import { program } from "../../cli/program.js";
-import { entryPoints, exportNames, metricNames } from "./runtime-names.js";
+import { declaredExports } from "./declared-exports.js";
+import { exportNames, metricNames } from "./runtime-names.js";
 
 /** Types whose fields are listed too, because programs in plain JavaScript spell them out. */
 const WITH_FIELDS = /(Options|Definition|Context)$/;
 
-/** The stable headers, as docs/reference/releases.md lists them. The paths are relative to firmware/. */
+/** The stable headers, as docs/reference/stability.md lists them. The paths are relative to firmware/. */
 const APPLICATION_HEADER = /^(ports\/esp-idf\/components\/metalraft\/)?include\//;
 const PORT_HEADER = /^(node|platform|flash_device|settings|flags|console|line|report|peers|udp|metalraft_compat)\.h$/;
 /** Stable functions in other headers. */
 const PORT_FUNCTIONS = ["mr_aead_begin", "mr_flash_log_format", "mr_kv_of"];
 
 function typeNames(root: string): string[] {
-  const entries = new Map<string, string>();
-  for (const { entry, files } of entryPoints(root)) if (files["types"]) entries.set(entry, join(root, files["types"]));
-  const options = { module: ts.ModuleKind.NodeNext, lib: ["lib.es2022.d.ts"], types: [] };
-  const declarations = ts.createProgram([...entries.values()], options);
-  const checker = declarations.getTypeChecker();
-  return [...entries].flatMap(([entry, file]) => {
-    const source = declarations.getSourceFile(file);
-    const module = source && checker.getSymbolAtLocation(source);
-    if (module === undefined) throw new Error(`${file} is missing: run \`npm run build\``);
-    return checker.getExportsOfModule(module).flatMap((symbol) => {
-      const fields = WITH_FIELDS.test(symbol.name) ? checker.getDeclaredTypeOfSymbol(symbol).getProperties() : [];
-      const named = fields.filter(({ name }) => /^[a-z]/.test(name));
-      return [`type ${entry}: ${symbol.name}`, ...named.map(({ name }) => `field ${symbol.name}: ${name}`)];
-    });
+  const { checker, symbols } = declaredExports(root);
+  return symbols.flatMap(({ entry, symbol }) => {
+    const fields = WITH_FIELDS.test(symbol.name) ? checker.getDeclaredTypeOfSymbol(symbol).getProperties() : [];
+    const named = fields.filter(({ name }) => /^[a-z]/.test(name));
+    return [`type ${entry}: ${symbol.name}`, ...named.map(({ name }) => `field ${symbol.name}: ${name}`)];
   });
 }
 

@@ -28,6 +28,7 @@ export interface CredentialFiles<Pem extends PemInput = string> {
   readonly key?: Pem | undefined;
 }
 
+/** The options of `Credentials`: a certificate, its key and its authority. */
 export interface CredentialsOptions<Pem extends PemInput = string> extends CredentialFiles<Pem> {
   /** The files have changed, and are used from now on, or refused. */
   readonly onNotice?: ((message: string, isRefused: boolean) => void) | undefined;

@@ -48,6 +48,7 @@ export interface HelloMachine {
   readonly files?: HelloFiles | undefined;
 }
 
+/** The options of `UdpTransport`: the node's identity, its socket, and the cluster's keys. */
 export interface UdpTransportOptions {
   /** This node's id, 1 to 4294967295. */
   readonly id: NodeId;

@@ -1,0 +1,8 @@
+/** The API pages as a part of the site. */
+
+const base = process.env["SITE_BASE"] ?? "/";
+
+export default {
+  extends: "../../typedoc.json",
+  navigationLinks: { Manual: `${base}docs/README.html`, "What 1.0 promises": `${base}docs/reference/stability.html` },
+};
