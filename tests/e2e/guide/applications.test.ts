@@ -105,3 +105,19 @@ test("applications.md: a machine in two files keeps its types", async () => {
   reader.write("machine.js", transformSync(machine, { loader: "ts" }).code);
   expect(await reader.run(main)).toBe("1 InputError");
 });
+
+test("applications.md: a daily command begins at 9:00 in Berlin, before and after the clocks change", async () => {
+  const surroundings = `
+    let now = Date.UTC(2027, 2, 27), lastDay = "";
+    Date.now = () => now;
+    async function daily({ day }) {
+      if (day > lastDay) console.log((lastDay = day), "at", new Date(now).toISOString().slice(11, 16));
+    }
+    const replica = { isLeader: true, commands: { daily } };
+    function setInterval(tick, ms) {
+      for (; now < Date.UTC(2027, 2, 29); now += ms) tick();
+      return { unref() {} };
+    }`;
+  const output = await new Reader().run(surroundings, snippet("applications", "Europe/Berlin"));
+  expect(output.match(/\S+ at \S+/g)).toEqual(["2027-03-27 at 08:00", "2027-03-28 at 07:00"]);
+});

@@ -10,6 +10,7 @@ import { checkSimulation } from "../../../sim/simulate/options.js";
 import { Search } from "../../../sim/simulate/search.js";
 import { addSummary, emptySummary } from "../../../sim/simulate/summary.js";
 import { IN_MEMORY } from "../../bench/simulate/bugs/in-memory.js";
+import { snippet } from "../../e2e/guide/snippets.js";
 import { longTest } from "../../support/extent.js";
 import { openDatabase, WITHOUT_SQLITE } from "../../support/sqlite.js";
 import { BRIEF, failureOf, none, warningsOf } from "./support.js";
@@ -208,6 +209,23 @@ describe("an honest pass", () => {
       sometimes: { alone: ({ bookings }) => bookings > 0, together: ({ bookings }) => isCluster && bookings > 0 },
     });
     expect(warnings).toEqual([]);
+  });
+
+  it("takes callers from the inputs of earlier logins, as the guide does", async () => {
+    const Session = v.object({ tokenHash: v.string() });
+    const hashed = defineMachine({
+      name: "hashed",
+      caller: Session,
+      inputs: { login: Session },
+      initial: () => ({ sessions: new Set<string>(), bookings: 0 }),
+      commands: {
+        login: (state, { tokenHash }) => void state.sessions.add(tokenHash),
+        book: (state, _, { caller }) => caller && state.sessions.has(caller.tokenHash) && ++state.bookings,
+      },
+    });
+    const guide = new Function("simulate", "rooms", snippet("simulate", "tokenHash").replace("await", "return"));
+    const { outcomes } = await guide((_: Machine, options: object) => simulate(hashed, { ...BRIEF, ...options }));
+    expect(outcomes.book.succeeded).toBeGreaterThan(outcomes.book.refused);
   });
 
   it("keeps a generator's callers as long as it has any", async () => {
