@@ -1,6 +1,7 @@
 /**
  * The core's ABI, as the TypeScript hosts see it.
  * Generated from assembly/index.ts and assembly/abi/ by `npm run generate`: change those.
+ * @module
  */
 
 /**

@@ -151,7 +151,7 @@ function traitLines({ module, doc, functions }) {
  */
 export function emitTypeScript(abi, notice) {
   const lines = [
-    ...blockComment(["The core's ABI, as the TypeScript hosts see it.", notice], ""),
+    ...blockComment(["The core's ABI, as the TypeScript hosts see it.", notice, "@module"], ""),
     "",
     ...abi.sections.flatMap(({ items }) =>
       items.flatMap((item) => (item.form === "group" ? groupWithAlias(item) : structLines(item))),
