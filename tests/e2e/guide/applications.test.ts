@@ -25,7 +25,7 @@ test("applications.md: a seat is held, paid, watched and mailed", async () => {
     const draw = (taken) => { console.log(outcome, "with", taken.length); watching.abort(); };
     const MAIL_URL = "mail";
     const fetch = async (_, { body }) => { console.log("mail", JSON.parse(body).seat); setTimeout(() => replica.stop()); return { ok: true }; };`;
-  const rest = ["metalraft/client", "event.id", "draw(", "sendTicket"].map(block);
+  const rest = ["import { connect }", "event.id", "draw(", "sendTicket"].map(block);
   const output = await reader.run(
     block('name: "seats"'),
     block("serveReplica"),

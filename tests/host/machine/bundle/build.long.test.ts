@@ -225,5 +225,5 @@ it.each([
   });
   const build = (...flags: string[]) => project.run("bundle", "src/machine.ts", "--out", "out", ...flags);
   expect(await build()).toMatchObject({ code, stderr: expect.stringContaining(message) });
-  expect(await build("--no-initial")).toMatchObject({ code: 0, stderr: "" });
+  expect(await build("--no-initial", "--allow", "DB_KEY")).toMatchObject({ code: 0, stderr: "" });
 });

@@ -11,7 +11,7 @@ test("nodes with different identities refuse each other, and both name them", as
   foreign.transport.addPeer(1, own.transport.address);
   foreign.transport.send(1, bytesOf("must not arrive"));
   expect(await own.recorder.heard("refused")).toMatch(/another cluster of the same name.*0b, that of this node 0x0*a/);
-  expect(await foreign.recorder.heard("refused")).toMatch(/of the same name.*empty directory.*metalraft inspect/);
+  expect(await foreign.recorder.heard("refused")).toMatch(/of the same name.*empty directories.*metalraft inspect/);
   expect(own.recorder.messages).toEqual([]);
 });
 
@@ -24,6 +24,6 @@ test("a node without an identity connects, and closes the connection once it has
   await joining.recorder.received(1);
   identity = 0xan;
   member.transport.send(1, bytesOf("after"));
-  expect(await joining.recorder.heard("refused")).toMatch(/of the same name.*empty directory.*metalraft inspect/);
+  expect(await joining.recorder.heard("refused")).toMatch(/of the same name.*empty directories.*metalraft inspect/);
   expect(joining.recorder.messages).toEqual(["before"]);
 });
