@@ -110,8 +110,9 @@ it("the examples of replicas are right by the types of the package", async () =>
     "@types/node": join(ROOT, "node_modules/@types/node"),
   });
   cpSync(join(ROOT, "docs/examples"), join(directory, "examples"), { recursive: true });
-  const files = readdirSync(join(directory, "examples"), { recursive: true, encoding: "utf8" }).filter((name) =>
-    name.endsWith(".ts"),
+  // The login's files compile only within a project, which starter/login.test.ts builds.
+  const files = readdirSync(join(directory, "examples"), { recursive: true, encoding: "utf8" }).filter(
+    (name) => name.endsWith(".ts") && !name.startsWith("starter-login"),
   );
   const flags = [
     "--noEmit",
