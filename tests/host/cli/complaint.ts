@@ -19,8 +19,9 @@ export async function responseOf(args: readonly string[]): Promise<string> {
 
 /** Both outputs of a command that ends with the expected exit status. */
 export async function writtenBy(args: readonly string[], expected: number) {
-  const { exitCode } = process;
-  process.exitCode = undefined;
+  // Bun ignores an assignment of undefined.
+  const { exitCode = 0 } = process;
+  process.exitCode = 0;
   const written = { stderr: "", stdout: "" };
   const writes = (["stderr", "stdout"] as const).map((name) =>
     vi.spyOn(process[name], "write").mockImplementation((piece) => {

@@ -46,7 +46,7 @@ it.for(["blocks", "fills the heap"])("a send that %s is turned off", { timeout: 
 
   await restart({ fault, post: "odd" });
   if (fault === "fills the heap") {
-    await logged(/heap out of memory/);
+    await logged(/JavaScript (heap )?out of memory/);
     await restart({ fault });
     await logged(/An ordinary kill can also cause/);
   }
