@@ -33,9 +33,12 @@ it.for(["blocks", "fills the heap"])("a send that %s is turned off", { timeout: 
   writeFileSync(join(cwd, "main.mjs"), MAIN);
   expect(await runCli(["bundle", "machine.mjs", "--out", "bundle"], { cwd })).toMatchObject({ code: 0 });
   const members = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
-  const node = [process.execPath, "--max-old-space-size=96"];
+  const heapLimit = "--max-old-space-size=96";
+  const node = [process.execPath, heapLimit];
   let running: CliProcess[] = [];
-  const restart = async (options: object, env = {}) => {
+  const restart = async (options: object, variables = {}) => {
+    // Deno leaves the flag out of execArgv, so the library would take this small heap for twice its size.
+    const env = { NODE_OPTIONS: heapLimit, ...variables };
     for (const member of running) member.kill("SIGKILL");
     await Promise.all(running.map(({ ended }) => ended));
     const argumentOf = (id: number) => JSON.stringify({ id, members, data: `data-${id}`, ...options });
