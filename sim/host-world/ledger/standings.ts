@@ -93,7 +93,8 @@ export class Standings {
     }
     if (name !== "sound" && replica.isReady) this.#violate(host, name, "is ready");
     const waitsSince = Math.max(host.handlers?.waiting?.since ?? now, host.resumesAt);
-    if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name))
+    // A replica whose node has stopped abandons its handler, and may take a while to close its store.
+    if (now > waitsSince + STALL_MS + 1 && !SENDS_NO_STATE.includes(name) && replica.node.status.running)
       this.#violate(host, name, "has a handler that does not finish");
     const canHandOver = replica.isLeader && this.#canHandOver(host, replica);
     const mayKeep = this.#trackHold(replica, canHandOver) && mayAppend(host, name);

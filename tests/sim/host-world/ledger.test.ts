@@ -16,6 +16,10 @@ describe("a world of replicas", () => {
     expect((await runHostWorld(SWARMS.replicas(950))).detail).toBeNull();
   });
 
+  it("lets a replica whose disk has failed abandon its stalled command", async () => {
+    expect((await runHostWorld(SWARMS.replicas(911))).detail).toBeNull();
+  });
+
   it.each([
     ["log-loss", ["emptied replicas refused", "members replaced"]],
     [
