@@ -37,9 +37,8 @@ describe.each([
   ["WalStorage with small segments", onDisk((directory) => new WalStorage({ directory, segmentBytes: 256 }))],
   ["WalStorage with power cuts", withPowerCuts],
   ["WalStorage with small segments and power cuts", () => withPowerCuts({ segmentBytes: 256 })],
-])("%s", (title, makeFixture) => {
-  for (const { name, run } of storageConformance(makeFixture))
-    if (title.includes("power cuts") || !name.includes("can crash")) test(name, run);
+])("%s", (_, makeFixture) => {
+  for (const { name, run } of storageConformance(makeFixture)) test(name, run);
 
   it("says what was wrong with a call that only a mistake can bring about", async () => {
     const place = makeFixture();
