@@ -8,6 +8,7 @@ import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { block, deployFile, IDS } from "../../e2e/guide/hosts.js";
 import { Reader } from "../../e2e/guide/reader.js";
+import { snippet } from "../../e2e/guide/snippets.js";
 import { serve } from "../../host/server/replica/served.js";
 import { ROOT } from "../../support/processes/example.js";
 import { startProxy } from "./nginx.js";
@@ -28,6 +29,13 @@ it.each(['"/my data"', "'/my data'", " /my data\r", ' " /my data " '])("DATA=%j 
 
 it.each(["", '" "', '"/data', "“/data”", "/data # the volume", "/data\rID=2"])("DATA=%j is refused", async (DATA) => {
   await expect(settingsWith({ DATA })).rejects.toThrow(/^DATA /);
+});
+
+it("an older project copies the files of a deployment and of the login from the package", async () => {
+  const reader = new Reader();
+  await reader.type(snippet("reference/releases", "cp -R"), snippet("login", "cp -R"));
+  const copied = ["deploy/app.service", ".dockerignore", "src/login/auth.ts", "changes.diff"];
+  expect(copied.filter((path) => existsSync(join(reader.directory, path)))).toEqual(copied);
 });
 
 /** Starts nginx in front of three servers that stand in for the members. */
