@@ -14,6 +14,7 @@ import { snippet } from "../e2e/guide/snippets.js";
 import { serve } from "../host/server/replica/served.js";
 import { EXAMPLE_TIMEOUT, makeProject, ROOT } from "../support/processes/example.js";
 import { freePort } from "../support/processes/ports.js";
+import { nginxConfiguration } from "./starter/nginx.js";
 
 const WAIT = { timeout: EXAMPLE_TIMEOUT / 3 };
 const SECRET = "a secret of at least thirty-two characters";
@@ -53,13 +54,11 @@ it("users call through nginx, and a live query outlasts a restart", { timeout: E
     const secret = Buffer.from("${SECRET}");
     ${block('name: "seats"')}${block("callHandler")}app.listen(${member}, "127.0.0.1");`;
   const site = deployFile("nginx.conf")
-    .replace(/listen 443.*(\s+ssl_.*)+/, `listen 127.0.0.1:${proxy};`)
+    .replace(/listen 443.*(\s+ssl_.*)+/, "listen 443;")
     .replace("10.0.0.1:3000", `127.0.0.1:${member}`)
     .replace(/10\.0\.0\.\d:3000/g, `127.0.0.1:${absent}`);
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
-  const settings = `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${site} }`;
   writeFileSync(join(cwd, "member.mjs"), program);
-  writeFileSync(join(cwd, "nginx.conf"), settings);
+  writeFileSync(join(cwd, "nginx.conf"), nginxConfiguration(site, `127.0.0.1:${proxy}`));
   const stop = await start(cwd, member, process.execPath, "member.mjs");
   await start(cwd, proxy, "nginx", "-p", cwd, "-c", "nginx.conf", "-e", "errors.log");
   const origin = `http://127.0.0.1:${proxy}`;

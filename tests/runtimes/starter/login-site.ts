@@ -7,12 +7,12 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { vi } from "vitest";
+import { IDS } from "../../e2e/guide/hosts.js";
 import type { Lifetime } from "../../support/processes/lifetime.js";
 import { freePort } from "../../support/processes/ports.js";
 import { nginxConfiguration } from "./nginx.js";
 import { Terminal, TIMEOUT } from "./terminal.js";
 
-export const IDS = [1, 2, 3];
 const WEBHOOK_OFFSET = 10;
 
 export class Site {

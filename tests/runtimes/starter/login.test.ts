@@ -9,9 +9,10 @@ import { chromium } from "playwright-core";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { chromiumPath } from "../../../host/tools/pictures/chromium.mjs";
 import { pack } from "../../../host/tools/testing/package-smoke.mjs";
+import { IDS } from "../../e2e/guide/hosts.js";
 import { snippet } from "../../e2e/guide/snippets.js";
 import { sharedByTests } from "../../support/processes/lifetime.js";
-import { IDS, post, Site } from "./login-site.js";
+import { post, Site } from "./login-site.js";
 import { TIMEOUT } from "./terminal.js";
 
 const PASSWORD = "correct horse";

@@ -12,7 +12,8 @@ import { startService } from "../service.js";
 export function nginxConfiguration(site: string, front: string): string {
   const local = site.replace("listen 443", `listen ${front}`).replaceAll("/etc/app/site", "certs/node-1");
   const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`);
-  return `daemon off; master_process off; pid nginx.pid; events {} http { access_log off; ${paths.join(" ")} ${local} }`;
+  const http = `access_log off; ${paths.join(" ")} ${local}`;
+  return `daemon off; master_process off; pid nginx.pid; events {} http { ${http} }`;
 }
 
 /** @returns functions that send requests through nginx as a page does, over one HTTP/2 connection */
