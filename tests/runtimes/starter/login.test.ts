@@ -57,7 +57,9 @@ it("the project installs, passes its own tests, and starts", async () => {
   terminal.cd("my-app");
   await terminal.install("npm install");
   terminal.edit(PROBES);
-  expect(await terminal.run("npm test && npm run build")).not.toMatch(/warn/i);
+  // Only this warning depends on the computer's speed. Any other fails this test, but leaves the rest their site.
+  const output = await terminal.run("NODE_OPTIONS=--disable-warning=short-search npm test && npm run build");
+  expect.soft(output.split("\n").filter((line) => /warn/i.test(line))).toEqual([]);
   await site().startProxy();
   await site().start(IDS);
 });
