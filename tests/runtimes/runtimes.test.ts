@@ -26,7 +26,7 @@ const SUITES = ["tests/host/replica", "tests/host/transport/requests", "tests/ho
 
 /** By runtime, a pattern for the titles of the tests that cannot run there. */
 const LEFT_OUT: Readonly<Record<string, string>> = {
-  // It lacks the cipher of encrypted datagrams, and ignores the flag with which the other test limits the heap.
+  // It lacks the cipher of encrypted datagrams, and ignores --max-old-space-size, which the test of a full heap needs.
   Bun: "(udp with a key|a send that fills the heap)",
   // It refuses the flag of Node's permission model, with which the test forbids threads.
   Deno: "where no thread can be started",
