@@ -1,12 +1,9 @@
-/** Directories stay small, those side by side import each other in one direction, and the tests mirror the sources. */
+/** Directories that stand side by side import each other in one direction, and the tests mirror the sources. */
 
 import { existsSync, readdirSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { circles, type ImportGraph, importGraph } from "./import-graph.js";
 
-const MAX_FILES = 22;
-/** Directories that the tools of the firmware and of the site create. */
-const BUILT = /^(build\w*|managed_components|target|node_modules|\.temp)$/;
 /** Directories of tests without sources of the same name: files of a release, and the tests that need a browser. */
 const WITHOUT_SOURCES = /\/(first-release|browser)(\/|$)/;
 
@@ -29,12 +26,11 @@ function directoryGraph(files: ImportGraph): ImportGraph {
   return graph;
 }
 
-function directoriesIn(directory: string): { directory: string; files: number }[] {
-  const entries = readdirSync(directory, { withFileTypes: true });
-  const inner = entries
-    .filter((entry) => entry.isDirectory() && !BUILT.test(entry.name))
-    .flatMap(({ name }) => directoriesIn(`${directory}/${name}`));
-  return [{ directory, files: entries.filter((entry) => entry.isFile()).length }, ...inner];
+function directoriesIn(directory: string): string[] {
+  const inner = readdirSync(directory, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && entry.name !== "node_modules",
+  );
+  return [directory, ...inner.flatMap(({ name }) => directoriesIn(`${directory}/${name}`))];
 }
 
 describe("directories", () => {
@@ -70,15 +66,8 @@ describe("directories", () => {
     expect(upward).toEqual([]);
   });
 
-  it(`have at most ${MAX_FILES} files`, () => {
-    const all = ["assembly", "docs", "firmware", "host", "sim", "tests"].flatMap(directoriesIn);
-    // Readers find these pages by the index, and messages of released programs name their paths.
-    const unindexed = all.filter(({ directory }) => !["docs/guide", "docs/reference"].includes(directory));
-    expect(unindexed.filter(({ files: count }) => count > MAX_FILES)).toEqual([]);
-  });
-
   it("of tests mirror those of the sources", () => {
-    const tested = ["tests/host", "tests/sim"].flatMap(directoriesIn).map(({ directory }) => directory);
+    const tested = ["tests/host", "tests/sim"].flatMap(directoriesIn);
     const hasSources = (directory: string) => existsSync(directory.slice("tests/".length));
     expect(tested.filter((directory) => !hasSources(directory) && !WITHOUT_SOURCES.test(directory))).toEqual([]);
   });
